@@ -1,4 +1,4 @@
-//! Line wrapping of text for terminals.
+//! Line wrapping and tables for terminals.
 
 /// Collapses `text` to a single line and removes control characters.
 ///
@@ -45,4 +45,28 @@ pub fn wrap_indented<'a>(
         }
     }
     lines
+}
+
+/// The alignment and minimum width of a table column, in terminal columns.
+#[derive(Copy, Clone, Debug)]
+pub enum Column {
+    Left(usize),
+    Right(usize),
+}
+
+/// Formats one row of a table, with two spaces between cells. A cell that is wider than its column
+/// shifts the rest of the row. Cells beyond the end of `layout` are not padded.
+pub fn table_row(layout: &[Column], cells: &[impl AsRef<str>]) -> String {
+    let cells = cells.iter().map(AsRef::as_ref).enumerate().map(|(n, cell)| match layout.get(n) {
+        Some(&Column::Left(width)) => format!("{cell:<width$}"),
+        Some(&Column::Right(width)) => format!("{cell:>width$}"),
+        None => cell.to_string(),
+    });
+    Vec::from_iter(cells).join("  ")
+}
+
+/// Returns the width of the widest cell in each column of `rows`, which all have the same length.
+pub fn column_widths(rows: &[impl AsRef<[String]>]) -> Vec<usize> {
+    let widest = |n: usize| rows.iter().map(|row| columns(&row.as_ref()[n])).fold(0, usize::max);
+    (0..rows.first().map_or(0, |row| row.as_ref().len())).map(widest).collect()
 }

@@ -40,12 +40,9 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     let (seen, code_page) = super::traffic::read(&arguments.captures, arguments.code_page)?;
     let audit = WinsAudit::new(&seen, arguments.persons, code_page);
     let (mut buffer, mut written) = (String::new(), Ok(()));
+    let escape = if arguments.json { escape_json_controls } else { escape_controls };
     let mut out = |piece: &str| {
-        buffer.push_str(&if arguments.json {
-            escape_json_controls(piece)
-        } else {
-            escape_controls(piece)
-        });
+        buffer.push_str(&escape(piece));
         if buffer.len() >= BUFFER_BYTES {
             written = written.and_then(|()| print_styled(&buffer));
             buffer.clear();
@@ -59,5 +56,5 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
         audit.text(arguments.all, style().width, &mut out);
     }
     written.and_then(|()| print_styled(&buffer))?;
-    Ok(if audit.has_evidence() { Exit::Success } else { Exit::Failed })
+    Ok(Exit::success_if(audit.has_evidence()))
 }

@@ -2,17 +2,18 @@
 //! the servers missing from them.
 
 use super::exit::Exit;
-use super::request::{ReplyFormat, name_parser, report_request_error};
+use super::request::{ReplyFormat, name_parser, parse_scope, report_request_error};
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
+use winstorm_base::text::{Column::Left, table_row};
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_scenario::parse_interval;
 use winstorm_serve::survey::{
     Survey, SurveyOptions, SurveyedBrowser, SurveyedServer, Workgroup, survey,
 };
-use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix};
 
 #[derive(Args, Debug)]
 #[command(after_help = "It registers nothing, forces no election, and needs no privilege. Lists \
@@ -46,14 +47,16 @@ pub(super) struct BrowseArguments {
 }
 
 pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
-    let order = survey_options(arguments).map_err(|error| usage_error!("{error}"))?;
-    let Survey { subnets, workgroups, problems } = survey(&order).map_err(report_request_error)?;
+    let options = survey_options(arguments).map_err(|error| usage_error!("{error}"))?;
+    let Survey { subnets, workgroups, problems } =
+        survey(&options).map_err(report_request_error)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
-    let mut silent = Vec::from_iter(order.workgroups.iter().map(|it| it.text_in(order.code_page)));
-    silent.retain(|name| workgroups.iter().all(|found| found.name != *name));
+    let mut unanswered =
+        Vec::from_iter(options.workgroups.iter().map(|it| it.text_in(options.code_page)));
+    unanswered.retain(|name| workgroups.iter().all(|found| found.name != *name));
     let mut lines = vec![format!("asked {}", subnets.join(", "))];
     lines.extend(workgroups.iter().flat_map(workgroup_lines));
-    lines.extend(silent.iter().map(|name| format!("\n{name}: no member answered")));
+    lines.extend(unanswered.iter().map(|name| format!("\n{name}: no member answered")));
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
         lines.push(
@@ -63,32 +66,24 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
         );
     }
     let object = json!({
-        "subnets": subnets, "workgroups": workgroups, "silent_workgroups": silent, "problems": problems
+        "subnets": subnets, "workgroups": workgroups, "silent_workgroups": unanswered, "problems": problems
     });
     arguments.format.print(&(lines.join("\n") + "\n"), &object)?;
-    let is_sound = silent.is_empty()
+    let is_healthy = unanswered.is_empty()
         && problems.is_empty()
         && workgroups.iter().all(|found| found.problems.is_empty());
-    Ok(if is_sound && !workgroups.is_empty() { Exit::Success } else { Exit::Failed })
+    Ok(Exit::success_if(is_healthy && !workgroups.is_empty()))
 }
 
 fn survey_options(arguments: &BrowseArguments) -> Result<SurveyOptions, NameError> {
     let code_page = arguments.code_page;
-    let workgroups = arguments
-        .workgroup
-        .iter()
-        .map(|name| NetbiosName::new_in(name, Suffix::WORKSTATION, code_page));
+    let workgroup = |name: &String| NetbiosName::new_in(name, Suffix::WORKSTATION, code_page);
     Ok(SurveyOptions {
         code_page,
         subnets: arguments.subnet.clone(),
-        workgroups: workgroups.collect::<Result<_, _>>()?,
+        workgroups: arguments.workgroup.iter().map(workgroup).collect::<Result<_, _>>()?,
         wins: arguments.wins,
-        scope: arguments
-            .scope
-            .as_deref()
-            .map(|it| ScopeId::parse_in(it, code_page))
-            .transpose()?
-            .unwrap_or_default(),
+        scope: parse_scope(arguments.scope.as_deref(), code_page)?,
         timeout: arguments.timeout,
     })
 }
@@ -96,9 +91,8 @@ fn survey_options(arguments: &BrowseArguments) -> Result<SurveyOptions, NameErro
 /// Parses a subnet in CIDR notation. Any address in the subnet is accepted, so the output of
 /// `ip address` can be pasted.
 fn parse_subnet(text: &str) -> Result<Prefix, &'static str> {
-    let subnet = text
-        .split_once('/')
-        .and_then(|(ip, bits)| Prefix::new(ip.parse().ok()?, bits.parse().ok()?));
+    let subnet = |(ip, bits): (&str, &str)| Prefix::new(ip.parse().ok()?, bits.parse().ok()?);
+    let subnet = text.split_once('/').and_then(subnet);
     subnet.ok_or("write an address and a prefix of 8 to 30 bits, such as 10.1.0.0/24")
 }
 
@@ -111,8 +105,9 @@ fn workgroup_lines(workgroup: &Workgroup) -> Vec<String> {
 }
 
 fn row(what: &str, name: &str, address: Option<Ipv4Addr>, rest: &str) -> String {
-    let address = address.map_or("not seen".into(), |address| address.to_string());
-    format!("  {what:<13}  {name:<15}  {address:<15}  {rest}").trim_end().into()
+    let address = address.map_or("not seen".to_string(), |address| address.to_string());
+    let row = table_row(&[Left(13), Left(15), Left(15)], &[what, name, &address, rest]);
+    format!("  {}", row.trim_end())
 }
 
 fn browser_line(browser: &SurveyedBrowser) -> String {

@@ -37,21 +37,20 @@ impl CaptureFile {
     ///
     /// Returns an error if the file cannot be created or written.
     pub(super) fn create(folder: &Folder, plan: &Plan) -> Result<CaptureFile, OutputError> {
-        let bad = |error: CaptureError| OutputError::other("write", Path::new(FILE), &error);
         let mut writer =
-            CaptureWriter::new(folder.create(FILE)?, plan.epoch_unix_s).map_err(bad)?;
+            CaptureWriter::new(folder.create(FILE)?, plan.epoch_unix_s).map_err(failed)?;
         let mut subnets = Vec::new();
         for subnet in &plan.subnets {
             let broadcast = subnet.prefix.broadcast();
-            subnets.push((writer.interface(&subnet.name).map_err(bad)?, broadcast));
+            subnets.push((writer.interface(&subnet.name).map_err(failed)?, broadcast));
         }
         let mut links = Vec::new();
         for link in &plan.links {
             let [a, b] = link.ends.map(|end| plan.routers[end.index()].name.as_str());
-            let mut way = |from, to| {
-                writer.interface(&format!("{} ({from} to {to})", link.name)).map_err(bad)
+            let mut direction = |from, to| {
+                writer.interface(&format!("{} ({from} to {to})", link.name)).map_err(failed)
             };
-            links.push([way(a, b)?, way(b, a)?]);
+            links.push([direction(a, b)?, direction(b, a)?]);
         }
         let state = CaptureState { writer: Some(writer), subnets, links, next_id: 1, failed: None };
         Ok(CaptureFile { state: Rc::new(RefCell::new(state)) })
@@ -69,13 +68,13 @@ impl CaptureFile {
     /// Returns an error if a frame or the end of the file could not be written.
     pub(super) fn finish(self) -> Result<PendingFile, OutputError> {
         let mut state = self.state.borrow_mut();
-        let bad = |error: CaptureError| OutputError::other("write", Path::new(FILE), &error);
-        if let Some(error) = state.failed.take() {
-            return Err(bad(error));
-        }
         let writer = state.writer.take().expect("a capture is finished once");
-        writer.finish().map_err(bad)
+        state.failed.take().map_or_else(|| writer.finish(), Err).map_err(failed)
     }
+}
+
+fn failed(error: CaptureError) -> OutputError {
+    OutputError::other("write", Path::new(FILE), &error)
 }
 
 impl Capture for CaptureFile {

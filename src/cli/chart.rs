@@ -7,10 +7,11 @@ use super::run::SummaryFormat;
 use super::share::share_failure;
 use super::sweep::write_and_show;
 use clap::Args;
+use std::iter::once;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
-    Folder, SharedSweep, SummaryExtras, compare_sweeps, path_argument, read_sweep, share_command,
-    shell_line, sweep_command,
+    Folder, SharedSweep, SummaryExtras, command_line, compare_sweeps, path_argument, read_sweep,
+    share_command, sweep_command,
 };
 use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::merge::MergeError;
@@ -42,22 +43,17 @@ pub(super) struct ChartArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
     ensure_known_metrics(plugins, &arguments.measure)?;
-    let shares = arguments
-        .folders
-        .iter()
-        .map(|folder| SharedSweep::find(plugins.catalogue(), folder).map_err(share_failure));
-    let shares = shares.collect::<Result<Vec<_>, _>>()?;
+    let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
+    let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
-    let turn = match (&shares[..], &arguments.out) {
+    let guard = match (&shares[..], &arguments.out) {
         ([Some(share)], None) => Some(share.lock_for_merge().map_err(|error| {
-            report_fatal(&format_args!("{error}; with --out the results go into another folder"))
+            report_fatal(format_args!("{error}; with --out the results go into another folder"))
         })?),
         _ => {
-            let mut files = vec![PathArgument::written("--out", out)];
-            files.extend(
-                arguments.folders.iter().map(|dir| PathArgument::read("the results in", dir)),
-            );
-            ensure_distinct(&files)?;
+            let read =
+                arguments.folders.iter().map(|dir| PathArgument::read("the results in", dir));
+            ensure_distinct(&[vec![PathArgument::written("--out", out)], read.collect()].concat())?;
             None
         }
     };
@@ -69,22 +65,20 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     }
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
         MergeError::Differs { .. } => not_deterministic(&why),
-        _ => {
-            usage_error!("these folders do not belong together: {why}")
-        }
+        _ => usage_error!("these folders do not belong together: {why}"),
     })?;
-    let folder = turn.as_ref().map_or_else(|| Folder::open_finished(out), |turn| turn.folder());
-    let folder = folder.map_err(|e| output_failure(&e))?;
-    // The commands behind an incomplete comparison are in that comparison's own report, not in its
-    // tables.
-    let completing = match whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
-        false => Vec::new(),
-        true => completion_commands(arguments, out, &parts, &whole),
-    };
+    let folder = guard.as_ref().map_or_else(|| Folder::open_finished(out), |guard| guard.folder());
+    let folder = folder.map_err(output_failure)?;
+    // The tables of an incomplete comparison do not record the commands that would complete it.
+    let resume_commands =
+        match whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
+            false => Vec::new(),
+            true => completion_commands(arguments, out, &parts, &whole),
+        };
     if arguments.format == SummaryFormat::Json {
-        completing.iter().for_each(|line| noteln!("{line}"));
+        resume_commands.iter().for_each(|line| noteln!("{line}"));
     }
-    let extras = SummaryExtras { resume_commands: completing, ..SummaryExtras::default() };
+    let extras = SummaryExtras { resume_commands, ..SummaryExtras::default() };
     write_and_show(&whole, &arguments.measure, &folder, arguments.format, extras)?;
     Ok(sweep_exit_code(&whole))
 }
@@ -100,7 +94,7 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
 /// Reads a shared sweep from the files of its finished blocks of runs. The merged tables in the
 /// folder are not used, because they may be outdated or not yet written.
 fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
-    let list = share.list().map_err(|e| report_fatal(&e))?;
+    let list = share.list().map_err(report_fatal)?;
     let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
     for path in damaged {
         noteln!("warning: `{}` is damaged, and is left out", path.display());
@@ -123,21 +117,14 @@ struct SweepPart<'a> {
 
 impl<'a> SweepPart<'a> {
     fn of(folder: &'a Path, sweep: &Sweep, is_shared: bool) -> SweepPart<'a> {
-        let is_whole = sweep.missing() == 0;
+        let is_complete = sweep.missing() == 0;
         let rest = || match is_shared {
             true => share_command(sweep, &[], folder),
             false => sweep_command(sweep, None, &[], folder),
         };
-        let lacks = !is_whole || sweep.shard.is_some();
-        let can_be_made = is_whole || sweep.compared.is_none();
-        SweepPart {
-            folder,
-            shard: sweep.shard,
-            is_complete: is_whole,
-            is_shared,
-            can_be_completed: can_be_made,
-            completion_command: lacks.then(rest),
-        }
+        let completion_command = (!is_complete || sweep.shard.is_some()).then(rest);
+        let (shard, can_be_completed) = (sweep.shard, is_complete || sweep.compared.is_none());
+        SweepPart { folder, shard, is_complete, is_shared, can_be_completed, completion_command }
     }
 }
 
@@ -168,12 +155,11 @@ fn completion_commands(
         let beside = parts[0].folder.parent().unwrap_or(Path::new(""));
         for part in (1..=count).filter(|part| !shards.contains(&(*part, count))) {
             if commands.len() == COMMANDS_MAX {
-                return commands; // without the rest nothing can be put together
+                return commands; // The results cannot be merged until the other parts have run.
             }
-            let names = std::iter::once(format!("part-{part}"))
-                .chain((2..).map(|n: u32| format!("part-{part}-{n}")));
-            let free = names.map(|name| beside.join(name)).find(|folder| !folder.exists());
-            let folder = free.unwrap_or_default();
+            let numbered = (2..).map(|n: u32| format!("part-{part}-{n}"));
+            let mut paths = once(format!("part-{part}")).chain(numbered).map(|it| beside.join(it));
+            let folder = paths.find(|it| !it.exists()).expect("there are more names than folders");
             commands.push(sweep_command(whole, Some((part, count)), &[], &folder));
             folders.push(folder);
         }
@@ -181,12 +167,11 @@ fn completion_commands(
     if commands.is_empty() {
         return vec![sweep_command(whole, None, &arguments.measure, out)];
     }
-    let mut words = ["winstorm", "chart"].map(String::from).to_vec();
-    words.extend(folders.iter().map(|folder| path_argument(folder)));
+    let mut words = Vec::from_iter(folders.iter().map(|folder| path_argument(folder)));
     let metrics = arguments.measure.iter();
     words.extend(metrics.flat_map(|name| ["--measure".to_string(), name.clone()]));
     words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
-    commands.push(shell_line(&words));
+    commands.push(command_line("chart", &words));
     commands
 }
 

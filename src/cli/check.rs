@@ -29,24 +29,22 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
         match load_file(plugins, file, &[]) {
             Ok(plan) if arguments.each_entry => {
                 let small = plan.has_small.then(|| load_file(plugins, file, &[SMALL.into()]));
-                // The small size was checked with the file.
+                // Loading the file has checked its small size, unless the file has changed since.
                 let plan = small.and_then(Result::ok).unwrap_or(plan);
                 plans.push((file.display().to_string(), Arc::new(plan)));
             }
             Ok(plan) => {
                 let settings: usize = plan.vary.iter().map(|axis| axis.values.len()).product();
-                let varies = match plan.vary.is_empty() {
-                    true => String::new(),
-                    false => format!(", {} to sweep", pluralize(settings as u64, "setting")),
-                };
-                let counts = [
+                let mut counts = [
                     (plan.host_count(), "host"),
                     (plan.faults.len(), "fault"),
                     (plan.expects.len(), "expectation"),
                 ]
                 .map(|(n, what)| pluralize(n as u64, what))
-                .join(", ")
-                    + &varies;
+                .join(", ");
+                if !plan.vary.is_empty() {
+                    counts += &format!(", {} to sweep", pluralize(settings as u64, "setting"));
+                }
                 print(&format!("ok  {}  ({counts})\n", file.display()))?;
                 print_warnings(&plan.notes);
             }
@@ -71,14 +69,14 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
         let (name, plan) = &plans[index];
         let shown = match outcome {
             Ok(outcome) => {
-                let (text, sound) = describe_removals(name, plan, &outcome);
-                if !sound && exit == Exit::Success {
+                let (text, is_ok) = describe_removals(name, plan, &outcome);
+                if !is_ok && exit == Exit::Success {
                     exit = Exit::Failed;
                 }
                 print(&text)
             }
             Err(why) => {
-                exit = report_fatal(&format_args!("{name}: {why}"));
+                exit = report_fatal(format_args!("{name}: {why}"));
                 Ok(())
             }
         };
@@ -90,27 +88,27 @@ fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
 /// Describes the effect of removing each workload, fault and step of a scenario. Returns the text,
 /// and `true` if no problem was found.
 fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (String, bool) {
-    let (mut text, mut sound) = (format!("{name}\n"), outcome.unsound.is_empty());
+    let (mut text, mut is_ok) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {
         let detail = &expectation.detail;
         let _ = writeln!(text, "  WRONG  does not hold as it is: {}: {detail}", expectation.name);
     }
-    for missed in &outcome.entries {
-        let wrong = missed.is_wrong(plan);
-        sound &= !wrong;
+    for removal in &outcome.entries {
+        let wrong = removal.is_wrong(plan);
+        is_ok &= !wrong;
         let mark = if wrong { "WRONG" } else { "ok" };
         let fails: Vec<&str> =
-            missed.dependents.iter().map(|&i| plan.expects[i].name.as_str()).collect();
-        let comes = match (plan.background_of(missed.entry), &fails[..]) {
+            removal.dependents.iter().map(|&i| plan.expects[i].name.as_str()).collect();
+        let effect = match (plan.background_of(removal.entry), &fails[..]) {
             (None, []) => "nothing fails without it".to_string(),
             (Some(reason), []) => format!("background: {reason}"),
             (None, fails) => format!("fails without it: {}", fails.join("; ")),
             (Some(_), fails) => format!("is no background: fails without it: {}", fails.join("; ")),
         };
-        let _ = writeln!(text, "  {mark:<5}  {}: {comes}", plan.label_of(missed.entry));
+        let _ = writeln!(text, "  {mark:<5}  {}: {effect}", plan.label_of(removal.entry));
     }
     let never =
-        |place: &usize| !outcome.entries.iter().any(|missed| missed.dependents.contains(place));
+        |place: &usize| !outcome.entries.iter().any(|removal| removal.dependents.contains(place));
     let names = (0..plan.expects.len()).filter(never).map(|i| plan.expects[i].name.as_str());
     // Expectations that fail in the unmodified scenario were already reported above.
     let names = names.filter(|name| outcome.unsound.iter().all(|unsound| unsound.name != *name));
@@ -118,5 +116,5 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
     if !names.is_empty() {
         let _ = writeln!(text, "  note   holds whichever is taken out: {}", names.join("; "));
     }
-    (text, sound)
+    (text, is_ok)
 }

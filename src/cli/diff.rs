@@ -32,29 +32,26 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
             return Err(usage_error!("--with {seed}: that is the same run"));
         }
         Some(seed) => ComparisonRun::Seed(seed),
-        None => {
-            failed.diagnose(|case| case.nearest())?.map_err(|NoPassingRun { faults, seeds }| {
-                let less = (faults > 0).then(|| {
-                    format!(", and {} with one fault less", pluralize(faults as u64, "run"))
-                });
+        None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(
+            |NoPassingRun { faults, seeds }| {
+                let runs = pluralize(faults as u64, "run");
+                let less = (faults > 0).then(|| format!(", and {runs} with one fault less"));
                 noteln!(
                     "no run passes: {seeds} other seeds were tried{}",
                     less.unwrap_or_default()
                 );
-                noteln!(
-                    "so it is hardly bad luck:  {}",
-                    failure_command("why", &failed.result, &failed.failure)
-                );
+                let why = failure_command("why", &failed.result, &failed.failure);
+                noteln!("so it is hardly bad luck:  {why}");
                 Exit::Failed
-            })?
-        }
+            },
+        )?,
     };
-    let parting = failed.diagnose(|case| case.diff(other))?;
+    let divergence = failed.diagnose(|diagnosis| diagnosis.diff(other))?;
     match arguments.format {
         SummaryFormat::Text => {
-            print_styled(&diff_text(&failed.result, &parting, arguments.full, style()))?
+            print_styled(&diff_text(&failed.result, &divergence, arguments.full, style()))?
         }
-        SummaryFormat::Json => print_json(&diff_json(&failed.result, &parting))?,
+        SummaryFormat::Json => print_json(&diff_json(&failed.result, &divergence))?,
     }
     Ok(Exit::Success)
 }

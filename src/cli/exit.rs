@@ -3,6 +3,7 @@
 use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
+use std::path::Path;
 use std::process::ExitCode;
 use winstorm_base::{escape_controls, escape_json_controls};
 use winstorm_report::{OutputError, Style};
@@ -53,6 +54,13 @@ impl From<Verdict> for Exit {
     }
 }
 
+impl Exit {
+    /// Returns [`Exit::Success`] if `succeeded` is `true`, and [`Exit::Failed`] otherwise.
+    pub(super) fn success_if(succeeded: bool) -> Exit {
+        if succeeded { Exit::Success } else { Exit::Failed }
+    }
+}
+
 /// Returns the exit code for a sweep, whether this process ran it or only displayed it.
 pub(super) fn sweep_exit_code(sweep: &Sweep) -> Exit {
     if sweep.panicked() { Exit::Fault } else { sweep.outcome().into() }
@@ -71,9 +79,14 @@ pub(super) fn report_invalid_input(errors: impl Display) -> Exit {
 }
 
 /// Prints an internal or operating system error and returns the matching exit code.
-pub(super) fn report_fatal(error: &dyn Display) -> Exit {
+pub(super) fn report_fatal(error: impl Display) -> Exit {
     noteln!("error: {error}");
     Exit::Fault
+}
+
+/// Returns a function that reports an error in writing `file`, and returns the exit code.
+pub(super) fn cannot_write(file: &Path) -> impl Fn(std::io::Error) -> Exit {
+    move |error| report_fatal(format_args!("cannot write {}: {error}", file.display()))
 }
 
 /// Prints the difference between two runs that should have been identical and returns the matching
@@ -85,7 +98,7 @@ pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
 
 /// Prints why an output folder could not be used, and returns the exit code. A folder that winstorm
 /// refuses to overwrite is reported as invalid input, and any other error as a fatal error.
-pub(super) fn output_failure(error: &OutputError) -> Exit {
+pub(super) fn output_failure(error: OutputError) -> Exit {
     if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
 
@@ -122,7 +135,7 @@ pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => Ok(()),
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
-        Err(error) => Err(report_fatal(&format_args!("cannot write to standard output: {error}"))),
+        Err(error) => Err(report_fatal(format_args!("cannot write to standard output: {error}"))),
     }
 }
 
@@ -131,5 +144,6 @@ pub(super) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
     if !std::io::stderr().is_terminal() || steps == 0 {
         return ProgressBar::hidden();
     }
-    ProgressBar::new(steps).with_style(ProgressStyle::with_template(template).expect("a template"))
+    ProgressBar::new(steps)
+        .with_style(ProgressStyle::with_template(template).expect("a valid template"))
 }

@@ -44,12 +44,9 @@ impl FailureSelection {
             bar.set_position(at.since(SimTime::ZERO).secs());
             signals.received().is_none()
         };
-        let options = RunOptions {
-            seed: self.run.seed,
-            progress: Some(&mut progress),
-            ..RunOptions::default()
-        };
-        let mut result = run(&self.run.name(), &plan, options).map_err(|e| report_fatal(&e))?;
+        let (seed, progress) = (self.run.seed, Some(&mut progress as _));
+        let options = RunOptions { seed, progress, ..RunOptions::default() };
+        let mut result = run(&self.run.name(), &plan, options).map_err(report_fatal)?;
         result.overrides = self.run.overrides();
         bar.finish_and_clear();
         signals.received().map_or(Ok(()), Err)?;
@@ -62,16 +59,13 @@ impl FailureSelection {
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
-        let failure = match &self.failure {
-            None => first,
-            Some(words) => failed()
-                .filter(|one| one.title().contains(words))
-                .min_by_key(|one| one.title() != *words)
-                .ok_or_else(|| {
-                    let names: Vec<String> =
-                        failed().map(|one| format!("`{}`", one.title())).collect();
-                    usage_error!("--failure {words}: what fails is {}", names.join(", "))
-                })?,
+        let Some(words) = &self.failure else {
+            return Ok(FailedRun { failure: first.clone(), plan, result, signals });
+        };
+        let matching = failed().filter(|one| one.title().contains(words));
+        let Some(failure) = matching.min_by_key(|one| one.title() != *words) else {
+            let names = Vec::from_iter(failed().map(|one| format!("`{}`", one.title())));
+            return Err(usage_error!("--failure {words}: what fails is {}", names.join(", ")));
         };
         Ok(FailedRun { failure: failure.clone(), plan, result, signals })
     }
@@ -85,9 +79,9 @@ impl FailedRun {
         question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,
     ) -> Result<T, Exit> {
         let stopped = || self.signals.received().is_some();
-        let case = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
+        let diagnosis = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
             .ok_or(Exit::Failed)?;
-        question(&case)
-            .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(&error)))
+        question(&diagnosis)
+            .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(error)))
     }
 }

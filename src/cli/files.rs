@@ -1,12 +1,14 @@
 //! Checks that keep a command from overwriting a file that it also uses for another purpose, or a
 //! file that winstorm did not write.
 
-use super::exit::Exit;
+use super::exit::{Exit, output_failure};
 use std::fs;
 use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_netbios::wins::{identify, is_database};
+use winstorm_report::Folder;
+use winstorm_scenario::Plan;
 use winstorm_serve::{StoreFile, file_number, folder_of, has_recording_magic, journal_path};
 
 /// Maximum number of symbolic links followed to a file that does not exist yet. Linux has the same
@@ -23,12 +25,12 @@ pub(super) struct PathArgument {
 }
 
 impl PathArgument {
-    pub(super) fn read(what: &'static str, path: &Path) -> PathArgument {
-        PathArgument { role: what, path: path.to_path_buf(), is_written: false }
+    pub(super) fn read(role: &'static str, path: &Path) -> PathArgument {
+        PathArgument { role, path: path.to_path_buf(), is_written: false }
     }
 
-    pub(super) fn written(what: &'static str, path: &Path) -> PathArgument {
-        PathArgument { role: what, path: path.to_path_buf(), is_written: true }
+    pub(super) fn written(role: &'static str, path: &Path) -> PathArgument {
+        PathArgument { role, path: path.to_path_buf(), is_written: true }
     }
 }
 
@@ -44,11 +46,11 @@ enum FileIdentity {
 
 /// Fails if two of `files` are the same file, unless both uses only read it.
 pub(super) fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
-    let places: Vec<Option<FileIdentity>> =
+    let identities: Vec<Option<FileIdentity>> =
         files.iter().map(|file| file_identity(&file.path)).collect();
     for (at, file) in files.iter().enumerate() {
-        for (earlier, place) in files.iter().zip(&places).take(at) {
-            let is_same = place.is_some() && *place == places[at];
+        for (earlier, place) in files.iter().zip(&identities).take(at) {
+            let is_same = place.is_some() && *place == identities[at];
             if is_same && (file.is_written || earlier.is_written) {
                 let [one, other] =
                     [earlier, file].map(|f| format!("{} {}", f.role, f.path.display()));
@@ -67,6 +69,7 @@ pub(super) fn ensure_output_apart_from(
     out: &Path,
     scenario: &[PathBuf],
 ) -> Result<(), Exit> {
+    // A folder that does not exist yet contains no file.
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
@@ -76,15 +79,22 @@ pub(super) fn ensure_output_apart_from(
     ))
 }
 
+/// Opens the folder that `--out` names, if any, for the results of a run of `plan`.
+pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Folder>, Exit> {
+    let Some(out) = out else { return Ok(None) };
+    ensure_output_apart_from("--out", out, &plan.files)?;
+    Folder::open_finished(out).map(Some).map_err(output_failure)
+}
+
 /// Returns the identity of the file at `path`. Returns `None` for terminals, pipes and `/dev/null`,
 /// because a command may safely use these for more than one argument.
 fn file_identity(path: &Path) -> Option<FileIdentity> {
     let mut path = path.to_path_buf();
     for _ in 0..LINKS_MAX {
         if let Ok(found) = fs::metadata(&path) {
-            let is_kept = found.is_file() || found.is_dir();
+            let is_stored = found.is_file() || found.is_dir();
             return match file_number(&found) {
-                _ if !is_kept => None,
+                _ if !is_stored => None,
                 Some((device, number)) => Some(FileIdentity::Inode(device, number)),
                 None => fs::canonicalize(path).ok().map(FileIdentity::Name),
             };
@@ -127,14 +137,14 @@ pub(super) fn ensure_backup_replaceable(
     beside: &Path,
     own: Option<Ipv4Addr>,
 ) -> Result<(), Exit> {
-    let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
+    let may_be_partial =
+        |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
     let is_ours = |start: &[u8]| {
         // A backup that is damaged beyond recognition must not prevent the use of an older one.
-        if is_begun(start) && winstorm_serve::backup_generations(path)[1].exists() {
+        if may_be_partial(start) && winstorm_serve::backup_generations(path)[1].exists() {
             return true;
         }
-        let file = StoreFile::read_only(path).map_err(|error| error.to_string());
-        file.is_ok_and(|file| is_database(&file).unwrap_or(false))
+        StoreFile::read_only(path).is_ok_and(|file| is_database(&file).unwrap_or(false))
     };
     ensure_replaceable("--backup", path, "WINS database", is_ours)?;
     let found = StoreFile::read_only(path).ok().and_then(|file| identify(&file).ok().flatten());
@@ -145,16 +155,15 @@ pub(super) fn ensure_backup_replaceable(
         // The file is damaged. Only a live database has a journal.
         None => journal_path(path).exists(),
     };
-    let why = match other {
-        _ if is_used => "is a server's own database and no backup".to_string(),
-        Some(other) => format!("is a backup of the WINS server {other}"),
-        None => String::new(),
-    };
-    if !why.is_empty() {
-        return Err(usage_error!("--backup: {} {why}, and is not replaced", path.display()));
+    let refuse =
+        |why: &str| usage_error!("--backup: {} {why}, and is not replaced", path.display());
+    if is_used {
+        return Err(refuse("is a server's own database and no backup"));
+    } else if let Some(other) = other {
+        return Err(refuse(&format!("is a backup of the WINS server {other}")));
     }
     // An interrupted backup may have left an incomplete file.
-    ensure_replaceable("--backup", beside, "WINS database", is_begun)
+    ensure_replaceable("--backup", beside, "WINS database", may_be_partial)
 }
 
 fn ensure_replaceable(

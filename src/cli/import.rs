@@ -1,6 +1,6 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::exit::{Exit, print, report_fatal};
+use super::exit::{Exit, cannot_write, print};
 use super::files::{PathArgument, ensure_distinct};
 use super::pull::PartnerArguments;
 use super::request::report_request_error;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
-use winstorm_report::{path_argument, shell_line};
+use winstorm_report::{command_line, path_argument, shell_line};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
@@ -58,10 +58,8 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
         if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
-            return Err(usage_error!(
-                "{} exists already: give another name, or --force",
-                out.display()
-            ));
+            let out = out.display();
+            return Err(usage_error!("{out} exists already: give another name, or --force"));
         }
     }
     let (mut exports, mut notes) = read_sources(arguments, &paths)?;
@@ -78,15 +76,13 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         note!("{}", scenario.summary);
         return print(&scenario.toml).map(|()| Exit::Success);
     };
-    let written = fs::create_dir_all(out.parent().unwrap_or(out))
-        .and_then(|()| fs::write(out, &scenario.toml));
-    written
-        .map_err(|error| report_fatal(&format_args!("cannot write {}: {error}", out.display())))?;
-    let file = shell_line(&[path_argument(out)]);
+    let folder = fs::create_dir_all(out.parent().unwrap_or(out));
+    folder.and_then(|()| fs::write(out, &scenario.toml)).map_err(cannot_write(out))?;
+    let (file, summary) = (shell_line(&[path_argument(out)]), scenario.summary);
+    let sweep = command_line("sweep", &[path_argument(out)]);
     print(&format!(
-        "{}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  \
-         winstorm sweep {file} --seeds 1..20\n",
-        scenario.summary
+        "{summary}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  \
+         {sweep} --seeds 1..20\n"
     ))?;
     Ok(Exit::Success)
 }
@@ -125,9 +121,8 @@ fn read_sources(
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
     // Read the files first, so that an unreadable file is reported before any server is contacted.
-    for (path, read) in
-        Vec::from_iter(paths.iter().map(|path| (path, read_export(path, arguments.code_page))))
-    {
+    let all = Vec::from_iter(paths.iter().map(|path| read_export(path, arguments.code_page)));
+    for (path, read) in paths.iter().zip(all) {
         match read? {
             Some(export) => files.push(export),
             None => captures.push(path.clone()),
@@ -145,17 +140,11 @@ fn read_sources(
         exports.push(export);
     }
     exports.extend(files);
-    let seen = if captures.is_empty() {
-        Default::default()
-    } else {
-        traffic::read(&captures, Some(arguments.code_page))?.0
-    };
+    let (seen, _) = traffic::read(&captures, Some(arguments.code_page))?;
     exports.extend(Export::from_traffic(&seen, arguments.code_page));
     if exports.iter().all(Export::is_empty) {
-        let warnings = exports
-            .iter()
-            .flat_map(|it| it.warnings.first())
-            .map(|it| format!("{}: {}", it.at, it.why));
+        let warnings = exports.iter().flat_map(|it| it.warnings.first());
+        let warnings = warnings.map(|it| format!("{}: {}", it.at, it.why));
         let why = String::from_iter(warnings.chain(seen.notes).map(|it| format!("\n  {it}")));
         return Err(usage_error!("the sources show no machine, server or subnet{why}"));
     }

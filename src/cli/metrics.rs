@@ -2,9 +2,9 @@
 
 use super::exit::{Exit, print};
 use super::run::SummaryFormat;
-use super::sweep::invalid_option;
 use clap::Args;
 use serde::Serialize;
+use winstorm_report::printed_name;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 use winstorm_scenario::{Plugins, nearest};
 
@@ -43,8 +43,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
         None => plugins.catalogue().metrics().collect(),
         Some(name) => matching_metrics(plugins, name),
     };
-    if chosen.is_empty() {
-        let name = arguments.name.as_deref().unwrap_or_default();
+    if let Some(name) = arguments.name.as_deref().filter(|_| chosen.is_empty()) {
         let known: Vec<String> =
             plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
@@ -63,38 +62,34 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
 pub(super) fn ensure_known_metrics(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
     let why = "nothing is measured under that name; `winstorm measures` lists all";
     let unknown = wanted.iter().find(|name| !is_known_metric(plugins, name));
-    unknown.map_or(Ok(()), |name| Err(invalid_option("--measure", name, why)))
+    unknown.map_or(Ok(()), |name| Err(usage_error!("--measure {name}: {why}")))
 }
 
 fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
-    match wanted.strip_suffix('*') {
-        Some(start) => plugins.catalogue().metrics().any(|metric| metric.may_begin(start)),
-        None => {
-            let printed = winstorm_report::printed_name(wanted);
-            plugins.catalogue().find(wanted).is_some()
-                || plugins.catalogue().find_by_printed_name(printed).next().is_some()
-        }
+    let catalogue = plugins.catalogue();
+    if let Some(start) = wanted.strip_suffix('*') {
+        return catalogue.metrics().any(|metric| metric.may_begin(start));
     }
+    catalogue.find(wanted).is_some()
+        || catalogue.find_by_printed_name(printed_name(wanted)).next().is_some()
 }
 
 /// Returns the metrics that `name` selects. An exact metric name is tried first. If there is none,
 /// `name` is treated as a prefix, and if that matches nothing, as a display name from a report.
 fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
-    let beginning = name.trim_end_matches('*').trim_end_matches('.');
-    let begins = |definition: &&MetricDefinition| {
-        let rest = definition.display_pattern().to_lowercase();
-        let rest = rest.strip_prefix(&beginning.to_lowercase()).map(str::to_string);
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-    };
-    let mut found = plugins.catalogue().find(name).map_or_else(Vec::new, |one| vec![one]);
-    if found.is_empty() {
-        found = plugins.catalogue().metrics().filter(begins).collect();
+    let catalogue = plugins.catalogue();
+    if let Some(metric) = catalogue.find(name) {
+        return vec![metric];
     }
+    let prefix = name.trim_end_matches('*').trim_end_matches('.').to_lowercase() + ".";
+    let has_prefix =
+        |it: &&MetricDefinition| (it.display_pattern().to_lowercase() + ".").starts_with(&prefix);
+    let found = Vec::from_iter(catalogue.metrics().filter(has_prefix));
     if found.is_empty() {
-        found =
-            plugins.catalogue().find_by_printed_name(winstorm_report::printed_name(name)).collect();
+        catalogue.find_by_printed_name(printed_name(name)).collect()
+    } else {
+        found
     }
-    found
 }
 
 fn describe_metric(metric: &MetricDefinition) -> String {
@@ -121,6 +116,5 @@ fn json(chosen: &[&MetricDefinition]) -> String {
         distribution: metric.each,
         meaning: metric.what,
     });
-    let described: Vec<MetricJson> = described.collect();
-    serde_json::to_string(&described).expect("plain data") + "\n"
+    serde_json::to_string(&Vec::from_iter(described)).expect("plain data") + "\n"
 }

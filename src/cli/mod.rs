@@ -1,6 +1,7 @@
 //! The command-line interface, with one module per command.
 //!
-//! Exit codes are defined in `exit`.
+//! Each command returns `Result<Exit, Exit>`. Both sides are exit codes: `Err` only lets `?` end a
+//! command early, after the reason has been printed.
 
 /// Like `std::eprintln!`, but keeps control characters from files, packets and options from
 /// reaching the terminal.
@@ -122,11 +123,17 @@ enum Command {
 
 /// Runs the program with third-party plugins after the built-in ones, and returns its exit code.
 ///
+/// The commands that the program suggests start with the name under which it was started.
+///
 /// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
 pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
+    let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    if let Some(name) = program.file_stem() {
+        winstorm_report::set_program_name(&name.to_string_lossy());
+    }
     match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
         Ok(plugins) => main(&plugins),
-        Err(error) => exit::report_invalid_input(format_args!("error: {error}")).into(),
+        Err(error) => usage_error!("{error}").into(),
     }
 }
 

@@ -5,14 +5,14 @@ use super::files::ensure_new_database;
 use super::request::{ReplyFormat, local_address, parse_from, report_request_error};
 use clap::Args;
 use serde_json::{Value, json};
-use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use winstorm_base::SimDuration;
+use winstorm_base::text::Column::{Left, Right};
+use winstorm_base::text::table_row;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
-use winstorm_netbios::wire::replication;
 use winstorm_netbios::wire::replication::{
-    OwnerRecord, ReplicaAddresses, ReplicaRecord, ReplicaState,
+    self, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState,
 };
 use winstorm_scenario::parse_interval;
 use winstorm_serve::client::node_letter;
@@ -64,38 +64,32 @@ pub(super) struct PartnerArguments {
 impl PartnerArguments {
     pub(super) fn pull_options(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> PullOptions {
         let (server, from) = (SocketAddrV4::new(server, self.port), local_address(self.from));
-        PullOptions {
-            server,
-            from,
-            timeout: self.timeout,
-            owner,
-            records_max: self.limit,
-            has_options: true,
-        }
+        let PartnerArguments { timeout, limit: records_max, .. } = *self;
+        PullOptions { server, from, timeout, owner, records_max, has_options: true }
     }
 }
 
 pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
-    let pulling = arguments.partner.pull_options(arguments.server, arguments.owner);
+    let options = arguments.partner.pull_options(arguments.server, arguments.owner);
     match &arguments.store {
-        Some(path) => pull_into_database(pulling, path, arguments.format),
-        None => show(arguments.code_page, pulling, arguments.format),
+        Some(path) => pull_into_database(options, path, arguments.format),
+        None => show(arguments.code_page, options, arguments.format),
     }
 }
 
 /// Pulls and prints the owner-version map and the records.
-fn show(page: CodePage, pulling: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
+fn show(page: CodePage, options: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
     let mut all = Vec::new();
     let mut sink = |owner, records: Vec<_>| {
         all.extend(records.into_iter().map(|record| (owner, record)));
         Ok(())
     };
-    let map = pull(pulling, &mut sink).map_err(report_request_error)?;
+    let map = pull(options, &mut sink).map_err(report_request_error)?;
     match format {
-        ReplyFormat::Text => print(&tables(page, pulling.server, &map, &all))?,
+        ReplyFormat::Text => print(&tables(page, options.server, &map, &all))?,
         ReplyFormat::Json => {
             let records = all.iter().map(|(owner, record)| record_json(*owner, record, page));
-            print_json(&pulled_json(pulling.server, &map, records.collect()))?;
+            print_json(&pulled_json(options.server, &map, records.collect()))?;
         }
     }
     Ok(Exit::Success)
@@ -109,9 +103,10 @@ fn tables(
 ) -> String {
     let mut text = format!("owners at {server}: {}\n", map.len());
     for owner in map {
-        let _ = writeln!(text, "  {:<15}  highest version {}", owner.owner, owner.version_max);
+        let cells = [owner.owner.to_string(), format!("highest version {}", owner.version_max)];
+        text += &format!("  {}\n", table_row(&[Left(15)], &cells));
     }
-    let _ = writeln!(text, "records: {}", all.len());
+    text += &format!("records: {}\n", all.len());
     text.extend(all.iter().map(|(owner, record)| record_line(*owner, record, page) + "\n"));
     text
 }
@@ -119,36 +114,27 @@ fn tables(
 /// Formats one record: name, kind, state, origin, owner, version and addresses.
 fn record_line(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> String {
     let origin = if record.is_static { "static" } else { "dynamic" };
-    let scope = match record.scope.is_none() {
-        true => String::new(),
-        false => format!(".{}", record.scope.text_in(page)),
+    let dot = if record.scope.is_none() { "" } else { "." };
+    let name = format!("{}{dot}{}", record.name.to_string_in(page), record.scope.text_in(page));
+    let member = |it: &ReplicaMember| match it.owner == owner {
+        true => it.address.to_string(),
+        false => format!("{} (by {})", it.address, it.owner),
     };
-    let addresses: Vec<String> = addresses(owner, &record.addresses)
-        .iter()
-        .map(|(by, address)| match *by == owner {
-            true => address.to_string(),
-            false => format!("{address} (by {by})"),
-        })
-        .collect();
-    format!(
-        "  {:<19}  {:<14}  {:<9}  {origin:<7}  {owner:<15}  {:>8}  {}",
-        format!("{}{scope}", record.name.to_string_in(page)),
-        kind_name(&record.addresses),
-        state_name(record.state),
-        record.version,
-        addresses.join(" "),
-    )
+    let members = Vec::from_iter(members(owner, &record.addresses).iter().map(member)).join(" ");
+    let (kind, state) = (kind_name(&record.addresses), state_name(record.state));
+    let cells =
+        [&name, kind, state, origin, &owner.to_string(), &record.version.to_string(), &members];
+    format!("  {}", table_row(&[Left(19), Left(14), Left(9), Left(7), Left(15), Right(8)], &cells))
 }
 
-/// Returns `(owner, address)` for each address of a record. The owner is the server that accepted
-/// the registration.
-fn addresses(owner: Ipv4Addr, addresses: &ReplicaAddresses) -> Vec<(Ipv4Addr, Ipv4Addr)> {
-    match addresses {
+/// Returns the addresses of a record, each with the server that accepted its registration.
+fn members(owner: Ipv4Addr, addresses: &ReplicaAddresses) -> Vec<ReplicaMember> {
+    match *addresses {
         ReplicaAddresses::Unique(address) | ReplicaAddresses::NormalGroup(address) => {
-            vec![(owner, *address)]
+            vec![ReplicaMember { owner, address }]
         }
-        ReplicaAddresses::SpecialGroup(members) | ReplicaAddresses::Multihomed(members) => {
-            members.iter().map(|member| (member.owner, member.address)).collect()
+        ReplicaAddresses::SpecialGroup(ref all) | ReplicaAddresses::Multihomed(ref all) => {
+            all.to_vec()
         }
     }
 }
@@ -179,8 +165,7 @@ fn pulled_json(server: SocketAddrV4, map: &[OwnerRecord], records: Value) -> Val
 }
 
 fn record_json(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> Value {
-    let members = addresses(owner, &record.addresses);
-    let member = |(by, address): &(Ipv4Addr, Ipv4Addr)| json!({ "address": address.to_string(), "owner": by.to_string() });
+    let member = |it: &ReplicaMember| json!({ "address": it.address, "owner": it.owner });
     json!({
         "name": record.name.to_string_in(page),
         "scope": record.scope.text_in(page),
@@ -190,23 +175,23 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord, page: CodePage) -> Value
         "node_type": node_letter(record.node_type).to_string(),
         "owner": owner.to_string(),
         "version": record.version,
-        "addresses": members.iter().map(member).collect::<Vec<_>>(),
+        "addresses": Value::from_iter(members(owner, &record.addresses).iter().map(member)),
     })
 }
 
 /// Pulls the owner-version map and the records into a new database, which is removed if the pull
 /// fails.
 fn pull_into_database(
-    pulling: PullOptions,
+    options: PullOptions,
     path: &Path,
     format: ReplyFormat,
 ) -> Result<Exit, Exit> {
     ensure_new_database(path)?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
     let DatabaseCopy { map, records: count, .. } =
-        copy_database(pulling, path, &profile, |_| Ok(())).map_err(report_request_error)?;
+        copy_database(options, path, &profile, |_| Ok(())).map_err(report_request_error)?;
     let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
-    let mut object = pulled_json(pulling.server, &map, count.into());
+    let mut object = pulled_json(options.server, &map, count.into());
     object["store"] = json!(path.display().to_string());
     format.print(&text, &object)?;
     Ok(Exit::Success)

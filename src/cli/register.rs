@@ -99,23 +99,21 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     // A positive response does not prove that a record exists. The server drops addresses of a
     // multihomed name that do not answer its challenge, responds before checking when it is busy,
     // and stores no `<1D>` names.
-    let after = match claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok) {
-        true => transport.send(*server, &Request::Query, &subject).map_err(|exit| {
-            failure = failure.or(Some(exit));
-        }),
-        false => Err(()),
-    };
+    let any_positive = claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok);
+    let after =
+        any_positive.then(|| transport.send(*server, &Request::Query, &subject)).transpose();
+    let failure = failure.or(after.as_ref().err().copied());
+    let after = after.ok().flatten();
     let (mut text, mut objects, mut positive) = (String::new(), Vec::new(), true);
     for (address, reply) in &claims {
-        let kept = after.as_ref().ok().filter(|_| reply.rcode == Rcode::Ok);
+        let kept = after.as_ref().filter(|_| reply.rcode == Rcode::Ok);
         let kept = kept.map(|after| lists_address(after, *address));
         let result = match (reply.rcode, kept) {
             (Rcode::Ok, Some(true)) => {
                 let done = if arguments.refresh { "refreshed" } else { "registered" };
                 format!("{done}, {}", describe_ttl(reply.ttl))
             }
-            // RFC 1001 has no such names. WINS responds positively to satisfy the master browser of
-            // each subnet.
+            // WINS accepts every `<1D>` name, because each subnet has its own master browser.
             (Rcode::Ok, Some(false)) if subject.name.suffix() == Suffix::LOCAL_MASTER => {
                 "not registered: WINS says yes to <1D> names and keeps none, as each subnet has a \
                  master browser of its own"

@@ -4,8 +4,7 @@ use super::exit::{Exit, print, report_fatal};
 use super::files::{PathArgument, ensure_distinct, ensure_new_database};
 use clap::Args;
 use std::fs::File;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use winstorm_scenario::metrics::sweep::VERSION;
 use winstorm_serve::{Recording, ReplayReport, ReplayVerdict, replay};
@@ -45,7 +44,7 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let kept =
         arguments.store.as_deref().map_or(Ok(()), |path| save_database(path, &replayed.store));
     print(&describe_replay(&replayed))?;
-    kept.map_err(|error| report_fatal(&error))?;
+    kept.map_err(report_fatal)?;
     Ok(match replayed.verdict {
         ReplayVerdict::Same | ReplayVerdict::CutOff => Exit::Success,
         ReplayVerdict::Differs(_) | ReplayVerdict::OtherStore { .. } => Exit::NotDeterministic,

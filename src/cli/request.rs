@@ -82,7 +82,7 @@ pub(super) fn report_request_error(error: ClientError) -> Exit {
             noteln!("{what}");
             Exit::Failed
         }
-        ClientError::Failed(why) => report_fatal(&why),
+        ClientError::Failed(why) => report_fatal(why),
     }
 }
 
@@ -103,11 +103,14 @@ fn escape_invalid_utf8(typed: &[u8]) -> String {
 }
 
 /// Parses an IPv4 address with an optional port.
-pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, String> {
-    let address = text.parse::<Ipv4Addr>().map(|address| SocketAddrV4::new(address, 0));
-    address.or_else(|_| text.parse::<SocketAddrV4>()).map_err(|_| {
-        "write an IPv4 address, 10.0.0.5, or one with a port, 10.0.0.5:137".to_string()
-    })
+pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, &'static str> {
+    let address = text.parse().map(|address| SocketAddrV4::new(address, 0)).or(text.parse());
+    address.map_err(|_| "write an IPv4 address, 10.0.0.5, or one with a port, 10.0.0.5:137")
+}
+
+/// Parses the `--scope` option. Without the option, the scope is empty.
+pub(super) fn parse_scope(text: Option<&str>, page: CodePage) -> Result<ScopeId, NameError> {
+    text.map_or(Ok(ScopeId::none()), |text| ScopeId::parse_in(text, page))
 }
 
 /// Returns the local socket address: `from` if given, otherwise any address and port.
@@ -118,10 +121,9 @@ pub(super) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
 impl RequestArguments {
     /// Parses `name` and the `--scope` option in the code page given by `--code-page`.
     pub(super) fn parse_name(&self, name: &str) -> Result<RequestedName, Exit> {
-        let problem = |error: NameError| usage_error!("{error}");
-        let scope = self.scope.as_deref().map(|it| ScopeId::parse_in(it, self.code_page));
-        let scope = scope.transpose().map_err(problem)?.unwrap_or_default();
-        let name = NetbiosName::parse_in(name, self.code_page).map_err(problem)?;
+        let invalid = |error: NameError| usage_error!("{error}");
+        let scope = parse_scope(self.scope.as_deref(), self.code_page).map_err(invalid)?;
+        let name = NetbiosName::parse_in(name, self.code_page).map_err(invalid)?;
         Ok(RequestedName { name, text: name.to_string_in(self.code_page), scope })
     }
 
@@ -132,19 +134,19 @@ impl RequestArguments {
         request: &Request,
         subject: &RequestedName,
     ) -> Result<Reply, Exit> {
-        let asking = ClientOptions {
+        let options = ClientOptions {
             server: SocketAddrV4::new(server, self.port),
             from: local_address(self.from),
             timeout: self.timeout,
             tries: self.tries,
         };
-        send_request(&asking, request, &subject.name, &subject.scope).map_err(report_request_error)
+        send_request(&options, request, &subject.name, &subject.scope).map_err(report_request_error)
     }
 
     /// Prints the answer and returns the exit code for a positive or negative response.
     pub(super) fn show(&self, positive: bool, text: &str, object: &Value) -> Result<Exit, Exit> {
         self.format.print(text, object)?;
-        Ok(if positive { Exit::Success } else { Exit::Failed })
+        Ok(Exit::success_if(positive))
     }
 }
 

@@ -1,10 +1,8 @@
 //! `winstorm run`: runs one scenario with one seed, evaluates it and prints the result.
 
 use super::capture::CaptureFile;
-use super::exit::{
-    Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
-};
-use super::files::ensure_output_apart_from;
+use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
+use super::files::open_output;
 use super::run_selection::{RunSelection, parse_time_option};
 use super::signals::Signals;
 use super::trace::TraceFiles;
@@ -16,7 +14,7 @@ use winstorm_explore::{
     Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run,
     run_keeping_world, threads,
 };
-use winstorm_report::{Folder, SummaryExtras};
+use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{HostRef, Plan, Plugins, parse_moment};
 use winstorm_sim::World;
@@ -66,35 +64,27 @@ pub(super) enum SummaryFormat {
 
 pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
     let plan = arguments.chosen.load(plugins)?;
-    let until = arguments
-        .until
-        .as_deref()
-        .map(|text| parse_time_option("--until", text, &plan))
-        .transpose()?;
+    let until = arguments.until.as_deref().map(|text| parse_time_option("--until", text, &plan));
+    let until = until.transpose()?;
     let messages =
         arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
         return Err(usage_error!("--messages begins after --until has ended the run"));
     }
-    let asked = registry_hosts(&arguments.registry, &plan)?;
-    arguments
-        .out
-        .as_deref()
-        .map_or(Ok(()), |out| ensure_output_apart_from("--out", out, &plan.files))?;
-    let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
-    let folder = folder.map_err(|e| output_failure(&e))?;
+    let registries = registry_hosts(&arguments.registry, &plan)?;
+    let folder = open_output(arguments.out.as_deref(), &plan)?;
 
     let signals = Signals::listen();
     let name = arguments.chosen.name();
     #[expect(clippy::disallowed_types, reason = "how long the run took here, shown and never used")]
     let started = std::time::Instant::now();
     let mut exported = Vec::new();
-    let mut at_end = |world: &World| exported = exports(&plan, world, &asked);
+    let mut at_end = |world: &World| exported = exports(&plan, world, &registries);
     let out = |wanted: bool| folder.as_ref().filter(|_| wanted);
     let capture = out(arguments.pcap).map(|folder| CaptureFile::create(folder, &plan));
-    let capture = capture.transpose().map_err(|e| report_fatal(&e))?;
+    let capture = capture.transpose().map_err(report_fatal)?;
     let trace = out(arguments.trace).map(|folder| TraceFiles::create(folder, &plan));
-    let mut trace = trace.transpose().map_err(|e| report_fatal(&e))?;
+    let mut trace = trace.transpose().map_err(report_fatal)?;
     let end = until.map_or(plan.duration, |at| at.since(SimTime::ZERO));
     let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} to go");
     let mut progress = |at: SimTime| {
@@ -114,8 +104,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let (mut result, world) =
-        run_keeping_world(&name, &plan, options).map_err(|e| report_fatal(&e))?;
+    let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(report_fatal)?;
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
     if arguments.twice || result.first_failure().is_some() {
         drop(world);
@@ -130,17 +119,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let wall_s = Some(started.elapsed().as_secs_f64());
 
     let stopped = || signals.received().is_some();
-    let case = result
-        .first_failure()
-        .and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
+    let failure = result.first_failure();
+    let diagnosis = failure.and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
     // If the user interrupts the diagnosis, the result is still printed.
-    result.why = case.and_then(|case| case.why().ok());
+    result.why = diagnosis.and_then(|diagnosis| diagnosis.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().collect::<Result<_, _>>()?;
-        folder.replace(
-            &[winstorm_report::render_all(&result, Some(&plan), wall_s), exported].concat(),
-            pending,
-        )
+        folder.replace(&[render_all(&result, Some(&plan), wall_s), exported].concat(), pending)
     });
     // Print the result even if the output files could not be written.
     let files = written.as_ref().cloned().unwrap_or_default();
@@ -149,34 +134,30 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
         SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
     }
-    written.map_err(|e| report_fatal(&e))?;
-    if let Some(exit) = signals.received() {
-        return Ok(exit);
-    }
+    written.map_err(report_fatal)?;
+    signals.received().map_or(Ok(()), Err)?;
     if arguments.twice {
-        check_determinism(arguments, &name, &plan, until, &result)?;
+        check_determinism(arguments.chosen.seed, &name, &plan, until, &result)?;
     }
     Ok(result.verdict().into())
 }
 
 fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
-    let (from, until) = text
-        .split_once("..")
-        .ok_or_else(|| usage_error!("--messages {text}: write 09:00..09:30"))?;
+    let range = text.split_once("..");
+    let (from, until) =
+        range.ok_or_else(|| usage_error!("--messages {text}: write 09:00..09:30"))?;
     let from = parse_moment(from).map_err(|why| usage_error!("--messages {from}: {why}"))?;
     let until = parse_time_option("--messages", until, plan)?;
-    if from <= until {
-        Ok((from, until))
-    } else {
-        Err(usage_error!("--messages {text}: it runs backwards"))
+    if from > until {
+        return Err(usage_error!("--messages {text}: it runs backwards"));
     }
+    Ok((from, until))
 }
 
 /// Resolves the host names given with `--registry`.
 fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     let host = |name: &String| {
-        let place = plan.hosts.iter().position(|host| host.name == *name);
-        let why = match place.map(|place| HostRef(place as u32)) {
+        let why = match plan.host_refs().find(|&host| plan.name_of(host) == name) {
             None => "there is no such host",
             Some(host) if plan.has_registry(host) => return Ok(host),
             Some(_) => "nothing is installed there; give the host a `registry` or a `service`",
@@ -188,7 +169,7 @@ fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
 
 /// Repeats the run on one thread without tracing, and checks that the history is identical.
 fn check_determinism(
-    arguments: &RunArguments,
+    seed: Option<u64>,
     name: &str,
     plan: &Arc<Plan>,
     until: Option<SimTime>,
@@ -196,8 +177,8 @@ fn check_determinism(
 ) -> Result<(), Exit> {
     let end = SimTime::ZERO + first.sim_time;
     let until = until.or((first.sim_time < plan.duration).then_some(end));
-    let options = RunOptions { seed: arguments.chosen.seed, until, ..RunOptions::default() };
-    let second = run(name, plan, options).map_err(|e| report_fatal(&e))?;
+    let options = RunOptions { seed, until, ..RunOptions::default() };
+    let second = run(name, plan, options).map_err(report_fatal)?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
         noteln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
         return Ok(());
@@ -205,9 +186,7 @@ fn check_determinism(
     noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
-    match first_difference(name, plan, arguments.chosen.seed, until)
-        .map_err(|e| report_fatal(&e))?
-    {
+    match first_difference(name, plan, seed, until).map_err(report_fatal)? {
         Some(difference) => noteln!("{difference}"),
         None => noteln!("two further runs did not differ; actors that did: {actors}"),
     }

@@ -44,7 +44,7 @@ fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
     check_files(options)?;
     if let Some(target) = &options.salvage {
         let adopted = options.settings.adopt.then_some(options.settings.listen);
-        return rescue(&options.store, target, adopted);
+        return salvage_database(&options.store, target, adopted);
     }
     serve_exit_code(serve(options))
 }
@@ -53,7 +53,7 @@ fn serve_exit_code(served: Result<(), ServeError>) -> Result<Exit, Exit> {
     match served {
         Ok(()) => Ok(Exit::Success),
         Err(error) if error.is_usage_error() => Err(usage_error!("{error}")),
-        Err(error) => Err(report_fatal(&error)),
+        Err(error) => Err(report_fatal(error)),
     }
 }
 
@@ -66,9 +66,7 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     ];
     if let Some(backup) = &arguments.backup {
         let part = backup_temp_path(backup);
-        files.extend(
-            backup_generations(backup).map(|path| PathArgument::written("--backup", &path)),
-        );
+        files.extend(backup_generations(backup).map(|it| PathArgument::written("--backup", &it)));
         files.push(PathArgument::written("a part of --backup", &part));
     }
     files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));
@@ -89,10 +87,8 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
 }
 
 /// Copies the intact records of a damaged database to `target`. The original is not modified.
-fn rescue(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit, Exit> {
-    let at = |path: &Path, error: &dyn Display| {
-        report_fatal(&format_args!("{}: {error}", path.display()))
-    };
+fn salvage_database(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit, Exit> {
+    let at = |path: &Path, why: &dyn Display| report_fatal(format!("{}: {why}", path.display()));
     let file = StoreFile::open_existing(store).map_err(|error| at(store, &error))?;
     let beside = journal_path(store);
     let journal = StoreFile::read_or_empty(&beside).map_err(|error| at(&beside, &error))?;

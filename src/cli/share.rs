@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use winstorm_base::figures::pluralize;
 use winstorm_explore::{SweepOptions, on_threads, sweep_block};
 use winstorm_report::{
-    BlockClaim, RowWriter, ShareError, SharedSweep, SummaryExtras, path_argument, remove,
-    share_command, shell_line,
+    BlockClaim, RowWriter, ShareError, SharedSweep, SummaryExtras, command_line, path_argument,
+    remove, share_command,
 };
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -38,7 +38,7 @@ impl SharedSweepWorker<'_> {
     /// Runs blocks until none is left, then ensures that the results are written.
     pub(super) fn main(&self) -> Result<Exit, Exit> {
         let share = SharedSweep::join(self.dir, self.empty_sweep).map_err(share_failure)?;
-        let all = share.list().map_err(|e| report_fatal(&e))?.seeds_with(&self.options.seeds);
+        let all = share.list().map_err(report_fatal)?.seeds_with(&self.options.seeds);
         let seeds = (all.end() - all.start()).saturating_add(1);
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
             let (dir, from, until) = (self.dir.display(), all.start(), all.end());
@@ -46,17 +46,15 @@ impl SharedSweepWorker<'_> {
                 "--seeds: with those in {dir} they are {from}..{until}, more than {RUNS_MAX} runs"
             ));
         }
-        share.request_seeds(&self.options.seeds).map_err(|e| report_fatal(&e))?;
+        share.request_seeds(&self.options.seeds).map_err(report_fatal)?;
         for _ in 0..ROUNDS_MAX {
             self.work(&share)?;
             if self.merge(&share)? {
                 return Ok(Exit::Success);
             }
         }
-        Err(report_fatal(&format_args!(
-            "blocks in `{}` do not stay as they were written",
-            self.dir.display()
-        )))
+        let dir = self.dir.display();
+        Err(report_fatal(format_args!("blocks in `{dir}` do not stay as they were written")))
     }
 
     /// Claims and runs blocks, one per thread at a time.
@@ -67,7 +65,7 @@ impl SharedSweepWorker<'_> {
         let stopped = || self.signals.received().is_some() || failed.get().is_some();
         let blocks = || {
             while !stopped() {
-                let claim = share.claim(&self.options.seeds).map_err(|e| report_fatal(&e))?;
+                let claim = share.claim(&self.options.seeds).map_err(report_fatal)?;
                 let Some((claim, left)) = claim else { break };
                 bar.set_position(planned - left);
                 made.fetch_add(self.run(claim, &stopped)?, Ordering::Relaxed);
@@ -89,54 +87,54 @@ impl SharedSweepWorker<'_> {
     /// Executes the runs of the claimed block, stores their results, and returns the number of runs
     /// completed.
     fn run(&self, claim: BlockClaim<'_>, stopped: &(dyn Fn() -> bool + Sync)) -> Result<u64, Exit> {
-        let (block, outdone) = (claim.block, AtomicBool::new(false));
-        let stopped = || stopped() || outdone.load(Ordering::Relaxed);
+        let (block, superseded) = (claim.block, AtomicBool::new(false));
+        let stopped = || stopped() || superseded.load(Ordering::Relaxed);
         let options =
             SweepOptions { stopped: &stopped, seeds: self.options.seeds.clone(), ..*self.options };
         let (mut writer, mut rows) = (RowWriter::default(), Vec::new());
         let runs = (block.combination, block.from..=block.until);
         sweep_block(self.plan, &options, self.empty_sweep.clone(), runs, |sweep, faults| {
             rows.push(writer.row(sweep, faults));
-            outdone.fetch_or(claim.is_superseded(), Ordering::Relaxed);
+            superseded.fetch_or(claim.is_superseded(), Ordering::Relaxed);
         })
         .map_err(sweep_failure)?;
         // Store the rows even if another process finished first: it is cheap, and it exposes
         // machines that disagree.
-        claim.finish(&rows).map_err(|e| report_fatal(&e))?;
+        claim.finish(&rows).map_err(report_fatal)?;
         Ok(rows.len() as u64)
     }
 
     /// Merges the finished blocks and writes the sweep's result files, unless these are already up
     /// to date. Returns `false` if some runs are missing or damaged and must be executed first.
     fn merge(&self, share: &SharedSweep) -> Result<bool, Exit> {
-        let turn = share.lock_for_merge().map_err(|e| report_fatal(&e))?;
-        let list = share.list().map_err(|e| report_fatal(&e))?;
+        let guard = share.lock_for_merge().map_err(report_fatal)?;
+        let list = share.list().map_err(report_fatal)?;
         if !list.open(self.empty_sweep.combinations.len(), &self.options.seeds).is_empty() {
             return Ok(false);
         }
         // Avoid having many processes that finish together each read every row, unless they must
         // print it all.
-        if self.format == SummaryFormat::Text && turn.is_merged(&list, self.metrics) {
-            let chart = shell_line(&["winstorm".into(), "chart".into(), path_argument(self.dir)]);
+        if self.format == SummaryFormat::Text && guard.is_merged(&list, self.metrics) {
+            let chart = command_line("chart", &[path_argument(self.dir)]);
             noteln!("no block is left, and the results are written; `{chart}` shows them");
             return Ok(true);
         }
         let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
         for path in &damaged {
             noteln!("warning: `{}` is damaged, and is removed", path.display());
-            remove(path).map_err(|e| report_fatal(&e))?;
+            remove(path).map_err(report_fatal)?;
         }
         if !damaged.is_empty() {
             return Ok(false);
         }
         print_identical_settings(&sweep);
         let again = || share_command(&sweep, self.metrics, self.dir);
-        let completing = (sweep.missing() > 0).then(again).into_iter().collect();
-        let extras = SummaryExtras { resume_commands: completing, ..SummaryExtras::default() };
-        let folder = turn.folder().map_err(|e| output_failure(&e))?;
+        let resume_commands = (sweep.missing() > 0).then(again).into_iter().collect();
+        let extras = SummaryExtras { resume_commands, ..SummaryExtras::default() };
+        let folder = guard.folder().map_err(output_failure)?;
         write_and_show(&sweep, self.metrics, &folder, self.format, extras)?;
         drop(folder);
-        turn.mark_merged(&list, self.metrics).map_err(|e| report_fatal(&e))?;
+        guard.mark_merged(&list, self.metrics).map_err(report_fatal)?;
         Ok(true)
     }
 }
@@ -144,7 +142,7 @@ impl SharedSweepWorker<'_> {
 /// Prints why a shared folder cannot be used and returns the exit code.
 pub(super) fn share_failure(error: ShareError) -> Exit {
     match error {
-        ShareError::Output(error) => output_failure(&error),
+        ShareError::Output(error) => output_failure(error),
         ShareError::Other { .. } => usage_error!("{error}"),
         ShareError::Differs { .. } => not_deterministic(&error),
     }

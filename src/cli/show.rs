@@ -47,10 +47,8 @@ impl Tracer for FaultEnds {
 
 pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit, Exit> {
     let plan = arguments.chosen.load(plugins)?;
-    let at = arguments
-        .at
-        .as_deref()
-        .map_or(Ok(SimTime::ZERO + plan.duration), |text| parse_time_option("--at", text, &plan))?;
+    let at = arguments.at.as_deref().map(|text| parse_time_option("--at", text, &plan));
+    let at = at.transpose()?.unwrap_or(SimTime::ZERO + plan.duration);
     let mut hosts =
         arguments.host.iter().map(|name| host(name, &plan)).collect::<Result<Vec<_>, _>>()?;
     if hosts.is_empty() {
@@ -71,14 +69,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         at_end: Some(&mut at_end),
         ..RunOptions::default()
     };
-    let result = run(&arguments.chosen.name(), &plan, options).map_err(|e| report_fatal(&e))?;
+    let result = run(&arguments.chosen.name(), &plan, options).map_err(report_fatal)?;
     bar.finish_and_clear();
-    let lasting = result
-        .faults
-        .iter()
-        .zip(ends.0)
-        .filter(|(span, end)| span.until >= at.as_secs_f64() && *end != Some(at));
-    let faults: Vec<_> = lasting.map(|(span, _)| span).collect();
+    let spans = result.faults.iter().zip(ends.0);
+    let active = spans.filter(|(span, end)| span.until >= at.as_secs_f64() && *end != Some(at));
+    let faults: Vec<_> = active.map(|(span, _)| span).collect();
     match arguments.format {
         SummaryFormat::Text => {
             print_styled(&state_text(&result, &faults, &tables, arguments.full, style()))?

@@ -1,6 +1,6 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure.
 
-use super::exit::{Exit, print, progress_bar, report_fatal};
+use super::exit::{Exit, cannot_write, print, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
@@ -8,8 +8,9 @@ use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::SimDuration;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink, threads};
-use winstorm_report::{path_argument, shell_line};
+use winstorm_report::{command_line, path_argument};
 use winstorm_scenario::{Plugins, parse_interval};
+use winstorm_serve::folder_of;
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -64,12 +65,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     let text = relocate_scenario(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
     let seconds = began.elapsed().as_secs_f64();
     noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
-    noteln!(
-        "  from    {}\n  to      {}, in {} lines",
-        shrunk.before,
-        shrunk.after,
-        text.lines().count()
-    );
+    noteln!("  from    {}", shrunk.before);
+    noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
     noteln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
     shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
     shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
@@ -77,10 +74,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         None => print(&text)?,
         Some(file) => {
             fs::write(file, text).map_err(cannot_write(file))?;
-            noteln!(
-                "  again   {}",
-                shell_line(&["winstorm".into(), "run".into(), path_argument(file)])
-            );
+            noteln!("  again   {}", command_line("run", &[path_argument(file)]));
         }
     }
     Ok(failed.signals.received().unwrap_or(Exit::Success))
@@ -92,14 +86,6 @@ fn shrink_failure(error: &ShrinkError) -> Exit {
     }
     noteln!("{error}");
     Exit::Failed
-}
-
-fn cannot_write(file: &Path) -> impl Fn(io::Error) -> Exit {
-    move |error| report_fatal(&format_args!("cannot write {}: {error}", file.display()))
-}
-
-fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."))
 }
 
 /// Checks that no input file would be overwritten, and creates the output folders. Called before

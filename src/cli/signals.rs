@@ -35,10 +35,7 @@ impl Signals {
 
     /// Returns the exit code for the signal received, or `None` if there was no signal.
     pub(super) fn received(&self) -> Option<Exit> {
-        match (self.interrupted.load(Ordering::Relaxed), self.terminated.load(Ordering::Relaxed)) {
-            (true, _) => Some(Exit::Interrupted),
-            (false, true) => Some(Exit::Terminated),
-            (false, false) => None,
-        }
+        let terminated = self.terminated.load(Ordering::Relaxed).then_some(Exit::Terminated);
+        self.interrupted.load(Ordering::Relaxed).then_some(Exit::Interrupted).or(terminated)
     }
 }

@@ -4,11 +4,11 @@ use super::exit::Exit;
 use super::request::{RequestArguments, describe_rcode, name_parser, reply_json};
 use clap::Args;
 use serde_json::{Value, json};
-use std::fmt::Write;
 use std::net::Ipv4Addr;
+use winstorm_base::text::{Column::Left, table_row};
 use winstorm_serve::client::{Reply, Request, Status, node_letter};
-use winstorm_wire::name_service::{NameFlags, NodeStatusName};
-use winstorm_wire::{CodePage, Suffix};
+use winstorm_wire::CodePage;
+use winstorm_wire::name_service::NameFlags;
 
 #[derive(Args, Debug)]
 #[command(after_help = "Exit codes: 0 a name table, 1 a negative answer, 2 a mistake in usage, 4 \
@@ -34,34 +34,24 @@ pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {
         let text = format!("{machine}  {}\n", describe_rcode(reply.rcode));
         return transport.show(false, &text, &reply_json(name, *machine, &reply));
     };
-    transport.show(
-        true,
-        &table(*machine, status, transport.code_page),
-        &as_json(name, *machine, &reply, status, transport.code_page),
-    )
+    let object = as_json(name, *machine, &reply, status, transport.code_page);
+    transport.show(true, &table(*machine, status, transport.code_page), &object)
 }
 
 fn table(machine: Ipv4Addr, status: &Status, page: CodePage) -> String {
     let mut text = format!("names of {machine}\n");
     for entry in &status.names {
         let what = status_labels(entry.flags).join(", ");
-        let node = node_letter(entry.flags.node_type());
-        // The suffix gets its own column so that the names line up.
-        let (base, Suffix(suffix)) = (entry.name.text_in(page), entry.name.suffix());
-        let _ =
-            writeln!(text, "  {base:<15} <{suffix:02X}>  {:<6}  {node} node  {what}", kind(entry));
+        let kind = if entry.flags.is_group() { "group" } else { "unique" };
+        let node = format!("{} node", node_letter(entry.flags.node_type()));
+        // Pad the name, so that the suffixes line up.
+        let name = format!("{:<15} <{:02X}>", entry.name.text_in(page), entry.name.suffix().0);
+        text += &format!("  {}\n", table_row(&[Left(20), Left(6)], &[&name, kind, &node, &what]));
     }
     match &status.statistics {
-        Some(statistics) => {
-            let _ = writeln!(text, "MAC address {}", mac(&statistics.unit_id));
-        }
-        None => text.push_str("no MAC address: the answer is cut short\n"),
+        Some(statistics) => text + &format!("MAC address {}\n", mac(&statistics.unit_id)),
+        None => text + "no MAC address: the answer is cut short\n",
     }
-    text
-}
-
-fn kind(entry: &NodeStatusName) -> &'static str {
-    if entry.flags.is_group() { "group" } else { "unique" }
 }
 
 /// Returns the status of a name in the terms of `nbtstat`, followed by its other flags.

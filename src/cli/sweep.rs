@@ -97,7 +97,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let (budget, shard) = (arguments.budget, arguments.shard);
     ensure_known_metrics(plugins, &arguments.measure)?;
     if let Some(set) = seed_override(&arguments.set) {
-        return Err(invalid_option("--set", set, "the seeds of a sweep are those of --seeds"));
+        return Err(usage_error!("--set {set}: the seeds of a sweep are those of --seeds"));
     }
     let plan = load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary)
         .map_err(report_invalid_input)?;
@@ -106,10 +106,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let name = arguments.file.display().to_string();
     let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
-    #[expect(
-        clippy::disallowed_types,
-        reason = "it decides how many runs there are, and nothing in one"
-    )]
+    #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
     let is_spent =
         || budget.is_some_and(|budget| started.elapsed().as_nanos() >= budget.nanos().into());
@@ -137,7 +134,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
     let out = arguments.out.clone().unwrap_or_else(named);
     ensure_output_apart_from("--out", &out, &plan.plan.files)?;
-    let folder = Folder::open(&out).map_err(|e| output_failure(&e))?;
+    let folder = Folder::open(&out).map_err(output_failure)?;
     let mut begun = begin_sweep(&plan, &options).map_err(sweep_failure)?;
     let mut rows = RowLog::resume(&folder, &mut begun)?;
     let template = match budget {
@@ -194,7 +191,7 @@ fn run_logged(
     let swept = swept.map_err(sweep_failure)?;
     if let Err(error) = kept {
         noteln!("what was written is kept: the same command goes on with it");
-        return Err(report_fatal(&error));
+        return Err(report_fatal(error));
     }
     Ok(swept)
 }
@@ -206,7 +203,7 @@ fn has_just_failed(sweep: &Sweep) -> bool {
 pub(super) fn sweep_failure(error: SweepError) -> Exit {
     match error {
         SweepError::Changed(errors) => report_invalid_input(errors),
-        SweepError::Build(why) => report_fatal(&why),
+        SweepError::Build(why) => report_fatal(why),
     }
 }
 
@@ -224,9 +221,9 @@ impl RowLog {
         let head = RowWriter::header(sweep);
         for path in folder.unfinished() {
             let text = std::fs::read_to_string(path);
-            let text = text.map_err(|e| report_fatal(&OutputError::other("read", path, &e)))?;
+            let text = text.map_err(|e| report_fatal(OutputError::other("read", path, &e)))?;
             resume_rows(sweep, &head, &text, folder.path())
-                .map_err(|why| output_failure(&folder.refused(&why)))?;
+                .map_err(|why| output_failure(folder.refused(&why)))?;
         }
         sweep.rows.sort_by_key(|row| (row.combination, row.seed));
         sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
@@ -234,9 +231,9 @@ impl RowLog {
             let planned = pluralize(sweep.planned(), "run");
             noteln!("goes on after {} of {planned}", sweep.rows.len());
         }
-        let (path, file) = folder.create_rows().map_err(|e| report_fatal(&e))?;
+        let (path, file) = folder.create_rows().map_err(report_fatal)?;
         let mut rows = RowLog { path, file, writer: RowWriter::default() };
-        rows.append(&head).map(|()| rows).map_err(|e| report_fatal(&e))
+        rows.append(&head).map(|()| rows).map_err(report_fatal)
     }
 
     /// Appends the latest row of `sweep`.
@@ -246,15 +243,14 @@ impl RowLog {
     }
 
     fn append(&mut self, line: &str) -> Result<(), OutputError> {
-        self.file
-            .write_all(line.as_bytes())
-            .map_err(|e| OutputError::other("write", &self.path, &e))
+        let written = self.file.write_all(line.as_bytes());
+        written.map_err(|e| OutputError::other("write", &self.path, &e))
     }
 
     /// Removes the row files once the sweep's tables have been written.
     fn remove(self, folder: &Folder) -> Result<(), Exit> {
         for path in folder.unfinished().iter().chain([&self.path]) {
-            winstorm_report::remove(path).map_err(|e| report_fatal(&e))?;
+            winstorm_report::remove(path).map_err(report_fatal)?;
         }
         Ok(())
     }
@@ -274,16 +270,12 @@ pub(super) fn write_and_show(
     let files = winstorm_report::sweep_files(sweep, metrics, &extras.resume_commands);
     // Print the summary even if the files could not be written.
     let written = folder.replace(&files, Vec::new());
-    let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
+    let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
     match format {
         SummaryFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
-        SummaryFormat::Text => print_styled(&winstorm_report::sweep_text(
-            sweep,
-            &SummaryExtras { files, ..extras },
-            style(),
-        ))?,
+        SummaryFormat::Text => print_styled(&winstorm_report::sweep_text(sweep, &extras, style()))?,
     }
-    unkept.map_or(Ok(()), |error| Err(report_fatal(&error)))
+    written.map(drop).map_err(report_fatal)
 }
 
 /// Prints a note for each setting whose runs had exactly the same history as those of another
@@ -302,20 +294,12 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
     }
 }
 
-/// Prints why an option's value is invalid and returns the exit code.
-pub(super) fn invalid_option(option: &str, text: &str, why: &str) -> Exit {
-    usage_error!("{option} {text}: {why}")
-}
-
 fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     let number = |text: &str| {
         let number = text.trim().parse::<u64>();
         number.map_err(|_| format!("`{}` is no seed; write 1..1000, or one seed", text.trim()))
     };
-    let Some((from, until)) = text.split_once("..") else {
-        let seed = number(text)?;
-        return Ok(seed..=seed);
-    };
+    let (from, until) = text.split_once("..").unwrap_or((text, text));
     let (from, until) = (number(from)?, number(until.strip_prefix('=').unwrap_or(until))?);
     if from > until {
         return Err(format!("the range runs backwards; did you mean {until}..{from}?"));
@@ -338,15 +322,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeds_and_parts_are_read_with_both_ends() {
+    fn seed_ranges_and_shards_include_both_ends() {
         assert_eq!(parse_seeds("3..7"), Ok(3..=7));
         assert_eq!(parse_seeds("9"), Ok(9..=9));
         assert!(parse_seeds("7..3").unwrap_err().contains("3..7"));
-        assert!(
-            parse_seeds("1..many").is_err()
-                && parse_seeds("..").is_err()
-                && parse_seeds("-1..4").is_err()
-        );
+        for bad in ["1..many", "..", "-1..4"] {
+            assert!(parse_seeds(bad).is_err(), "{bad} passed");
+        }
         assert_eq!(parse_shard("2/5"), Ok((2, 5)));
         for bad in ["0/5", "6/5", "2", "a/b", "1/0", "1/999999"] {
             assert!(parse_shard(bad).is_err(), "{bad} passed");

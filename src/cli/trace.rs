@@ -3,8 +3,7 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use winstorm_base::{ActorId, SimTime};
 use winstorm_explore::{TraceLine, Tracer, describe_packet};
 use winstorm_report::{Folder, OutputError, PendingFile, PerfettoWriter};
@@ -60,8 +59,7 @@ impl<'a> TraceFiles<'a> {
     fn write(&mut self, line: &TraceLine<'_>) -> io::Result<()> {
         let (event, name) =
             (&line.dispatched.event, |actor: ActorId| &self.actors[actor.0 as usize]);
-        let (mut takes, mut sends, mut loses, mut incidents) =
-            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let [mut takes, mut sends, mut loses, mut incidents] = [const { Vec::new() }; 4];
         for mark in line.packet_events {
             match *mark {
                 PacketEvent::Taken { message, by } => {
@@ -69,27 +67,28 @@ impl<'a> TraceFiles<'a> {
                     takes.push(json!({ "message": message, "by": name(by) }));
                 }
                 PacketEvent::Sent { message, by, to, ref header, ref payload } => {
-                    let words = describe_packet(self.plan, header, payload);
-                    self.perfetto.sent(event.time, message, by, &words)?;
+                    let packet = describe_packet(self.plan, header, payload);
+                    self.perfetto.sent(event.time, message, by, &packet)?;
                     sends.push(json!({
                         "message": message, "by": name(by), "to": to.map(name), "bytes": payload.len(),
                         "source": header.source, "destination": header.destination,
-                        "label": words.label, "says": words.description, "about": words.about,
-                        "transaction": words.transaction.map(|key| format!("{key:016x}")),
+                        "label": packet.label, "says": packet.description, "about": packet.about,
+                        "transaction": packet.transaction.map(|key| format!("{key:016x}")),
                     }));
                 }
                 PacketEvent::Lost { message, cause, missed_by } => {
                     self.perfetto.lost(event.time, message, cause)?;
                     let (cause, missed_by) = (cause.to_string(), missed_by.map(name));
-                    loses.push(
-                        json!({ "message": message, "cause": cause, "missed_by": missed_by }),
-                    );
+                    let loss =
+                        json!({ "message": message, "cause": cause, "missed_by": missed_by });
+                    loses.push(loss);
                 }
             }
         }
         for it in line.incidents {
             self.perfetto.incident(it)?;
-            incidents.push(json!({ "by": name(it.actor), "kind": it.kind, "says": it.description, "about": it.about }));
+            let (by, says) = (name(it.actor), &it.description);
+            incidents.push(json!({ "by": by, "kind": it.kind, "says": says, "about": it.about }));
         }
         let (kind, index) = kind_of(event.payload);
         let line = EventJson {
@@ -113,12 +112,8 @@ impl<'a> TraceFiles<'a> {
     /// Finishes both traces. The files get their final names when the caller commits them.
     pub(super) fn finish(mut self, faults: &[FaultSpan]) -> [Result<PendingFile, OutputError>; 2] {
         let ended = self.perfetto.finish(faults).err();
-        [(self.events, self.failed), (self.perfetto.into_inner(), ended)].map(|(file, failed)| {
-            match failed {
-                Some(error) => Err(file.error(error)),
-                None => Ok(file),
-            }
-        })
+        [(self.events, self.failed), (self.perfetto.into_inner(), ended)]
+            .map(|(file, failed)| failed.map(|error| file.error(error)).map_or(Ok(file), Err))
     }
 }
 

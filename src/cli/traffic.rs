@@ -2,8 +2,7 @@
 
 use super::exit::{Exit, progress_bar, report_fatal};
 use std::fs::File;
-use std::io;
-use std::io::{BufRead, BufReader, ErrorKind};
+use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use winstorm_import::traffic::{
     CaptureReadError, CaptureSummary, SeenTraffic, TrafficDigest, has_capture_magic,
@@ -39,10 +38,8 @@ pub(super) fn read(
             recorded = read_recording(path, &mut digest)?;
             continue;
         }
-        let bar = progress_bar(
-            path.metadata().map_or(0, |it| it.len()),
-            "{wide_bar} {bytes} of {total_bytes}",
-        );
+        let len = path.metadata().map_or(0, |it| it.len());
+        let bar = progress_bar(len, "{wide_bar} {bytes} of {total_bytes}");
         let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
         bar.finish_and_clear();
         read.map_err(|error| match error {
@@ -84,6 +81,6 @@ fn read_failure(path: &Path, error: &io::Error) -> Exit {
     if error.kind() == ErrorKind::NotFound || path.is_dir() {
         usage_error!("{text}")
     } else {
-        report_fatal(&text)
+        report_fatal(text)
     }
 }

@@ -1,15 +1,13 @@
 //! `winstorm when`: finds the time from which a failure was inevitable.
 
-use super::exit::{
-    Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
-};
+use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use super::failure_selection::{CODES, FailureSelection};
-use super::files::ensure_output_apart_from;
+use super::files::open_output;
 use super::run::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
 use winstorm_explore::threads;
-use winstorm_report::{Folder, when_files, when_json, when_text};
+use winstorm_report::{when_files, when_json, when_text};
 use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
@@ -33,16 +31,15 @@ pub(super) struct WhenArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
-    let out = arguments.out.as_deref();
-    out.map_or(Ok(()), |out| ensure_output_apart_from("--out", out, &failed.plan.files))?;
-    let folder = out.map(Folder::open_finished).transpose().map_err(|e| output_failure(&e))?;
+    let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
     let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} moments, {eta} to go");
     let progress = |done: usize, all: usize| {
         bar.set_length(all as u64);
         bar.set_position(done as u64);
     };
-    let curve = failed
-        .diagnose(|case| case.when((arguments.moments, arguments.tries), threads(), progress));
+    let curve = failed.diagnose(|diagnosis| {
+        diagnosis.when((arguments.moments, arguments.tries), threads(), progress)
+    });
     bar.finish_and_clear();
     let curve = curve?;
     match arguments.format {
@@ -50,10 +47,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit,
         SummaryFormat::Json => print_json(&when_json(&failed.result, &curve))?,
     }
     if let Some(folder) = folder {
-        let files = folder
-            .replace(&when_files(&failed.result, &curve), Vec::new())
-            .map_err(|e| report_fatal(&e))?;
-        files.iter().for_each(|file| noteln!("written: {}", file.display()));
+        let files = folder.replace(&when_files(&failed.result, &curve), Vec::new());
+        files.map_err(report_fatal)?.iter().for_each(|file| noteln!("written: {}", file.display()));
     }
-    Ok(if curve.step().is_some() { Exit::Success } else { Exit::Failed })
+    Ok(Exit::success_if(curve.step().is_some()))
 }

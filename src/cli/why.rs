@@ -22,7 +22,7 @@ pub(super) struct WhyArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &WhyArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
-    let why = failed.diagnose(|case| case.why())?;
+    let why = failed.diagnose(|diagnosis| diagnosis.why())?;
     match arguments.format {
         SummaryFormat::Text => {
             print_styled(&why_text(&failed.result, &why, arguments.full, style()))?

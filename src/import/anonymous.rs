@@ -24,12 +24,12 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 /// are kept.
 pub fn anonymize(exports: &mut [Export], page: CodePage) {
     let (addresses, files) = Default::default();
-    let mut masks =
+    let mut anonymizer =
         Anonymizer { is_learning: true, names: Pseudonyms::new(page), addresses, files };
-    exports.iter_mut().for_each(|export| export.hide(&mut masks));
-    masks.addresses.settle();
-    masks.is_learning = false;
-    exports.iter_mut().for_each(|export| export.hide(&mut masks));
+    exports.iter_mut().for_each(|export| export.hide(&mut anonymizer));
+    anonymizer.addresses.settle();
+    anonymizer.is_learning = false;
+    exports.iter_mut().for_each(|export| export.hide(&mut anonymizer));
 }
 
 struct Anonymizer {
@@ -43,23 +43,23 @@ struct Anonymizer {
 
 /// Data that could identify the network.
 trait Anonymize {
-    fn hide(&mut self, masks: &mut Anonymizer);
+    fn hide(&mut self, anonymizer: &mut Anonymizer);
 }
 
 /// Implements `Anonymize` for structs. For each struct, the fields listed before the semicolon are
 /// anonymized, and those after it are left unchanged.
-macro_rules! telltale {
+macro_rules! impl_anonymize {
     ($($type:ident { $($hidden:ident)* ; $($kept:ident)* })*) => {$(
         impl Anonymize for $type {
-            fn hide(&mut self, masks: &mut Anonymizer) {
+            fn hide(&mut self, anonymizer: &mut Anonymizer) {
                 let $type { $($hidden,)* $($kept: _,)* } = self;
-                $($hidden.hide(masks);)*
+                $($hidden.hide(anonymizer);)*
             }
         }
     )*};
 }
 
-telltale! {
+impl_anonymize! {
     Export {
         file database_of records servers dhcp lmhosts zones clients lookups answers warnings;
         format code_page
@@ -83,21 +83,21 @@ telltale! {
 }
 
 impl Anonymize for String {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        match masks.is_learning {
-            true => masks.names.learn(self),
-            false => *self = masks.names.of(self),
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        match anonymizer.is_learning {
+            true => anonymizer.names.learn(self),
+            false => *self = anonymizer.names.of(self),
         }
     }
 }
 
 /// Anonymizes the bytes that are letters or digits in the code page, and keeps all others.
 impl Anonymize for [u8] {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        let page = masks.names.page;
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        let page = anonymizer.names.page;
         let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
         let mut text: String = self.iter().map(letter).collect();
-        text.hide(masks);
+        text.hide(anonymizer);
         for (byte, letter) in self.iter_mut().zip(text.chars()) {
             *byte = page.encode(letter).filter(|_| letter.is_alphanumeric()).unwrap_or(*byte);
         }
@@ -105,9 +105,9 @@ impl Anonymize for [u8] {
 }
 
 impl Anonymize for NetbiosName {
-    fn hide(&mut self, masks: &mut Anonymizer) {
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
         let mut bytes = *self.as_bytes();
-        bytes[..15].hide(masks);
+        bytes[..15].hide(anonymizer);
         *self = NetbiosName::from_bytes(bytes);
     }
 }
@@ -117,47 +117,47 @@ impl Anonymize for bool {
 }
 
 impl Anonymize for ScopeId {
-    fn hide(&mut self, masks: &mut Anonymizer) {
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
         let mut bytes = self.as_bytes().to_vec();
-        bytes[..].hide(masks);
+        bytes[..].hide(anonymizer);
         *self = ScopeId::new(&bytes).or_else(|_| ScopeId::replicated(&bytes)).unwrap_or_default();
     }
 }
 
 impl Anonymize for Ipv4Addr {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        match masks.is_learning {
-            true => masks.addresses.learn(*self, 32),
-            false => *self = masks.addresses.of(*self),
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        match anonymizer.is_learning {
+            true => anonymizer.addresses.learn(*self, 32),
+            false => *self = anonymizer.addresses.of(*self),
         }
     }
 }
 
 impl Anonymize for Prefix {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        if masks.is_learning {
-            return masks.addresses.learn(self.network(), self.bits());
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        if anonymizer.is_learning {
+            return anonymizer.addresses.learn(self.network(), self.bits());
         }
-        let moved = Prefix::new(masks.addresses.of(self.network()), self.bits());
+        let moved = Prefix::new(anonymizer.addresses.of(self.network()), self.bits());
         *self = moved.expect("it has the bits of a prefix");
     }
 }
 
 /// Anonymizes a file name.
 impl Anonymize for Arc<str> {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        if !masks.is_learning {
-            let number = masks.files.len() + 1;
-            let known = masks.files.entry(self.clone());
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        if !anonymizer.is_learning {
+            let number = anonymizer.files.len() + 1;
+            let known = anonymizer.files.entry(self.clone());
             *self = known.or_insert_with(|| format!("source-{number}").into()).clone();
         }
     }
 }
 
 impl Anonymize for ExportWarning {
-    fn hide(&mut self, masks: &mut Anonymizer) {
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
         let ExportWarning { at, text, kind: _, why: _ } = self;
-        at.hide(masks);
+        at.hide(anonymizer);
         let shape = |letter: char| match letter {
             '0'..='9' => '0',
             _ if letter == ' ' || letter.is_ascii_punctuation() => letter,
@@ -168,43 +168,43 @@ impl Anonymize for ExportWarning {
 }
 
 impl Anonymize for MachineRef {
-    fn hide(&mut self, masks: &mut Anonymizer) {
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
         match self {
-            MachineRef::Address(address) => address.hide(masks),
-            MachineRef::Name(name) => name.hide(masks),
+            MachineRef::Address(address) => address.hide(anonymizer),
+            MachineRef::Name(name) => name.hide(anonymizer),
         }
     }
 }
 
 impl Anonymize for BTreeMap<&'static str, (Citation, SettingValue)> {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        self.values_mut().for_each(|(at, _)| at.hide(masks));
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        self.values_mut().for_each(|(at, _)| at.hide(anonymizer));
     }
 }
 
 impl<T: Anonymize> Anonymize for Option<T> {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        self.iter_mut().for_each(|one| one.hide(masks));
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        self.iter_mut().for_each(|one| one.hide(anonymizer));
     }
 }
 
 impl<T: Anonymize> Anonymize for Vec<T> {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        self.iter_mut().for_each(|one| one.hide(masks));
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        self.iter_mut().for_each(|one| one.hide(anonymizer));
     }
 }
 
 impl<A: Anonymize, B: Anonymize> Anonymize for (A, B) {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        self.0.hide(masks);
-        self.1.hide(masks);
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        self.0.hide(anonymizer);
+        self.1.hide(anonymizer);
     }
 }
 
 impl<A: Anonymize, B: Anonymize, C: Anonymize> Anonymize for (A, B, C) {
-    fn hide(&mut self, masks: &mut Anonymizer) {
-        self.0.hide(masks);
-        self.1.hide(masks);
-        self.2.hide(masks);
+    fn hide(&mut self, anonymizer: &mut Anonymizer) {
+        self.0.hide(anonymizer);
+        self.1.hide(anonymizer);
+        self.2.hide(anonymizer);
     }
 }

@@ -346,15 +346,9 @@ impl Export {
 
     /// Returns `true` if the export holds no facts about a network.
     pub fn is_empty(&self) -> bool {
-        let counts = [
-            self.records.len(),
-            self.servers.len(),
-            self.dhcp.len(),
-            self.lmhosts.len(),
-            self.zones.len(),
-            self.clients.len(),
-        ];
-        self.database_of.is_none() && counts.iter().all(|&count| count == 0)
+        let has_wins = self.database_of.is_some() || self.records.len() + self.servers.len() > 0;
+        !has_wins
+            && self.dhcp.len() + self.lmhosts.len() + self.zones.len() + self.clients.len() == 0
     }
 }
 
@@ -404,6 +398,20 @@ impl ScopeFact {
     pub fn new(at: Citation, subnet: Prefix) -> ScopeFact {
         let (ranges, excluded, options) = Default::default();
         ScopeFact { at, subnet, name: None, active: true, ranges, excluded, options }
+    }
+}
+
+impl WinsLookupFact {
+    /// Creates a record that does not state its timeout and cache time.
+    pub(crate) fn new(at: Citation, servers: Vec<Ipv4Addr>) -> WinsLookupFact {
+        WinsLookupFact { at, servers, timeout: None, cache: None }
+    }
+}
+
+impl ClientFact {
+    /// Creates the facts about a host of which only the address is known.
+    pub(crate) fn new(at: Citation, address: Ipv4Addr) -> ClientFact {
+        ClientFact { at, addresses: vec![(address, None)], ..ClientFact::default() }
     }
 }
 

@@ -25,14 +25,8 @@ impl Export {
         for wire in replicas {
             let Some(record) = from_wire(wire, Owner(Ipv4Addr::UNSPECIFIED), &profile, WallTime(0))
             else {
-                let (kind, why) =
-                    (ExportWarningKind::NotUnderstood, "a record in the reserved state");
-                self.warnings.push(ExportWarning {
-                    at: at.clone(),
-                    kind,
-                    why,
-                    text: wire.name.to_string(),
-                });
+                let why = "a record in the reserved state";
+                self.warn_about(ExportWarningKind::NotUnderstood, why, wire.name.to_string());
                 continue;
             };
             let addresses = record.members.as_slice().iter().map(|member| member.address);
@@ -55,12 +49,7 @@ impl Export {
     pub fn warn_if_no_statics(&mut self) {
         if !self.records.iter().any(|record| record.is_static) {
             let why = "no static records came; Windows gives them to configured partners only";
-            self.warnings.push(ExportWarning {
-                at: self.cite_file(),
-                kind: ExportWarningKind::Warning,
-                why,
-                text: String::new(),
-            });
+            self.warn_about(ExportWarningKind::Warning, why, String::new());
         }
     }
 
@@ -69,12 +58,9 @@ impl Export {
     /// There is one export for each capture file, and one more for each WINS server whose
     /// replicated records appear in a file.
     pub fn from_traffic(seen: &SeenTraffic, code_page: CodePage) -> Vec<Export> {
-        let empty = |file: &str| Export {
-            file: file.into(),
-            format: Export::CAPTURE,
-            code_page,
-            ..Export::default()
-        };
+        let format = Export::CAPTURE;
+        let empty =
+            |file: &str| Export { file: file.into(), format, code_page, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
         // Skip link-local addresses: a host that was briefly without a lease also appears under its
         // real address.
@@ -102,22 +88,21 @@ impl Export {
         Citation { file: self.file.clone(), line: 0 }
     }
 
+    /// Adds a warning about `text`, which is a name or an address, or empty for the whole export.
+    fn warn_about(&mut self, kind: ExportWarningKind, why: &'static str, text: String) {
+        self.warnings.push(ExportWarning { at: self.cite_file(), kind, why, text });
+    }
+
     fn add_seen_host(&mut self, seen: &SeenTraffic, address: Ipv4Addr, host: &SeenHost) {
         let asks = self.add_questions(seen, address, host);
-        let by_mask = host
-            .lease
-            .as_ref()
-            .and_then(|it| Prefix::new(address, it.mask?.to_bits().leading_ones() as u8));
+        let mask = host.lease.as_ref().and_then(|lease| lease.mask);
+        let by_mask = mask.and_then(|it| Prefix::new(address, it.to_bits().leading_ones() as u8));
         let lease = host.lease.as_deref().filter(|lease| lease.lease_time.is_some());
         if let (Some(lease), Some(subnet)) = (lease, by_mask) {
             self.add_lease(lease, subnet);
         }
-        if !asks
-            && host.broadcasts == 0
-            && host.names.is_empty()
-            && host.wins_servers.is_empty()
-            && lease.is_none()
-        {
+        let uses_netbios = host.broadcasts > 0 || !host.names.is_empty();
+        if !asks && !uses_netbios && host.wins_servers.is_empty() && lease.is_none() {
             return;
         }
         let is_person = |name: &NetbiosName| {
@@ -137,7 +122,7 @@ impl Export {
             names.entry(how.address).or_default().push((*name, how.is_group));
         }
         let own = names.remove(&address).unwrap_or_default();
-        let reported = host.lease.as_deref().map(options_of).unwrap_or_default();
+        let leased = host.lease.as_deref().map(options_of).unwrap_or_default();
         let wins = non_empty(&host.wins_servers);
         let options = OptionFacts {
             wins: wins.clone(),
@@ -150,20 +135,14 @@ impl Export {
         };
         let is_own =
             |name: &NetbiosName| !names.values().flatten().any(|(it, _)| it.base() == name.base());
+        let subnet = by_mask.or_else(|| by_broadcast(address, host.broadcast_address?));
         self.clients.push(ClientFact {
             at: self.cite_file(),
             name: host.computer().filter(is_own).map(|name| name.text_in(self.code_page)),
-            addresses: vec![(
-                address,
-                by_mask.or_else(|| by_broadcast(address, host.broadcast_address?)),
-            )],
+            addresses: vec![(address, subnet)],
             by_dhcp: lease.map(|_| true),
-            options: options.or(&reported),
-            search: if host.dns_suffixes.len() > 1 {
-                host.dns_suffixes.clone()
-            } else {
-                Vec::new()
-            },
+            options: options.or(&leased),
+            search: Some(host.dns_suffixes.clone()).filter(|it| it.len() > 1).unwrap_or_default(),
             server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
             names: own,
@@ -172,14 +151,8 @@ impl Export {
         // Add the hosts on whose behalf this one registered names.
         for (address, names) in names {
             let options = OptionFacts { wins: wins.clone(), ..OptionFacts::default() };
-            let addresses = vec![(address, None)];
-            self.clients.push(ClientFact {
-                at: self.cite_file(),
-                addresses,
-                names,
-                options,
-                ..ClientFact::default()
-            });
+            let host = ClientFact::new(self.cite_file(), address);
+            self.clients.push(ClientFact { names, options, ..host });
         }
     }
 
@@ -187,33 +160,21 @@ impl Export {
     /// noise. Returns `true` if any lookup was added.
     fn add_questions(&mut self, seen: &SeenTraffic, client: Ipv4Addr, host: &SeenHost) -> bool {
         let before = self.lookups.len();
-        let [first, last] = [0, u8::MAX].map(|byte| (client, NetbiosName::from_bytes([byte; 16])));
-        for (&(_, name), asked) in
-            seen.questions.range(first..=last).filter(|(_, it)| it.noise.is_none())
-        {
-            let ways = [
-                (&asked.wins, asked.wins.from),
-                (&asked.broadcast, None),
-                (&asked.llmnr, None),
-                (&asked.mdns, None),
-            ];
-            if let Some((way, owner)) = ways.into_iter().find(|(way, _)| way.is_found()) {
-                let addresses =
-                    Vec::from_iter(way.addresses.iter().copied().filter(|&it| is_host_address(it)));
+        for (name, asked) in seen.questions_of(client).filter(|(_, it)| it.noise.is_none()) {
+            let methods = [&asked.wins, &asked.broadcast, &asked.llmnr, &asked.mdns];
+            if let Some(answers) = methods.into_iter().find(|it| it.is_found()) {
+                let addresses = Vec::from_iter(
+                    answers.addresses.iter().copied().filter(|&it| is_host_address(it)),
+                );
                 let kind = match addresses.len() {
                     0 => NameKind::Group,
                     _ if name.suffix() == Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,
                     1 => NameKind::Unique,
                     _ => NameKind::Multihomed,
                 };
-                let scope = host.scope.clone();
-                self.answers.push(RecordFact {
-                    kind,
-                    addresses,
-                    owner,
-                    scope,
-                    ..RecordFact::new(self.cite_file(), name)
-                });
+                let owner = asked.wins.from.filter(|_| asked.wins.is_found());
+                let (scope, record) = (host.scope.clone(), RecordFact::new(self.cite_file(), name));
+                self.answers.push(RecordFact { kind, addresses, owner, scope, ..record });
             }
             if asked.packets() > 0 || asked.is_found() {
                 self.lookups.push(LookupFact {
@@ -241,12 +202,10 @@ impl Export {
         match self.dhcp.iter_mut().find(|known| known.server == server) {
             Some(known) if known.scopes.iter().any(|it| it.subnet == subnet) => {}
             Some(known) => known.scopes.push(scope),
-            None => self.dhcp.push(DhcpServerFact {
-                at,
-                server,
-                scopes: vec![scope],
-                ..DhcpServerFact::default()
-            }),
+            None => {
+                let scopes = vec![scope];
+                self.dhcp.push(DhcpServerFact { at, server, scopes, ..Default::default() })
+            }
         }
     }
 
@@ -256,29 +215,19 @@ impl Export {
             seen.partners.range((address, Ipv4Addr::UNSPECIFIED)..=(address, Ipv4Addr::BROADCAST));
         let partners = sources.map(|(&(_, from), how)| {
             let seconds = how.pull_interval.map(|it| (it + SimDuration::from_millis(500)).secs());
-            let interval = seconds
-                .filter(|&it| it > 0)
-                .map(|it| ("interval", SettingValue::Time(SimDuration::from_secs(it))));
-            PartnerFact {
-                at: at.clone(),
-                partner: MachineRef::Address(from),
-                pull: Some(interval.into_iter().collect()),
-                push: None,
-            }
+            let interval = seconds.filter(|&it| it > 0).map(SimDuration::from_secs);
+            let pull =
+                interval.into_iter().map(|it| ("interval", SettingValue::Time(it))).collect();
+            let partner = MachineRef::Address(from);
+            PartnerFact { at: at.clone(), partner, pull: Some(pull), push: None }
         });
-        let renewal = server
-            .renewal_interval
-            .map(|it| ("renewal_interval", (at.clone(), SettingValue::Time(it))));
+        let renewal = server.renewal_interval.map(SettingValue::Time);
+        let renewal = renewal.map(|it| ("renewal_interval", (at.clone(), it)));
         let is_unanswered = server.requests > 0 && server.answers == 0;
         // A capture without any answer may hold only one direction, or truncated packets.
         let has_answers = seen.servers.values().any(|it| it.answers > 0);
         if is_unanswered && !has_answers {
-            self.warnings.push(ExportWarning {
-                at: at.clone(),
-                kind: ExportWarningKind::Guessed,
-                why: NEVER_ANSWERED,
-                text: address.to_string(),
-            });
+            self.warn_about(ExportWarningKind::Guessed, NEVER_ANSWERED, address.to_string());
         }
         self.servers.push(WinsServerFact {
             address: Some(address),
@@ -325,18 +274,10 @@ fn zones(seen: &SeenTraffic, at: &Citation) -> Vec<ZoneFact> {
     let mut zones = BTreeMap::new();
     for (full, answer) in &seen.dns_names {
         let Some((label, name)) = full.split_once('.') else { continue };
-        let zone = zones.entry(name).or_insert_with(|| ZoneFact {
-            at: at.clone(),
-            name: name.into(),
-            ..ZoneFact::default()
-        });
+        let new = || ZoneFact { at: at.clone(), name: name.into(), ..ZoneFact::default() };
+        let zone = zones.entry(name).or_insert_with(new);
         if is_through_dns(seen, short_name(full), answer) {
-            zone.wins = non_empty(&servers).map(|servers| WinsLookupFact {
-                at: at.clone(),
-                servers,
-                timeout: None,
-                cache: None,
-            });
+            zone.wins = non_empty(&servers).map(|it| WinsLookupFact::new(at.clone(), it));
         } else {
             zone.addresses
                 .extend(answer.addresses.iter().map(|&it| (at.clone(), label.into(), it)));

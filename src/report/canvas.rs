@@ -58,13 +58,9 @@ pub(super) fn text_width(text: &str, size: f64) -> f64 {
 pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
     let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut body = String::new();
-    {
-        let area = SVGBackend::with_string(&mut body, fine).into_drawing_area();
-        draw(&area, shapes, true);
-        area.present().expect("drawing into a string cannot fail");
-    }
+    draw(SVGBackend::with_string(&mut body, fine), shapes, true);
     // The opening tag has the supersampled size. Replace it with one that has the display size.
-    let rest = body.find('>').map_or("", |end| &body[end + 1..]);
+    let (_, rest) = body.split_once('>').expect("an SVG document opens with a tag");
     let title = super::format::escape(title);
     format!(
         "<svg width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {} {}\" role=\"img\" \
@@ -77,11 +73,7 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
 pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
     let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut pixels = vec![0xFF; fine.0 as usize * fine.1 as usize * 3];
-    {
-        let area = BitMapBackend::with_buffer(&mut pixels, fine).into_drawing_area();
-        draw(&area, shapes, false);
-        area.present().expect("drawing into memory cannot fail");
-    }
+    draw(BitMapBackend::with_buffer(&mut pixels, fine), shapes, false);
     let small = downsample(&pixels, width as usize, height as usize);
     let mut bytes = Vec::new();
     let mut encoder = png::Encoder::new(&mut bytes, width, height);
@@ -120,15 +112,14 @@ fn register() {
     });
 }
 
-type Area<'a, B> = DrawingArea<B, plotters::coord::Shift>;
-
 fn fine((x, y): (f64, f64)) -> (i32, i32) {
     let scale = f64::from(SUPERSAMPLING);
     ((x * scale).round() as i32, (y * scale).round() as i32)
 }
 
-fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bool) {
+fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
     register();
+    let area = backend.into_drawing_area();
     for shape in shapes {
         let outcome = match shape {
             Shape::Rect { from, to, colour, alpha } => {
@@ -140,7 +131,7 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
                 let radius = (radius * f64::from(SUPERSAMPLING)).round() as i32;
                 area.draw(&Circle::new(fine(*at), radius, style))
             }
-            Shape::Line { points, width, colour } if whole_lines => {
+            Shape::Line { points, width, colour } if is_svg => {
                 let stroke = (width * f64::from(SUPERSAMPLING)).round() as u32;
                 let points: Vec<_> = points.iter().map(|&p| fine(p)).collect();
                 area.draw(&PathElement::new(points, colour.stroke_width(stroke)))
@@ -160,12 +151,13 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
                 let font = (FAMILY, size * LINE_HEIGHT * f64::from(SUPERSAMPLING)).into_font();
                 let style = TextStyle::from(font).color(colour).pos(Pos::new(h, VPos::Center));
                 // Bitmap text sits slightly high, because its box includes the descenders.
-                let lower = if whole_lines { 0.0 } else { size * 0.1 };
+                let lower = if is_svg { 0.0 } else { size * 0.1 };
                 area.draw(&Text::new(text.as_str(), fine((at.0, at.1 + lower)), style))
             }
         };
         outcome.expect("drawing in memory cannot fail");
     }
+    area.present().expect("drawing in memory cannot fail");
 }
 
 /// Returns the rectangle covered by a horizontal or vertical segment, including the line's corners.
@@ -173,5 +165,5 @@ fn segment_rect(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
     let half = width / 2.0;
     let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));
     let to = fine((a.0.max(b.0) + half, a.1.max(b.1) + half));
-    [from, (to.0 - 1, to.1 - 1)] // the far corner is drawn too
+    [from, (to.0 - 1, to.1 - 1)] // `plotters` includes the far corner.
 }

@@ -5,7 +5,7 @@
 //! appearance of a chart is defined in `draw`.
 
 use super::canvas::{png, svg};
-use super::format::{capitalize, humanize, title_of};
+use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use super::{draw, strips};
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
@@ -98,6 +98,11 @@ impl ChartLine {
         let count = points.len() as u64;
         ChartLine { name, steps, points, band: Vec::new(), note: String::new(), count }
     }
+
+    /// Creates the series of a strip or a bar, which has values but no times.
+    pub(super) fn of_values(name: String, values: &[f64]) -> ChartLine {
+        ChartLine::new(name, true, values.iter().map(|&value| (value, 0.0)).collect())
+    }
 }
 
 impl Chart {
@@ -163,12 +168,16 @@ impl Chart {
         [(name("svg"), self.svg().into_bytes()), (name("png"), self.png())]
     }
 
+    /// Adds a strip of `values` to a strip chart, with `note` to its right.
+    pub(super) fn add_strip(&mut self, name: String, values: &[f64], note: String) {
+        self.lines.push(ChartLine { note, ..ChartLine::of_values(name, values) });
+    }
+
     /// Returns a close-up around the most informative fault, or `None` if there is no fault or a
     /// close-up would add nothing.
     fn close_up(&self, end: f64) -> Option<Chart> {
-        let fault = self
-            .faults
-            .get(self.close_up_fault.unwrap_or_else(|| first_effective_fault(&self.faults)))?;
+        let index = self.close_up_fault.unwrap_or_else(|| first_effective_fault(&self.faults));
+        let fault = self.faults.get(index)?;
         let (from, until) = close_up(&self.key, fault, end)?;
         let lines = if self.close_up_lines.is_empty() { &self.lines } else { &self.close_up_lines };
         Some(Chart {
@@ -192,16 +201,14 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
         find_or_add_chart(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
     }
     for h in &result.histograms {
-        let mut values: Vec<f64> = h.values.iter().copied().filter(|v| v.is_finite()).collect();
+        let values = ascending(h.values.iter().copied().filter(|v| v.is_finite()));
         if values.is_empty() {
             continue;
         }
-        values.sort_by(f64::total_cmp);
         let points = values.iter().enumerate().map(|(i, &v)| (v, (i + 1) as f64)).collect();
         let line = ChartLine { count: h.count, ..ChartLine::new(h.line.clone(), true, points) };
-        find_or_add_chart(&mut all, (&h.chart, &h.unit, ChartKind::Distribution), result)
-            .lines
-            .push(line);
+        let kind = ChartKind::Distribution;
+        find_or_add_chart(&mut all, (&h.chart, &h.unit, kind), result).lines.push(line);
     }
     with_unique_names(finish(all, result.sim_time.as_secs_f64()))
 }
@@ -243,19 +250,16 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
         }
     }
     let words = humanize(chart);
-    (
-        capitalize(&words),
-        if unit == "1" || kind == ChartKind::Distribution { words } else { unit.into() },
-    )
+    let title = capitalize(&words);
+    (title, if unit == "1" || kind == ChartKind::Distribution { words } else { unit.into() })
 }
 
 /// Puts the charts in display order, and follows each chart with its zoomed-in view of the faults,
 /// if it has one. Returns at most `CHARTS_MAX` charts.
-pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
+pub(super) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
     let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.id != c.key).count();
-    all.sort_by_key(rank); // stable: others keep their order
-    let mut out: Vec<Chart> = Vec::new();
-    for chart in all {
+    let mut out = Vec::new();
+    for chart in sorted_by_key(all, rank) {
         let close = chart.close_up(until).filter(|_| chart.kind != ChartKind::Distribution);
         out.push(chart);
         out.extend(close);
@@ -271,9 +275,8 @@ pub(super) fn with_unique_names(mut charts: Vec<Chart>) -> Vec<Chart> {
     let mut seen = BTreeSet::new();
     for chart in &mut charts {
         if !seen.insert(chart.name.clone()) {
-            let numbered = (2..).map(|n: u32| format!("{}-{n}", chart.name));
-            chart.name =
-                numbered.into_iter().find(|name| !taken.contains(name)).expect("one is free");
+            let mut numbered = (2..).map(|n: u32| format!("{}-{n}", chart.name));
+            chart.name = numbered.find(|name| !taken.contains(name)).expect("a number is free");
             taken.insert(chart.name.clone());
         }
     }
@@ -326,10 +329,6 @@ mod tests {
             charts.iter().map(|c| c.name().to_ascii_lowercase()).collect();
         assert_eq!(files.len(), names.len(), "{files:?}");
         assert!(files.iter().all(|name| name.len() < 100), "{files:?}");
-        assert_eq!(
-            (charts[3].name(), charts[5].name()),
-            ("a-b", "a-b-2"),
-            "who has a name keeps it"
-        );
+        assert_eq!([3, 5].map(|n| charts[n].name()), ["a-b", "a-b-2"], "unique names are kept");
     }
 }

@@ -2,9 +2,23 @@
 //! names it contains.
 
 use std::path::Path;
+use std::sync::OnceLock;
 use winstorm_base::{SimDuration, escape_controls};
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+
+/// The name of the program, if it is not `winstorm`. The name affects no run.
+static PROGRAM: OnceLock<String> = OnceLock::new();
+
+/// Sets the program name with which suggested commands start. Only the first call has an effect.
+pub fn set_program_name(name: &str) {
+    PROGRAM.get_or_init(|| quoted(name));
+}
+
+/// Returns the command line that runs the subcommand `verb` of this program with `arguments`.
+pub fn command_line(verb: &str, arguments: &[String]) -> String {
+    format!("{} {verb} {}", PROGRAM.get().map_or("winstorm", String::as_str), shell_line(arguments))
+}
 
 /// Joins `words` into a command line, quoting them as needed.
 pub fn shell_line(words: &[String]) -> String {
@@ -61,9 +75,9 @@ pub(super) fn command(
     overrides: &[String],
 ) -> String {
     let scenario = path_argument(Path::new(scenario));
-    let mut words = ["winstorm", verb, &scenario, option, seeds].map(String::from).to_vec();
+    let mut words = vec![scenario, option.into(), seeds.into()];
     words.extend(overrides.iter().flat_map(|set| ["--set".to_string(), set.clone()]));
-    shell_line(&words)
+    command_line(verb, &words)
 }
 
 /// Returns the command that runs a scenario with a seed and overrides.
@@ -104,14 +118,12 @@ fn sweep_into(
     let scenario = sweep.combinations.first().map_or("", |c| c.scenario.as_str());
     let scenario = path_argument(Path::new(scenario));
     let seeds = format!("{}..{}", sweep.seeds.start(), sweep.seeds.end());
-    let mut words = ["winstorm", "sweep", &scenario, "--seeds", &seeds].map(String::from).to_vec();
+    let mut words = vec![scenario, "--seeds".into(), seeds];
     words.extend(sweep.options.iter().cloned());
-    if let Some((i, n)) = shard {
-        words.extend(["--shard".to_string(), format!("{i}/{n}")]);
-    }
+    words.extend(shard.into_iter().flat_map(|(i, n)| ["--shard".into(), format!("{i}/{n}")]));
     words.extend(metrics.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
     words.extend([option.to_string(), path_argument(dir)]);
-    shell_line(&words)
+    command_line("sweep", &words)
 }
 
 #[cfg(test)]
@@ -119,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_that_ended_early_ends_there_again() {
+    fn replaying_a_run_that_ended_early_stops_at_the_same_time() {
         let result = RunResult {
             scenario: "-a b.toml".into(),
             seed: 7,
@@ -127,9 +139,7 @@ mod tests {
             ends_early: true,
             ..RunResult::default()
         };
-        assert_eq!(
-            replay_command(&result),
-            "winstorm run './-a b.toml' --seed 7 --until 9h10min3.00000025s"
-        );
+        let expected = "winstorm run './-a b.toml' --seed 7 --until 9h10min3.00000025s";
+        assert_eq!(replay_command(&result), expected);
     }
 }

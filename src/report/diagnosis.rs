@@ -5,7 +5,7 @@ use super::command::failure_command;
 use super::format::title_of;
 use super::json::reason_json;
 use super::summary::{
-    Paint, Style, WIDTH_MIN, heading, more, reasons, verdict_paint, verdict_word,
+    Paint, Style, WIDTH_MIN, heading, labelled, more, reasons, verdict_paint, verdict_word,
 };
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
@@ -17,6 +17,7 @@ use winstorm_scenario::metrics::{
 /// The maximum number of rows that the `diff` command prints without `--full`. The `when` command
 /// lists at most half this many events.
 const ROWS_MAX: usize = 16;
+/// The length, in columns, of the bar that `when` prints if every run fails.
 const BAR: u32 = 40;
 
 fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> String {
@@ -41,15 +42,11 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
         reasons(&mut out, chain, style);
     }
     more(&mut out, why.all.len(), chain.len(), " with --full");
-    let next =
-        [("compare", "diff"), ("born   ", "when"), ("smaller", "shrink")].map(|(label, verb)| {
-            format!(
-                "{}  {}\n",
-                style.paint(Paint::Dim, label),
-                failure_command(verb, result, &why.failure)
-            )
-        });
-    out + "\n" + &next.concat()
+    out.push('\n');
+    for (label, verb) in [("compare", "diff"), ("born   ", "when"), ("smaller", "shrink")] {
+        labelled(&mut out, label, &failure_command(verb, result, &why.failure), style);
+    }
+    out
 }
 
 /// Returns the explanation of a failure as a JSON object. The items of `brief` and `chain` have
@@ -69,39 +66,40 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
 
 /// Formats two runs side by side, starting at the point where they diverge. Only the first
 /// differences are shown, unless `full` is set, in which case every row up to the failure is shown.
-pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style: Style) -> String {
+pub fn diff_text(
+    result: &RunResult,
+    divergence: &RunDivergence,
+    full: bool,
+    style: Style,
+) -> String {
     let width = style.width.max(WIDTH_MIN);
     let half = (width - 3) / 2;
-    let (other, short) = match parting.other {
+    let (other, short) = match divergence.other {
         ComparisonRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
         ComparisonRun::WithoutFault(place) => {
             let fault = &result.faults[place];
             let at = SimTime((fault.from * 1e9).round() as u64);
-            (
-                format!("the same seed without this fault: {} at {at}", fault.title()),
-                "without that fault".into(),
-            )
+            let other = format!("the same seed without this fault: {} at {at}", fault.title());
+            (other, "without that fault".into())
         }
     };
-    let mut out = headline(result, &parting.failure, style);
-    let verdict = style.paint(verdict_paint(parting.verdict), verdict_word(parting.verdict));
+    let mut out = headline(result, &divergence.failure, style);
+    let verdict = style.paint(verdict_paint(divergence.verdict), verdict_word(divergence.verdict));
     out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
-    if parting.rows.is_empty() {
+    if divergence.rows.is_empty() {
         return out + "\nup to the failure the two do not differ in what it is about\n";
     }
     heading(&mut out, &format!("{:half$}   {short}", format!("seed {}", result.seed)), style);
     let cell = |reason: &Option<Reason>| {
-        let text =
-            reason.iter().map(|it| one_line(&format!("{} {}: {}", it.at, it.who, it.description)));
-        let lines =
-            wrap(text.collect::<String>().split(' '), " ", half - 2).into_iter().enumerate();
-        Vec::from_iter(lines.map(|(n, line)| if n == 0 { line } else { format!("  {line}") }))
+        let text = reason.iter().map(|it| format!("{} {}: {}", it.at, it.who, it.description));
+        let lines = wrap(one_line(&text.collect::<String>()).split(' '), " ", half - 2);
+        let indented = |(n, line)| if n == 0 { line } else { format!("  {line}") };
+        Vec::from_iter(lines.into_iter().enumerate().map(indented))
     };
     // Omit identical rows, which would hide the next difference.
-    let rows = Vec::from_iter(
-        parting.rows.iter().enumerate().filter(|(n, row)| full || *n == 0 || row[0] != row[1]),
-    );
-    let shown = if full { parting.rows.len() } else { ROWS_MAX };
+    let rows = divergence.rows.iter().enumerate();
+    let rows = Vec::from_iter(rows.filter(|(n, row)| full || *n == 0 || row[0] != row[1]));
+    let shown = if full { divergence.rows.len() } else { ROWS_MAX };
     for (_, row) in rows.iter().take(shown) {
         let [left, right] = row.each_ref().map(cell);
         let mark = match row {
@@ -116,26 +114,25 @@ pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style:
             out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
         }
     }
-    more(&mut out, rows.len(), shown, &format!(" until {}, with --full", parting.at));
-    out + &style.paint(
-        Paint::Dim,
-        "\n< > in one run only · ~ at another time or with other figures · = in both\n",
-    )
+    more(&mut out, rows.len(), shown, &format!(" until {}, with --full", divergence.at));
+    let legend = "\n< > in one run only · ~ at another time or with other figures · = in both\n";
+    out + &style.paint(Paint::Dim, legend)
 }
 
 /// Returns the comparison of two runs as a JSON object. Each item of its `rows` key is a pair: an
 /// event of the failing run, and the corresponding event of the run it is compared with.
-pub fn diff_json(result: &RunResult, parting: &RunDivergence) -> Value {
-    let (seed, without) = match parting.other {
+pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
+    let (seed, without) = match divergence.other {
         ComparisonRun::Seed(seed) => (seed, None),
         ComparisonRun::WithoutFault(place) => (result.seed, Some(&result.faults[place])),
     };
-    let rows = parting.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
+    let rows =
+        divergence.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
     json!({
         "scenario": result.scenario,
         "seed": result.seed,
-        "failure": parting.failure,
-        "other": { "seed": seed, "without": without, "verdict": parting.verdict },
+        "failure": divergence.failure,
+        "other": { "seed": seed, "without": without, "verdict": divergence.verdict },
         "rows": rows.collect::<Vec<_>>(),
     })
 }
@@ -143,31 +140,24 @@ pub fn diff_json(result: &RunResult, parting: &RunDivergence) -> Value {
 /// Formats the failure probability over time as bars, and marks its steepest rise.
 pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
     let (mut out, tries) = (headline(result, &curve.failure, style), curve.tries);
-    heading(
-        &mut out,
-        &format!("of {tries} runs with fresh chance from a moment on, so many fail that way"),
-        style,
-    );
+    let title =
+        format!("of {tries} runs with fresh chance from a moment on, so many fail that way");
+    heading(&mut out, &title, style);
     let step = curve.step();
     let time = curve.points.last().map_or(0, |point| columns(&point.0.to_string()));
     for &(at, failed) in &curve.points {
         let bar = "#".repeat((failed * BAR).div_ceil(tries) as usize);
         let mark = if step.is_some_and(|step| step[1].0 == at) { "  <- the step" } else { "" };
-        out.extend([
-            format!("  {:>time$}  {failed:>4}  {bar}{mark}", at.to_string()).trim_end(),
-            "\n",
-        ]);
+        let line = format!("  {:>time$}  {failed:>4}  {bar}{mark}", at.to_string());
+        out.extend([line.trim_end(), "\n"]);
     }
     let Some([(from, before), (until, after)]) = step else {
         return out
             + "\ncertain from the start: every run fails so, whatever is drawn. Ask `winstorm \
                why`.\n";
     };
-    heading(
-        &mut out,
-        &format!("born between {from} and {until}: from {before} to {after} of {tries}"),
-        style,
-    );
+    let title = format!("born between {from} and {until}: from {before} to {after} of {tries}");
+    heading(&mut out, &title, style);
     reasons(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)], style);
     more(&mut out, curve.reasons.len(), ROWS_MAX / 2, "");
     if from == SimTime::ZERO {
@@ -208,12 +198,8 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
     let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
     chart.title = format!("How likely the failure is: {}", curve.failure.title());
-    chart.subtitle = format!(
-        "{} · seed {} · {} runs from each moment",
-        title_of(result),
-        result.seed,
-        curve.tries
-    );
+    let (title, seed) = (title_of(result), result.seed);
+    chart.subtitle = format!("{title} · seed {seed} · {} runs from each moment", curve.tries);
     chart.axis_label = "of the runs fail".into();
     chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();

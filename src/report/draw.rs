@@ -8,11 +8,12 @@
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, SIZE};
-use super::format::{pluralize, value};
+use super::format::{ascending, pluralize, quantile, value};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
 use plotters::style::RGBColor;
 use std::collections::BTreeMap;
+use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 
 pub(super) const PALETTE: [Colour; 7] = [
     RGBColor(0x00, 0x72, 0xB2),
@@ -85,16 +86,18 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     {
         text(&mut out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
     }
-    if chart.kind == ChartKind::Strips {
-        strips::draw(&mut out, chart);
-        return out;
+    match chart.kind {
+        ChartKind::Strips => strips::draw(&mut out, chart),
+        ChartKind::Panels => panels::draw(&mut out, chart),
+        ChartKind::Time { .. } | ChartKind::Distribution => line_chart(&mut out, chart),
     }
-    if chart.kind == ChartKind::Panels {
-        panels::draw(&mut out, chart);
-        return out;
-    }
-    let below_legend =
-        if chart.has_lanes() { 84.0 - ROW / 2.0 } else { legend(&mut out, chart, 84.0) };
+    out
+}
+
+/// Draws the legend, faults, axes and lines of a time chart or a distribution.
+fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
+    let (width, height) = (f64::from(SIZE.0), f64::from(SIZE.1));
+    let below_legend = if chart.has_lanes() { 84.0 - ROW / 2.0 } else { legend(out, chart, 84.0) };
 
     let (y_top, y_ticks) = y_axis(chart);
     let widest = y_ticks.iter().map(|(_, l)| text_width(l, TEXT)).fold(0.0, f64::max);
@@ -112,14 +115,13 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     let used = rows.iter().map(|r| r.row + 1).max().unwrap_or(0).min(ROWS_MAX);
     plot.top += used as f64 * ROW;
 
-    faults_and_steps(&mut out, &plot, &rows, below_legend + 2.0);
-    axes(&mut out, &plot, chart, &x_ticks, &y_ticks);
-    bands(&mut out, &plot, chart);
+    faults_and_steps(out, &plot, &rows, below_legend + 2.0);
+    axes(out, &plot, chart, &x_ticks, &y_ticks);
+    bands(out, &plot, chart);
     match chart.has_lanes() {
-        true => lanes(&mut out, &plot, chart),
-        false => lines(&mut out, &plot, chart),
+        true => lanes(out, &plot, chart),
+        false => lines(out, &plot, chart),
     }
-    out
 }
 
 pub(super) fn text(
@@ -168,14 +170,8 @@ fn thickness(index: usize, lines: usize) -> f64 {
 /// legend.
 fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     let count = chart.lines.len();
-    let mut items: Vec<(String, usize)> = chart
-        .lines
-        .iter()
-        .take(LINES_MAX)
-        .enumerate()
-        .map(|(i, line)| (legend_text(chart, line), i))
-        .filter(|(name, _)| !name.is_empty())
-        .collect();
+    let names = chart.lines.iter().map(|line| legend_text(chart, line)).zip(0..LINES_MAX);
+    let mut items = Vec::from_iter(names.filter(|(name, _)| !name.is_empty()));
     if count > LINES_MAX {
         items.push((format!("{} more", count - LINES_MAX), LINES_MAX));
     }
@@ -199,10 +195,8 @@ fn legend_text(chart: &Chart, line: &ChartLine) -> String {
     if chart.kind != ChartKind::Distribution {
         return line.name.clone();
     }
-    let n = line.points.len();
-    let at = |per_cent: usize| {
-        value(line.points[((n * per_cent).div_ceil(100)).max(1) - 1].0, &chart.unit)
-    };
+    let values = Vec::from_iter(line.points.iter().map(|point| point.0));
+    let at = |percent: usize| value(quantile(&values, percent * 10), &chart.unit);
     let figures = format!("median {}, p99 {}, max {}", at(50), at(99), at(100));
     let name = if line.name.is_empty() { "all" } else { &line.name };
     format!("{name}: {figures} ({})", pluralize(line.count, "value"))
@@ -215,12 +209,9 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     if chart.has_lanes() {
         return lane_names(chart);
     }
-    let values = || {
-        let lines = chart.lines.iter();
-        let tops = |l: &ChartLine| l.band.iter().map(|b| b.2).collect::<Vec<_>>();
-        let own = lines.flat_map(move |l| l.points.iter().map(|p| p.1).chain(tops(l)));
-        own.filter(|v| v.is_finite())
-    };
+    let tops = || chart.lines.iter().flat_map(|l| &l.band).map(|b| b.2);
+    let points = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.1);
+    let values = || points().chain(tops()).filter(|v| v.is_finite());
     ticks::value(values().fold(0.0, f64::max), &chart.unit, values().all(|v| v.fract() == 0.0))
 }
 
@@ -249,12 +240,11 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
                 _ => bars.push((left, right)),
             }
         }
-        let colour =
-            if line.name.ends_with(winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX) {
-                AXIS
-            } else {
-                PALETTE[lane % PALETTE.len()]
-            };
+        let colour = if line.name.ends_with(NONE_SERIES_SUFFIX) {
+            AXIS
+        } else {
+            PALETTE[lane % PALETTE.len()]
+        };
         for (left, right) in bars {
             let (from, to) = ((left, y - half), (right, y + half));
             out.push(Shape::Rect { from, to, colour, alpha: 0.9 });
@@ -263,19 +253,16 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
 }
 
 fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
-    match chart.kind {
-        ChartKind::Time { from, until } => ((from, until), false, ticks::clock(from, until, 14)),
-        ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
-            let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
-            let max = values().fold(0.0, f64::max);
-            let max = if max > 0.0 { max } else { 1.0 };
-            // A logarithmic axis cannot show zero or negative values; they are drawn at its left
-            // end.
-            let min = values().filter(|&v| v > 0.0).fold(max, f64::min);
-            let (low, high, marks) = ticks::log(min, max, &chart.unit);
-            ((low.ln(), high.ln()), true, marks)
-        }
+    if let ChartKind::Time { from, until } = chart.kind {
+        return ((from, until), false, ticks::clock(from, until, 14));
     }
+    let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
+    let max = values().fold(0.0, f64::max);
+    let max = if max > 0.0 { max } else { 1.0 };
+    // A logarithmic axis cannot show zero or negative values; they are drawn at its left end.
+    let min = values().filter(|&v| v > 0.0).fold(max, f64::min);
+    let (low, high, marks) = ticks::log(min, max, &chart.unit);
+    ((low.ln(), high.ln()), true, marks)
 }
 
 /// The position of the bar and label of a fault or step above the plot.
@@ -338,10 +325,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
             rows.push(LabelRow { row, from, until, label: String::new(), label_at: from, is_step });
             continue;
         }
-        let label = match times {
-            Some((times, ..)) => format!("{name}, {times} times"),
-            None => name.clone(),
-        };
+        let label = times.map_or(name.clone(), |(times, ..)| format!("{name}, {times} times"));
         let label = shorten(&label, TEXT - 1.0, 420.0);
         let wide = text_width(&label, TEXT - 1.0);
         let label_at =
@@ -448,11 +432,9 @@ fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     for index in indexes {
         let line = &chart.lines[index];
         let paths = match chart.kind {
-            ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
-                vec![cumulative(plot, line)]
-            }
             ChartKind::Time { from, until } if line.steps => step_paths(plot, line, from, until),
             ChartKind::Time { from, until } => window_paths(plot, line, from, until),
+            _ => vec![cumulative(plot, line)],
         };
         for points in paths.into_iter().filter(|p| p.len() > 1) {
             let width = thickness(index, count);
@@ -470,7 +452,7 @@ fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(
         if !v.is_finite() {
             paths.push(Vec::new());
         } else if next >= from && t <= until {
-            let path = paths.last_mut().expect("there is one");
+            let path = paths.last_mut().expect("the list starts with one path");
             path.push((plot.x(t), plot.y(v)));
             path.push((plot.x(next.min(until)), plot.y(v)));
         }
@@ -481,8 +463,7 @@ fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(
 /// Returns the paths that draw a windowed series, in which each point holds the value for the time
 /// window that ends at that point. The line has a gap where windows are missing.
 fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
-    let mut gaps: Vec<f64> = line.points.windows(2).map(|w| w[1].0 - w[0].0).collect();
-    gaps.sort_by(f64::total_cmp);
+    let gaps = ascending(line.points.windows(2).map(|w| w[1].0 - w[0].0));
     let usual = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
     let mut paths = vec![Vec::new()];
     let mut before = f64::NEG_INFINITY;
@@ -496,7 +477,7 @@ fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec
             if !joined {
                 paths.push(Vec::new());
             }
-            let path = paths.last_mut().expect("there is one");
+            let path = paths.last_mut().expect("the list starts with one path");
             path.push((plot.x(start.max(from)), plot.y(v)));
             path.push((plot.x(end.min(until)), plot.y(v)));
         }
@@ -526,10 +507,9 @@ fn decimate(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let mut kept: Vec<(f64, f64)> = Vec::new();
     for group in points.chunk_by(|a, b| column(a) == column(b)) {
         let extreme = |better: fn(f64, f64) -> bool| {
-            (0..group.len()).reduce(|a, b| if better(group[b].1, group[a].1) { b } else { a })
+            (1..group.len()).fold(0, |a, b| if better(group[b].1, group[a].1) { b } else { a })
         };
-        let low = extreme(|a, b| a > b).unwrap_or(0);
-        let high = extreme(|a, b| a < b).unwrap_or(0);
+        let (low, high) = (extreme(|a, b| a > b), extreme(|a, b| a < b));
         let mut order = [0, low.min(high), low.max(high), group.len() - 1].to_vec();
         order.dedup();
         let x = column(&group[0]) as f64 / COLUMNS;
@@ -565,9 +545,10 @@ fn remove_collinear(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use winstorm_scenario::metrics::catalogue::YES_OR_NO;
 
     #[test]
-    fn a_million_points_become_a_few_a_column_and_keep_their_extremes() {
+    fn decimation_keeps_a_few_points_per_column_and_the_extremes() {
         let mut points: Vec<(f64, f64)> =
             (0..1_000_000).map(|i| (f64::from(i) / 1000.0, 300.0 + f64::from(i % 7))).collect();
         points[500_500].1 = 10.0;
@@ -604,13 +585,7 @@ mod tests {
 
     #[test]
     fn a_boolean_series_is_a_bar_in_its_own_lane() {
-        let mut chart = Chart::over_time(
-            &Default::default(),
-            "who",
-            "",
-            winstorm_scenario::metrics::catalogue::YES_OR_NO,
-            100.0,
-        );
+        let mut chart = Chart::over_time(&Default::default(), "who", "", YES_OR_NO, 100.0);
         for points in [vec![(0.0, 1.0), (40.0, 0.0), (70.0, 1.0)], vec![(40.0, 1.0), (70.0, 0.0)]] {
             chart.lines.push(ChartLine::new("one".into(), true, points));
         }
@@ -625,15 +600,8 @@ mod tests {
 
     #[test]
     fn a_missing_window_breaks_the_line_and_does_not_stretch_its_neighbour() {
-        let plot = Plot {
-            left: 0.0,
-            right: 100.0,
-            top: 0.0,
-            bottom: 100.0,
-            x: (0.0, 100.0),
-            log: false,
-            y_top: 100.0,
-        };
+        let (x, y_top) = ((0.0, 100.0), 100.0);
+        let plot = Plot { left: 0.0, right: 100.0, top: 0.0, bottom: 100.0, x, log: false, y_top };
         let points = vec![(10.0, 50.0), (20.0, 60.0), (30.0, 70.0), (60.0, 80.0), (70.0, 90.0)];
         let line = ChartLine::new(String::new(), false, points);
         let paths = window_paths(&plot, &line, 0.0, 100.0);

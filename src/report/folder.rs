@@ -82,10 +82,10 @@ impl Folder {
         let found = FolderContents::default();
         let mut folder = Folder { dir: dir.to_path_buf(), writer, _lock: lock, found };
         folder.found = FolderContents::of(dir)?;
-        for (whose, path) in &folder.found.temporary {
+        for (owner, path) in &folder.found.temporary {
             let is_part = path.extension().is_some_and(|end| end == "part");
-            if *whose != writer && is_gone(dir, *whose) || is_part && *whose == writer {
-                let _ = std::fs::remove_file(path); // gone already is as good
+            if *owner != writer && is_gone(dir, *owner) || is_part && *owner == writer {
+                let _ = std::fs::remove_file(path); // Another process may have removed it.
             }
         }
         Ok(folder)
@@ -203,8 +203,7 @@ impl FolderContents {
             let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
             names.push((entry.file_name().to_string_lossy().into_owned(), is_dir));
         }
-        names.sort();
-        for (name, is_dir) in names {
+        for (name, is_dir) in winstorm_base::sorted_by_key(names, Clone::clone) {
             let relative = format!("{inside}{name}");
             let path = dir.join(&relative);
             if relative.starts_with(BLOCKS_TEMP_PREFIX) || relative == BLOCKS && is_shared(dir) {
@@ -262,6 +261,7 @@ pub(super) fn list(names: &[String]) -> String {
 
 /// Returns the names in the manifest of `dir`, or nothing if it has none.
 fn listed(dir: &Path) -> Vec<String> {
+    // Without a readable manifest, every file counts as foreign and none is replaced.
     let list = std::fs::read_to_string(dir.join(MANIFEST)).unwrap_or_default();
     let names = list.strip_prefix(MANIFEST_HEADER).unwrap_or_default().lines();
     names.filter(|name| !name.is_empty()).map(String::from).collect()
@@ -346,13 +346,9 @@ mod tests {
     use super::*;
 
     fn names(dir: &Path) -> Vec<String> {
-        let entries = std::fs::read_dir(dir).expect("a folder");
-        let name = |entry: io::Result<std::fs::DirEntry>| {
-            entry.expect("an entry").file_name().to_string_lossy().into_owned()
-        };
-        let mut names: Vec<String> = entries.map(name).collect();
-        names.sort();
-        names
+        let entries = std::fs::read_dir(dir).unwrap();
+        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        winstorm_base::sorted_by_key(names, String::clone)
     }
 
     fn file(name: &str) -> (String, Vec<u8>) {
@@ -360,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_ours_is_replaced_whole_and_one_of_others_is_refused() {
+    fn an_output_folder_is_replaced_unless_it_has_foreign_files() {
         let dir = tempfile::tempdir().expect("a folder");
         let out = dir.path().join("out");
         let first = Folder::open(&out).expect("a new folder");

@@ -2,8 +2,8 @@
 //! [`winstorm_base::figures`].
 
 use chrono::{Datelike, NaiveDate};
-use std::collections::BTreeSet;
 pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per, value};
+pub(super) use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
 
 /// Formats seconds since the start of the run as a clock time, such as `09:00:00` or `2d 09:00:00`.
@@ -12,7 +12,7 @@ pub(super) fn clock(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_string();
     }
-    let millis = (seconds.max(0.0) * 1e6).round() as u64 / 1000; // cut off, as `SimTime` shows it
+    let millis = (seconds.max(0.0) * 1e6).round() as u64 / 1000; // Truncate, as `SimTime` does.
     let (total, millis) = (millis / 1000, millis % 1000);
     let (days, rest) = (total / 86_400, total % 86_400);
     let days = if days > 0 { format!("{days}d ") } else { String::new() };
@@ -44,12 +44,12 @@ pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     }
     let known = catalogue.find(name).filter(|known| !known.is_counted_when_seen());
     let Some(parts) = known.and_then(|known| known.parts(name)) else { return humanize(name) };
-    let whose: Vec<String> =
+    let owners: Vec<String> =
         parts.into_iter().filter(|part| !part.is_empty()).map(humanize).collect();
     let what = name.rsplit('.').next().unwrap_or_default();
-    match whose.is_empty() {
+    match owners.is_empty() {
         true => humanize(name),
-        false => format!("{}: {}", whose.join(", "), humanize(what)),
+        false => format!("{}: {}", owners.join(", "), humanize(what)),
     }
 }
 
@@ -94,10 +94,11 @@ pub(super) fn title_of(result: &RunResult) -> &str {
     if result.title.is_empty() { &result.scenario } else { &result.title }
 }
 
-/// Returns the distinct items, in order of first appearance.
-pub(super) fn unique_in_order<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
-    let mut seen = BTreeSet::new();
-    items.filter(|item| seen.insert(item.clone())).collect()
+/// Returns `values` in ascending order.
+pub(super) fn ascending(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
+    let mut values = Vec::from_iter(values);
+    values.sort_by(f64::total_cmp);
+    values
 }
 
 #[cfg(test)]

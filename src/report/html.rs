@@ -11,15 +11,7 @@ const CSS: &str = include_str!("style.css");
 
 /// HTML in which all text has been escaped. Tables accept nothing else, so plain text cannot reach
 /// a cell by accident.
-#[derive(Clone)]
 pub(super) struct Markup(pub String);
-
-impl Markup {
-    /// Concatenates `parts`.
-    pub(crate) fn join(parts: &[Markup]) -> Markup {
-        Markup(parts.iter().map(|part| part.0.as_str()).collect())
-    }
-}
 
 /// An HTML page under construction.
 pub(super) struct Html {
@@ -38,11 +30,8 @@ impl Html {
         facts: &str,
         missing: Option<String>,
     ) -> Html {
-        let (class, verdict, title) = (
-            verdict.map_or("soft", verdict_key),
-            verdict.map_or(DONE, verdict_word),
-            escape(title),
-        );
+        let (class, title) = (verdict.map_or("soft", verdict_key), escape(title));
+        let verdict = verdict.map_or(DONE, verdict_word);
         let body = format!(
             "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
              name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{verdict} \
@@ -88,13 +77,14 @@ impl Html {
         }
     }
 
-    /// Appends a table of cells made by [`td`], under the column names in `head`, if any. A leading
-    /// `#` marks a numeric column.
-    pub(crate) fn table(
-        &mut self,
-        head: &[&str],
-        rows: impl Iterator<Item = impl AsRef<[Markup]>>,
-    ) {
+    /// Appends a table under the column names in `head`, if any. A leading `#` marks a numeric
+    /// column. Each row is a concatenation of cells made by [`td`].
+    pub(crate) fn table(&mut self, head: &[&str], rows: impl Iterator<Item = Markup>) {
+        self.write_table(head, rows.collect());
+    }
+
+    /// The non-generic part of [`Html::table`], which is compiled only once.
+    fn write_table(&mut self, head: &[&str], rows: Vec<Markup>) {
         let th = |name: &&str| match name.strip_prefix('#') {
             Some(name) => element("th", "n", name),
             None => element("th", "", name),
@@ -108,17 +98,14 @@ impl Html {
             Some(_) => format!("<div class=\"wide\" tabindex=\"0\" style=\"{labels}\"><table>"),
             None => "<div><table class=\"list\">".into(),
         });
-        for row in head.into_iter().chain(rows.map(|cells| Markup::join(cells.as_ref()).0)) {
+        for row in head.into_iter().chain(rows.into_iter().map(|row| row.0)) {
             self.markup(&format!("<tr>{row}</tr>"));
         }
         self.markup("</table></div>");
     }
 
     /// Appends a table without a header, with all but the first ten rows collapsed.
-    pub(crate) fn long_list(
-        &mut self,
-        mut rows: impl ExactSizeIterator<Item = impl AsRef<[Markup]>>,
-    ) {
+    pub(crate) fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = Markup>) {
         const OPEN: usize = 10;
         self.table(&[], rows.by_ref().take(OPEN));
         if rows.len() > 0 {
@@ -133,15 +120,27 @@ impl Html {
             self.heading("Charts");
         }
         for chart in charts {
-            self.markup(&format!(
-                "<figure class=\"chart\" tabindex=\"0\">\n{}</figure>",
-                chart.svg()
-            ));
+            let svg = chart.svg();
+            self.markup(&format!("<figure class=\"chart\" tabindex=\"0\">\n{svg}</figure>"));
         }
     }
 
     pub(crate) fn end(self) -> String {
         format!("{}<nav>{}</nav>\n{}</body>\n</html>\n", self.top, self.links, self.body)
+    }
+}
+
+impl std::ops::Add for Markup {
+    type Output = Markup;
+
+    fn add(self, other: Markup) -> Markup {
+        Markup(self.0 + &other.0)
+    }
+}
+
+impl FromIterator<Markup> for Markup {
+    fn from_iter<I: IntoIterator<Item = Markup>>(parts: I) -> Markup {
+        Markup(parts.into_iter().map(|part| part.0).collect())
     }
 }
 

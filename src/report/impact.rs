@@ -3,9 +3,9 @@
 
 use super::format::{clock, duration, escape, grouped, pluralize, unique_in_order};
 use super::html::{Html, Markup, td};
-use super::summary::{Paint, Style, heading, more};
+use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
-use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
 use winstorm_wire::name_calls::LookupOutcome;
 
@@ -102,17 +102,15 @@ fn affected_hosts(need: &NameNeed) -> String {
     }
 }
 
-fn explanation(harm: ImpactKind, needs: &[&NameNeed]) -> String {
+fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
-    let ways = needs
-        .iter()
-        .filter(|it| it.before.missed < it.before.asked)
-        .map(|it| it.before.way.as_str());
+    let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
+    let ways = found.map(|it| it.before.way.as_str());
     let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
         ways if ways.is_empty() => "not seen before".into(),
         ways => format!("was found by {ways}"),
     };
-    match harm {
+    match kind {
         ImpactKind::NotAsked => {
             "not asked since the last change, but for caches; or its holder is off".into()
         }
@@ -142,27 +140,21 @@ fn listed(items: Vec<String>, most: usize) -> String {
 fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     let mut places = std::collections::BTreeMap::new();
     let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
-    for (harm, needs) in impact.findings() {
-        let key = (
-            harm,
-            needs[0].is_of_domain,
-            Vec::from_iter(needs.iter().map(|it| affected_hosts(it))),
-            explanation(harm, &needs),
-        );
+    for (kind, needs) in impact.findings() {
+        let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));
+        let key = (kind, needs[0].is_of_domain, hosts, explanation(kind, &needs));
         match *places.entry(key).or_insert(joined.len()) {
             place if place < joined.len() => joined[place].1.push(needs),
-            _ => joined.push((harm, vec![needs])),
+            _ => joined.push((kind, vec![needs])),
         }
     }
-    joined
-        .into_iter()
-        .map(|(harm, names)| (harm, row(harm, &names, impact.since_ns, most)))
-        .collect()
+    let rows = joined.into_iter();
+    rows.map(|(kind, names)| (kind, row(kind, &names, impact.since_ns, most))).collect()
 }
 
-fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
+fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
     let (needs, all) = (&names[0], || names.iter().flatten());
-    let what = match harm {
+    let what = match kind {
         ImpactKind::NotFound => "not found",
         ImpactKind::Elsewhere => "elsewhere",
         ImpactKind::Interrupted => "for a while",
@@ -175,20 +167,13 @@ fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
         time => format!("+{}", duration(time - time % 60.0)),
     };
     let harms =
-        || all().filter_map(|need| need.worst.as_ref()).filter(|_| harm <= ImpactKind::Slower);
+        || all().filter_map(|need| need.worst.as_ref()).filter(|_| kind <= ImpactKind::Slower);
     let mut since = harms().map(|it| it.first_ns).min().map_or("-".into(), after);
-    since.extend(
-        harms()
-            .map(|it| it.last_ns)
-            .max()
-            .filter(|_| harm == ImpactKind::Interrupted)
-            .map(|at| format!(", until {}", after(at.saturating_add(MINUTE_NS)))),
-    );
+    let last = harms().map(|it| it.last_ns).max().filter(|_| kind == ImpactKind::Interrupted);
+    since.extend(last.map(|at| format!(", until {}", after(at.saturating_add(MINUTE_NS)))));
     let time = |nanos: Option<u64>| nanos.map_or("-".into(), |nanos| duration(seconds(nanos)));
-    let [now, before] = [
-        all().filter_map(|it| it.after.took_ns).max(),
-        all().filter_map(|it| it.before.took_ns).max(),
-    ];
+    let now = all().filter_map(|it| it.after.took_ns).max();
+    let before = all().filter_map(|it| it.before.took_ns).max();
     let hosts = listed(needs.iter().map(|it| affected_hosts(it)).collect(), most);
     let count: u64 = needs.iter().map(|it| it.hosts()).sum();
     [
@@ -197,61 +182,46 @@ fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
         if needs.len() > 1 { format!("{} in all: {hosts}", grouped(count)) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
-        explanation(harm, needs),
+        explanation(kind, needs),
     ]
 }
 
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     let figure = |n: u64| if impact.lookups == 0 { "not judged".into() } else { grouped(n) };
-    [
-        plan.clone(),
-        figure(impact.cut_off),
-        figure(impact.names_lost() as u64),
-        figure(impact.slowed),
-    ]
+    let names = impact.names_lost() as u64;
+    [plan.clone(), figure(impact.cut_off), figure(names), figure(impact.slowed)]
 }
 
 /// Returns one line of text for each distinct caveat. If a caveat applies to only some of the
 /// settings, its line names those settings.
 fn caveats(all: &Impacts) -> Vec<String> {
-    let one = |caveat: &String| {
-        let plans = Vec::from_iter(
-            all.iter().filter(|(_, it)| it.caveats.contains(caveat)).map(|(plan, _)| &**plan),
-        );
-        let of = if plans.len() < all.len() {
-            format!(" ({})", plans.join(", "))
-        } else {
-            String::new()
-        };
-        format!("Mind{of}: {caveat}")
+    let line = |caveat: &String| {
+        let affected = all.iter().filter(|(_, it)| it.caveats.contains(caveat));
+        match Vec::from_iter(affected.map(|(plan, _)| &**plan)) {
+            plans if plans.len() < all.len() => format!("Mind ({}): {caveat}", plans.join(", ")),
+            _ => format!("Mind: {caveat}"),
+        }
     };
-    unique_in_order(all.iter().flat_map(|(_, impact)| &impact.caveats))
-        .into_iter()
-        .map(one)
-        .collect()
+    let distinct = unique_in_order(all.iter().flat_map(|(_, impact)| &impact.caveats));
+    distinct.into_iter().map(line).collect()
 }
 
 /// Summarizes the impact of one setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
-    let what = match (impact.lookups, impact.cut_off, impact.slowed) {
+    let mut what = match (impact.lookups, impact.cut_off, impact.slowed) {
         (0, ..) => "NOT JUDGED: no look-up says anything of the change".into(),
         (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "look-up")),
         (_, 0, slowed) => format!("{} slowed or interrupted", pluralize(slowed, "machine")),
-        (_, hosts, _) => format!(
-            "{} cut off from {}",
-            pluralize(hosts, "machine"),
-            pluralize(impact.names_lost() as u64, "name")
-        ),
-    };
-    let open = unique_in_order(
-        impact.needs.iter().filter(|it| it.harm() == Some(ImpactKind::NotAsked)).map(|it| &it.name),
-    );
-    let what = match open.len() as u64 {
-        count @ 1.. if impact.lookups > 0 => {
-            format!("{what}; {} not judged", pluralize(count, "name"))
+        (_, hosts, _) => {
+            let names = pluralize(impact.names_lost() as u64, "name");
+            format!("{} cut off from {names}", pluralize(hosts, "machine"))
         }
-        _ => what,
     };
+    let not_asked = impact.needs.iter().filter(|it| it.harm() == Some(ImpactKind::NotAsked));
+    let count = unique_in_order(not_asked.map(|it| &it.name)).len() as u64;
+    if count > 0 && impact.lookups > 0 {
+        what += &format!("; {} not judged", pluralize(count, "name"));
+    }
     let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
     format!("{plan}since {}: {what}", clock(seconds(impact.since_ns)))
 }
@@ -264,21 +234,13 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
             &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
         // Report a failure that predates the change only once, since no plan caused it.
         let mut rows = rows(&one.1, LISTED_MAX);
-        rows.retain(|(harm, row)| {
-            *harm != ImpactKind::FailedBefore || !reported.contains(&row[1..3].concat())
+        rows.retain(|(kind, row)| {
+            *kind != ImpactKind::FailedBefore || !reported.contains(&row[1..3].concat())
         });
-        reported.extend(
-            rows.iter()
-                .take(ROWS_MAX)
-                .filter(|it| it.0 == ImpactKind::FailedBefore)
-                .map(|(_, row)| row[1..3].concat()),
-        );
-        table(
-            out,
-            HEAD,
-            &Vec::from_iter(rows.iter().take(ROWS_MAX).map(|(_, row)| row.clone())),
-            style,
-        );
+        let shown = &rows[..rows.len().min(ROWS_MAX)];
+        let earlier = shown.iter().filter(|it| it.0 == ImpactKind::FailedBefore);
+        reported.extend(earlier.map(|(_, row)| row[1..3].concat()));
+        table(out, &HEAD, shown.iter().map(|(_, row)| row.to_vec()).collect(), style);
         more(out, rows.len(), ROWS_MAX, " in report.html and impact.csv");
     }
     if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
@@ -286,7 +248,7 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
     }
     if all.len() > 1 {
         out.push('\n');
-        table(out, OVERVIEW, &Vec::from_iter(all.iter().map(overview)), style);
+        table(out, &OVERVIEW, all.iter().map(|one| overview(one).to_vec()).collect(), style);
     }
     for caveat in caveats(all) {
         *out += &format!("\n{}\n", style.paint(Paint::Open, &hanging(&caveat, 2, style.width)));
@@ -294,31 +256,27 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
 }
 
 /// Appends a table, wrapping its widest columns until it fits.
-fn table<const N: usize>(out: &mut String, head: [&str; N], rows: &[[String; N]], style: Style) {
-    let head = head.map(String::from);
-    let all = || [&head].into_iter().filter(|_| !rows.is_empty()).chain(rows);
-    let widest = |of: fn(&str) -> usize| -> [usize; N] {
-        std::array::from_fn(|n| all().map(|row| of(&row[n])).max().unwrap_or(0))
-    };
-    let (mut widths, least) =
-        (widest(columns), widest(|cell| cell.split(' ').map(columns).max().unwrap_or(0)));
-    while widths.iter().sum::<usize>() + 2 * N > style.width {
-        let Some(n) = (0..N).filter(|&n| widths[n] > least[n]).max_by_key(|&n| widths[n]) else {
-            break;
-        };
+fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>, style: Style) {
+    if rows.is_empty() {
+        return;
+    }
+    rows.insert(0, head.iter().map(ToString::to_string).collect());
+    let words = |n: usize| rows.iter().flat_map(move |row| row[n].split(' '));
+    let least = Vec::from_iter((0..head.len()).map(|n| words(n).map(columns).fold(0, usize::max)));
+    let mut widths = column_widths(&rows);
+    while widths.iter().sum::<usize>() + 2 * head.len() > style.width
+        && let Some(n) =
+            (0..head.len()).filter(|&n| widths[n] > least[n]).max_by_key(|&n| widths[n])
+    {
         widths[n] -= 1;
     }
-    for (place, row) in all().enumerate() {
-        let cells = Vec::from_iter(
-            row.iter().zip(widths).map(|(cell, width)| wrap(one_line(cell).split(' '), " ", width)),
-        );
+    let layout = Vec::from_iter(widths.iter().copied().map(Column::Left));
+    for (index, row) in rows.iter().enumerate() {
+        let wrapped = |(cell, &width): (&String, _)| wrap(one_line(cell).split(' '), " ", width);
+        let cells = Vec::from_iter(row.iter().zip(&widths).map(wrapped));
         for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            let parts = cells
-                .iter()
-                .zip(widths)
-                .map(|(cell, width)| format!("  {:width$}", cell.get(line).map_or("", |it| it)));
-            let line = parts.collect::<String>().trim_end().to_string();
-            *out += &(if place == 0 { style.paint(Paint::Dim, &line) } else { line } + "\n");
+            let parts = Vec::from_iter(cells.iter().map(|cell| cell.get(line).map_or("", |it| it)));
+            table_line(out, &format!("  {}", table_row(&layout, &parts)), index == 0, style);
         }
     }
 }
@@ -333,35 +291,25 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
     if all.len() > 1 {
         let class =
             |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "t fail" } else { "t" };
-        let row = |one| {
-            Vec::from_iter(
-                overview(one).iter().enumerate().map(|(n, cell)| td(class(one, n), cell)),
-            )
-        };
+        let row = |one| (0..).zip(overview(one)).map(|(n, it)| td(class(one, n), it)).collect();
         page.table(&OVERVIEW, all.iter().map(row));
     }
     page.paragraph("soft", LEGEND);
     for one in all {
         page.markup(&format!("<h3>{}</h3>", escape(&title(one))));
         let rows = rows(&one.1, PAGE_LISTED_MAX);
-        let cells =
-            rows.iter().take(PAGE_ROWS_MAX).map(|(harm, [what, names, who, since, takes, why])| {
-                let class = match harm {
-                    ImpactKind::NotFound | ImpactKind::Elsewhere => "fail",
-                    ImpactKind::Interrupted | ImpactKind::Slower | ImpactKind::NotAsked => {
-                        "not-judged"
-                    }
-                    ImpactKind::FailedBefore => "soft",
-                };
-                [
-                    td(&format!("t {class}"), what),
-                    Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names))),
-                    td("", who),
-                    td("t", since),
-                    td("t", takes),
-                    td("", why),
-                ]
-            });
+        let cells = rows.iter().take(PAGE_ROWS_MAX).map(|(kind, row)| {
+            let [what, names, who, since, takes, why] = row;
+            let class = match kind {
+                ImpactKind::NotFound | ImpactKind::Elsewhere => "t fail",
+                ImpactKind::Interrupted | ImpactKind::Slower | ImpactKind::NotAsked => {
+                    "t not-judged"
+                }
+                ImpactKind::FailedBefore => "t soft",
+            };
+            let names = Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names)));
+            td(class, what) + names + td("", who) + td("t", since) + td("t", takes) + td("", why)
+        });
         if !rows.is_empty() {
             page.table(&HEAD, cells);
         }

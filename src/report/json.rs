@@ -6,11 +6,9 @@
 //! that was never measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm`
 //! are omitted if empty.
 
-use super::impact;
-use super::impact::ImpactLine;
+use super::impact::{self, ImpactLine};
 use super::timeline::{TimelineEntry, entries};
-use serde::Serialize;
-use serde::ser::Serializer;
+use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
     ExpectationResult, FaultSpan, Metric, Note, PacketsHit, Reason, RunResult, SwarmResult, Verdict,
@@ -88,13 +86,8 @@ pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
 }
 
 fn fault(fault: &FaultSpan) -> FaultJson<'_> {
-    FaultJson {
-        name: &fault.name,
-        hit: &fault.hit,
-        from_s: fault.from,
-        until_s: fault.until,
-        packets: fault.packets,
-    }
+    let FaultSpan { ref name, ref hit, from, until, packets, .. } = *fault;
+    FaultJson { name, hit, from_s: from, until_s: until, packets }
 }
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {

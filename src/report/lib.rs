@@ -2,7 +2,8 @@
 //!
 //! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`], so the same
 //! result produces the same bytes. The wall time of a run is passed in, and appears only in the
-//! summary. Only `output` touches files, and it writes each file completely or not at all.
+//! summary. Only `output`, `folder` and `share` touch files, and each file is written completely
+//! or not at all.
 //!
 //! This crate is internal to winstorm and promises no stability.
 
@@ -20,7 +21,6 @@ mod output;
 mod page;
 mod panels;
 mod parquet;
-// Captures of simulated packets.
 pub mod pcapng;
 mod perfetto;
 mod share;
@@ -33,12 +33,12 @@ mod timeline;
 
 pub use chart::{Chart, charts};
 pub use command::{
-    failure_command, path_argument, search_command, share_command, shell_line, sweep_command,
+    command_line, failure_command, path_argument, search_command, set_program_name, share_command,
+    shell_line, sweep_command,
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
 pub use folder::Folder;
 pub use json::json;
-pub(crate) use json::json_pretty;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use perfetto::PerfettoWriter;

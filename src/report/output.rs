@@ -11,8 +11,9 @@
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "writes output files")]
 
 use super::folder::{Folder, MANIFEST, list, part_name};
+use super::json::json_pretty;
 use super::sweep::run_files;
-use super::{Chart, charts, json_pretty, page, timeline};
+use super::{Chart, charts, page, timeline};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -123,7 +124,7 @@ impl OutputDisk for RealDisk {
         std::fs::remove_file(path)
     }
     fn remove_empty_dir(&mut self, path: &Path) {
-        let _ = std::fs::remove_dir(path); // it holds other files, and stays
+        let _ = std::fs::remove_dir(path); // This fails if the folder has other files.
     }
 }
 
@@ -208,12 +209,8 @@ pub(super) fn write_batch(
         }
         return Err(error);
     }
-    let mut paths = Vec::with_capacity(names.len());
-    for file in batch.pending {
-        paths.push(file.commit()?);
-    }
-    paths.extend(parts.into_iter().skip(1).map(|(_, path)| path));
-    Ok(paths)
+    let renamed = parts.into_iter().skip(1).map(|(_, path)| Ok(path));
+    batch.pending.into_iter().map(PendingFile::commit).chain(renamed).collect()
 }
 
 /// Writes every file under its temporary name. `parts` receives the (temporary, final) paths, even
@@ -272,7 +269,7 @@ impl PendingFile {
     /// # Errors
     ///
     /// Returns an [`OutputError`] if the remaining data cannot be written.
-    pub fn complete(&mut self) -> Result<(), OutputError> {
+    fn complete(&mut self) -> Result<(), OutputError> {
         let writer = self.file.as_mut().expect("not committed yet");
         let outcome = writer.flush().and_then(|()| writer.get_ref().sync_all());
         outcome.map_err(|reason| self.error(reason))
@@ -293,7 +290,7 @@ impl PendingFile {
 
     /// Converts the error of a failed write to an [`OutputError`] with this file's path.
     pub fn error(&self, reason: io::Error) -> OutputError {
-        OutputError { action: "write", path: self.path.clone(), reason }
+        failed("write", &self.path)(reason)
     }
 }
 
@@ -309,7 +306,7 @@ impl Write for PendingFile {
 impl Drop for PendingFile {
     fn drop(&mut self) {
         if let Some(writer) = self.file.take() {
-            let _ = writer.into_parts(); // drop what was not written; the file goes anyway
+            let _ = writer.into_parts(); // Discard the buffer without flushing it.
             let _ = std::fs::remove_file(&self.part);
         }
     }
@@ -365,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn whichever_operation_fails_every_file_is_whole_old_or_absent() {
+    fn no_failed_operation_leaves_a_partial_file() {
         let (out, names) = (Path::new("out"), ["a", "gone"].map(String::from));
         let old: BTreeMap<PathBuf, Vec<u8>> =
             names.iter().map(|n| (out.join(n), format!("old {n}").into_bytes())).collect();

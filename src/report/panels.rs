@@ -5,9 +5,9 @@
 //! left to right in seed order. A setting has the same colour in all panels.
 
 use super::canvas::{Anchor, Shape, text_width};
-use super::chart::{Chart, Panel, SIZE};
+use super::chart::{Chart, ChartLine, Panel, SIZE};
 use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
-use super::format::value;
+use super::format::{ascending, quantile, value};
 use super::ticks;
 
 /// The maximum number of bars in a panel.
@@ -18,14 +18,10 @@ const GAP: f64 = 44.0;
 const TOP: f64 = 170.0;
 const BOTTOM: f64 = 70.0;
 
-/// Draws the legend, panels, bars and dots.
+/// Draws the legend, panels, bars and dots. The chart must have at least one panel.
 pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
-    let names: Vec<&str> = chart
-        .panels
-        .first()
-        .map_or(Vec::new(), |p| p.lines.iter().map(|l| l.name.as_str()).collect());
-    legend(out, &names);
-    let count = chart.panels.len().max(1) as f64;
+    legend(out, &chart.panels[0].lines);
+    let count = chart.panels.len() as f64;
     let wide = (f64::from(SIZE.0) - 2.0 * MARGIN - GAP * (count - 1.0)) / count;
     for (index, panel) in chart.panels.iter().enumerate() {
         let left = MARGIN + index as f64 * (wide + GAP);
@@ -33,12 +29,12 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     }
 }
 
-fn legend(out: &mut Vec<Shape>, names: &[&str]) {
+fn legend(out: &mut Vec<Shape>, lines: &[ChartLine]) {
     let mut x = MARGIN;
-    for (index, name) in names.iter().take(BARS_MAX).enumerate() {
+    for (index, line) in lines.iter().take(BARS_MAX).enumerate() {
         let (from, to) = ((x, 79.0), (x + 22.0, 91.0));
         out.push(Shape::Rect { from, to, colour: colour(index), alpha: 0.55 });
-        let name = shorten(name, TEXT, 240.0);
+        let name = shorten(&line.name, TEXT, 240.0);
         text(out, (x + 30.0, 85.0), &name, TEXT, Anchor::Start, INK);
         x += 30.0 + text_width(&name, TEXT) + 26.0;
     }
@@ -69,9 +65,10 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
         let name = shorten(&line.name, TEXT, slot - 4.0);
         text(out, (middle, bottom + 20.0), &name, TEXT, Anchor::Middle, INK);
         let all: Vec<f64> = line.points.iter().map(|p| p.0).collect();
-        let mut sorted = all.clone();
-        sorted.sort_by(f64::total_cmp);
-        let Some(&median) = sorted.get((sorted.len().max(1) - 1) / 2) else { continue };
+        if all.is_empty() {
+            continue;
+        }
+        let median = quantile(&ascending(all.clone()), 500);
         let corner = (to, bottom);
         out.push(Shape::Rect { from: (from, y(median)), to: corner, colour: ink, alpha: 0.55 });
         stroke(out, (from, y(median)), (to, y(median)), 3.0, ink);
@@ -89,15 +86,11 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::chart::ChartLine;
     use super::*;
 
     #[test]
     fn every_setting_has_a_bar_of_its_median_and_everything_stays_inside() {
-        let line = |name: &str, values: &[f64]| {
-            let points = values.iter().map(|v| (*v, 0.0)).collect();
-            ChartLine::new(name.into(), true, points)
-        };
+        let line = |name: &str, values: &[f64]| ChartLine::of_values(name.into(), values);
         let panel = |unit: &str, scale: f64| Panel {
             title: "Stale answers".into(),
             subtitle: "answers in a run".into(),

@@ -4,7 +4,7 @@
 //! rows produce the same bytes. A non-finite number becomes null, because readers disagree on how
 //! NaN compares.
 
-use parquet::column::writer::ColumnWriter;
+use parquet::column::writer::ColumnWriter::*;
 use parquet::data_type::ByteArray;
 use parquet::errors::Result;
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
@@ -20,7 +20,7 @@ const INFALLIBLE: &str = "writing to memory, with cells that match the schema";
 
 /// The value of one column in one row.
 #[derive(Copy, Clone)]
-pub(super) enum ParquetCell<'a> {
+pub(super) enum Cell<'a> {
     Null,
     Text(&'a str),
     /// A 64-bit integer, stored unchanged. The schema determines whether it is signed.
@@ -35,14 +35,14 @@ pub(super) enum ParquetCell<'a> {
 /// A Parquet table under construction.
 pub(super) struct ParquetTable {
     file: SerializedFileWriter<Vec<u8>>,
-    columns: Vec<ParquetColumn>,
+    columns: Vec<Column>,
     rows: usize,
 }
 
 /// The buffered cells of a column. The values are stored in the one vector that matches the
 /// column's type. Parquet's definition level and repetition level are stored for each cell.
 #[derive(Default)]
-struct ParquetColumn {
+struct Column {
     texts: Vec<ByteArray>,
     integers: Vec<i64>,
     doubles: Vec<f64>,
@@ -65,7 +65,7 @@ impl ParquetTable {
         let file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties))
             .expect(INFALLIBLE);
         let levels = file.schema_descr().columns().iter().map(|column| column.max_def_level());
-        let columns = levels.map(|present| ParquetColumn { present, ..Default::default() });
+        let columns = levels.map(|present| Column { present, ..Default::default() });
         ParquetTable { columns: columns.collect(), file, rows: 0 }
     }
 
@@ -74,22 +74,22 @@ impl ParquetTable {
     /// # Panics
     ///
     /// May panic if the cells do not match the schema.
-    pub(crate) fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
+    pub(crate) fn row<'a>(&mut self, cells: impl IntoIterator<Item = Cell<'a>>) {
         let mut columns = self.columns.iter_mut();
         let mut next = || columns.next().expect(INFALLIBLE);
         for cell in cells {
-            let ParquetCell::Bins(bins) = cell else {
+            let Cell::Bins(bins) = cell else {
                 next().add(cell, false);
                 continue;
             };
             let (lows, highs, counts) = (next(), next(), next());
             for (i, &(low, high, count)) in bins.iter().enumerate() {
-                lows.add(ParquetCell::Double(low), i > 0);
-                highs.add(ParquetCell::Double(high), i > 0);
-                counts.add(ParquetCell::Integer(count), i > 0);
+                lows.add(Cell::Double(low), i > 0);
+                highs.add(Cell::Double(high), i > 0);
+                counts.add(Cell::Integer(count), i > 0);
             }
             for column in [lows, highs, counts].into_iter().filter(|_| bins.is_empty()) {
-                column.add(ParquetCell::Null, false);
+                column.add(Cell::Null, false);
             }
         }
         self.rows += 1;
@@ -109,21 +109,15 @@ impl ParquetTable {
     fn encode(&mut self) -> Result<()> {
         let mut group = self.file.next_row_group()?;
         for column in &mut self.columns {
-            let empty = ParquetColumn { present: column.present, ..Default::default() };
+            let empty = Column { present: column.present, ..Default::default() };
             let it = std::mem::replace(column, empty);
             let (defined, repeated) = (Some(&it.defined[..]), Some(&it.repeated[..]));
             let mut writer = group.next_column()?.expect(INFALLIBLE);
             match writer.untyped() {
-                ColumnWriter::ByteArrayColumnWriter(w) => {
-                    w.write_batch(&it.texts, defined, repeated)
-                }
-                ColumnWriter::Int64ColumnWriter(w) => {
-                    w.write_batch(&it.integers, defined, repeated)
-                }
-                ColumnWriter::DoubleColumnWriter(w) => {
-                    w.write_batch(&it.doubles, defined, repeated)
-                }
-                ColumnWriter::FloatColumnWriter(w) => w.write_batch(&it.floats, defined, repeated),
+                ByteArrayColumnWriter(w) => w.write_batch(&it.texts, defined, repeated),
+                Int64ColumnWriter(w) => w.write_batch(&it.integers, defined, repeated),
+                DoubleColumnWriter(w) => w.write_batch(&it.doubles, defined, repeated),
+                FloatColumnWriter(w) => w.write_batch(&it.floats, defined, repeated),
                 _ => unreachable!("no cell has another type"),
             }?;
             writer.close()?;
@@ -133,23 +127,23 @@ impl ParquetTable {
     }
 }
 
-impl ParquetColumn {
-    /// Appends a cell to the column. `goes_on` is `true` if the cell is a further item of the same
+impl Column {
+    /// Appends a cell to the column. `is_repeated` is `true` if the cell is a further item of the same
     /// list as the previous cell.
-    fn add(&mut self, cell: ParquetCell<'_>, goes_on: bool) {
+    fn add(&mut self, cell: Cell<'_>, is_repeated: bool) {
         let mut level = self.present;
         match cell {
-            ParquetCell::Text(text) => {
+            Cell::Text(text) => {
                 // Most strings repeat that of the previous row, and can share its buffer.
                 let before = self.texts.last().filter(|last| last.data() == text.as_bytes());
                 self.texts.push(before.cloned().unwrap_or_else(|| text.into()));
             }
-            ParquetCell::Integer(value) => self.integers.push(value.cast_signed()),
-            ParquetCell::Double(value) if value.is_finite() => self.doubles.push(value),
-            ParquetCell::Float(value) if value.is_finite() => self.floats.push(value),
+            Cell::Integer(value) => self.integers.push(value.cast_signed()),
+            Cell::Double(value) if value.is_finite() => self.doubles.push(value),
+            Cell::Float(value) if value.is_finite() => self.floats.push(value),
             _ => level = 0,
         }
         self.defined.push(level);
-        self.repeated.push(i16::from(goes_on));
+        self.repeated.push(i16::from(is_repeated));
     }
 }

@@ -14,8 +14,7 @@ use pcap_file::pcapng::blocks::interface_description::{
 };
 use pcap_file::{DataLink, Endianness, PcapError};
 use std::borrow::Cow;
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use thiserror::Error;
@@ -232,27 +231,16 @@ mod tests {
     use std::net::SocketAddrV4;
 
     fn datagram(payload: &[u8]) -> CapturedPacket<'_> {
-        CapturedPacket {
-            header: PacketHeader {
-                source: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 7), 137),
-                destination: SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 2), 137),
-                ttl: 128,
-                transport: Transport::Udp,
-            },
-            broadcast: false,
-            ip_id: 1,
-            payload,
-        }
+        let [source, destination] =
+            [7, 2].map(|host| SocketAddrV4::new([10, 1, 0, host].into(), 137));
+        let header = PacketHeader { source, destination, ttl: 128, transport: Transport::Udp };
+        CapturedPacket { header, broadcast: false, ip_id: 1, payload }
     }
 
     fn segment(payload: &[u8]) -> CapturedPacket<'_> {
         let flags = TcpSegment::SYN | TcpSegment::PSH | TcpSegment::FIN;
-        let transport = Transport::Tcp(TcpSegment {
-            sequence: u32::MAX,
-            acknowledgement: 9,
-            flags,
-            window: 17,
-        });
+        let segment = TcpSegment { sequence: u32::MAX, acknowledgement: 9, flags, window: 17 };
+        let transport = Transport::Tcp(segment);
         let header = PacketHeader { transport, ..datagram(payload).header };
         CapturedPacket { header, ip_id: u16::MAX, ..datagram(payload) }
     }
@@ -291,19 +279,17 @@ mod tests {
                 Transport::Udp => unreachable!("a segment stays one"),
             })
             .collect();
-        assert_eq!(
-            pieces,
-            [(u32::MAX, 0x02, u16::MAX, 1460), (1459, 0, 0, 1460), (2919, 0x09, 1, 1)]
-        );
+        let expected = [(u32::MAX, 0x02, u16::MAX, 1460), (1459, 0, 0, 1460), (2919, 0x09, 1, 1)];
+        assert_eq!(pieces, expected);
         assert_eq!(segments(&segment(&[])).collect::<Vec<_>>(), [segment(&[])]);
     }
 
     #[test]
-    fn what_cannot_be_written_is_an_error() {
+    fn unknown_interfaces_and_oversized_datagrams_are_errors() {
         let mut capture = CaptureWriter::new(Vec::new(), 0).expect("memory takes everything");
-        let stranger = CaptureInterface(0);
+        let unknown = CaptureInterface(0);
         let error =
-            capture.frame(stranger, SimTime::ZERO, &datagram(b"x")).expect_err("no interface");
+            capture.frame(unknown, SimTime::ZERO, &datagram(b"x")).expect_err("no interface");
         assert_eq!(error.to_string(), "interface 0 was never added to this capture");
         let lan = capture.interface("lan").expect("memory takes everything");
         let long = vec![0; DATAGRAM_LEN_MAX + 1];
@@ -313,17 +299,8 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_is_an_error() {
-        struct Full;
-        impl Write for Full {
-            fn write(&mut self, _: &[u8]) -> io::Result<usize> {
-                Err(io::ErrorKind::StorageFull.into())
-            }
-            fn flush(&mut self) -> io::Result<()> {
-                Ok(())
-            }
-        }
-        let error = CaptureWriter::new(Full, 0).err().expect("nothing fits");
-        assert!(matches!(error, CaptureError::Write(e) if e.kind() == io::ErrorKind::StorageFull));
+    fn a_failed_write_is_an_error() {
+        let error = CaptureWriter::new(&mut [0u8; 0][..], 0).err().expect("nothing fits");
+        assert!(matches!(error, CaptureError::Write(e) if e.kind() == io::ErrorKind::WriteZero));
     }
 }

@@ -8,8 +8,7 @@
 
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_scenario::metrics::{FaultSpan, Incident, PacketDescription};
 use winstorm_sim::net::DropCause;
@@ -73,19 +72,13 @@ impl<W: Write> PerfettoWriter<W> {
     ///
     /// Returns any error from the underlying writer.
     pub fn new(mut out: W) -> io::Result<PerfettoWriter<W>> {
-        let first = json!({ "ph": "M", "name": "process_name", "pid": FAULTS_PID, "tid": FAULTS_PID, "args": { "name": "faults" } });
+        let (pid, args) = (FAULTS_PID, json!({ "name": "faults" }));
+        let first =
+            json!({ "ph": "M", "name": "process_name", "pid": pid, "tid": pid, "args": args });
         write!(out, "{{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n{first}")?;
-        let (actors, free_from, messages, transactions, by_age) = Default::default();
-        Ok(PerfettoWriter {
-            out,
-            actors,
-            free_from,
-            threads: 0,
-            flows: 0,
-            messages,
-            transactions,
-            by_age,
-        })
+        let (actors, free_from, threads, flows, messages, transactions, by_age) =
+            Default::default();
+        Ok(Self { out, actors, free_from, threads, flows, messages, transactions, by_age })
     }
 
     /// Sets the names of the run's actors. Must be called before any event is recorded.
@@ -100,13 +93,8 @@ impl<W: Write> PerfettoWriter<W> {
     ///
     /// Returns any error from the underlying writer.
     pub fn incident(&mut self, incident: &Incident) -> io::Result<()> {
-        self.mark(
-            incident.actor,
-            incident.at,
-            &incident.description,
-            json!({ "kind": incident.kind }),
-        )
-        .map(drop)
+        let args = json!({ "kind": incident.kind });
+        self.mark(incident.actor, incident.at, &incident.description, args).map(drop)
     }
 
     /// Records that the actor `by` sent a message.
@@ -119,11 +107,11 @@ impl<W: Write> PerfettoWriter<W> {
         at: SimTime,
         message: u64,
         by: ActorId,
-        words: &PacketDescription,
+        packet: &PacketDescription,
     ) -> io::Result<()> {
-        let args = json!({ "message": message, "says": words.description });
-        let slice_ns = self.mark(by, at, &format!("sends {}", words.label), args)?;
-        let (label, transaction) = (words.label.clone(), words.transaction);
+        let args = json!({ "message": message, "says": packet.description });
+        let slice_ns = self.mark(by, at, &format!("sends {}", packet.label), args)?;
+        let (label, transaction) = (packet.label.clone(), packet.transaction);
         self.messages.insert(message, SentMessage { by, slice_ns, label, transaction });
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_first();
@@ -131,7 +119,7 @@ impl<W: Write> PerfettoWriter<W> {
         self.close_transactions(SimTime(at.0.saturating_sub(TRANSACTION_TIMEOUT.0)))?;
         if let Some(key) = transaction {
             let new =
-                || OpenTransaction { by, name: words.description.clone(), from: at, until: at };
+                || OpenTransaction { by, name: packet.description.clone(), from: at, until: at };
             self.transactions.entry(key).or_insert_with(new);
         }
         self.extend_transaction(transaction, at);
@@ -149,16 +137,14 @@ impl<W: Write> PerfettoWriter<W> {
             self.mark(by, at, &format!("takes {}", sent.label), json!({ "message": message }))?;
         self.extend_transaction(sent.transaction, at);
         self.flows += 1;
-        for (phase, actor, ns) in
-            [(r#""s""#, sent.by, sent.slice_ns), (r#""f","bp":"e""#, by, slice_ns)]
-        {
-            let (id, pid, ts, name) =
-                (self.flows, process_of(actor), micros(ns), json!(sent.label));
-            writeln!(self.out, ",")?;
-            write!(
-                self.out,
-                r#"{{"ph":{phase},"cat":"message","name":{name},"id":{id},"pid":{pid},"tid":{pid},"ts":{ts}}}"#
-            )?;
+        let ends = [(r#""s""#, sent.by, sent.slice_ns), (r#""f","bp":"e""#, by, slice_ns)];
+        let (id, name) = (self.flows, json!(sent.label));
+        for (phase, actor, ns) in ends {
+            let (pid, ts) = (process_of(actor), micros(ns));
+            let place = format!(r#""pid":{pid},"tid":{pid},"ts":{ts}"#);
+            self.event(format_args!(
+                r#"{{"ph":{phase},"cat":"message","name":{name},"id":{id},{place}}}"#
+            ))?;
         }
         Ok(())
     }
@@ -170,13 +156,8 @@ impl<W: Write> PerfettoWriter<W> {
     /// Returns any error from the underlying writer.
     pub fn lost(&mut self, at: SimTime, message: u64, cause: DropCause) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
-        self.mark(
-            sent.by,
-            at,
-            &format!("{} is lost: {cause}", sent.label),
-            json!({ "message": message }),
-        )
-        .map(drop)
+        let name = format!("{} is lost: {cause}", sent.label);
+        self.mark(sent.by, at, &name, json!({ "message": message })).map(drop)
     }
 
     /// Writes the faults of the run and ends the trace.
@@ -200,8 +181,9 @@ impl<W: Write> PerfettoWriter<W> {
     }
 
     fn extend_transaction(&mut self, transaction: Option<u64>, at: SimTime) {
-        if let Some((key, open)) =
-            transaction.and_then(|key| Some((key, self.transactions.get_mut(&key)?)))
+        // The transaction may have timed out while the message was in flight.
+        if let Some(key) = transaction
+            && let Some(open) = self.transactions.get_mut(&key)
         {
             self.by_age.remove(&(std::mem::replace(&mut open.until, at), key));
             self.by_age.insert((at, key));
@@ -211,14 +193,9 @@ impl<W: Write> PerfettoWriter<W> {
     fn close_transactions(&mut self, before: SimTime) -> io::Result<()> {
         while let Some(&(_, key)) = self.by_age.first().filter(|(until, _)| *until < before) {
             self.by_age.pop_first();
-            if let Some(open) = self.transactions.remove(&key) {
-                self.on_own_thread(
-                    process_of(open.by),
-                    "transaction",
-                    &open.name,
-                    (open.from, open.until),
-                )?;
-            }
+            let open = self.transactions.remove(&key).expect("`by_age` lists open transactions");
+            let span = (open.from, open.until);
+            self.on_own_thread(process_of(open.by), "transaction", &open.name, span)?;
         }
         Ok(())
     }
@@ -232,12 +209,8 @@ impl<W: Write> PerfettoWriter<W> {
     ) -> io::Result<()> {
         self.threads += 1;
         self.name("thread_name", (pid, self.threads), name)?;
-        self.slice(
-            (pid, self.threads),
-            [category, name],
-            (from.0, until.since(from).0.max(1)),
-            json!({}),
-        )
+        let length = until.since(from).0.max(1);
+        self.slice((pid, self.threads), [category, name], (from.0, length), json!({}))
     }
 
     /// Writes a one-nanosecond slice on the actor's main track, and returns its time in
@@ -248,19 +221,20 @@ impl<W: Write> PerfettoWriter<W> {
         let ns = at.0.max(self.free_from[place].unwrap_or(0));
         if self.free_from[place].replace(ns + 2).is_none() {
             let own = self.actors[place].clone();
-            ["process_name", "thread_name"]
-                .into_iter()
-                .try_for_each(|what| self.name(what, track, &own))?;
+            self.name("process_name", track, &own)?;
+            self.name("thread_name", track, &own)?;
         }
         self.slice(track, ["host", name], (ns, 1), args).map(|()| ns)
     }
 
     fn name(&mut self, what: &str, (pid, tid): (u64, u64), name: &str) -> io::Result<()> {
-        write!(
-            self.out,
-            ",\n{}",
-            json!({ "ph": "M", "name": what, "pid": pid, "tid": tid, "args": { "name": name } })
-        )
+        let args = json!({ "name": name });
+        self.event(json!({ "ph": "M", "name": what, "pid": pid, "tid": tid, "args": args }))
+    }
+
+    /// Appends one item to the list of trace events.
+    fn event(&mut self, json: impl std::fmt::Display) -> io::Result<()> {
+        write!(self.out, ",\n{json}")
     }
 
     fn slice(
@@ -271,10 +245,9 @@ impl<W: Write> PerfettoWriter<W> {
         args: Value,
     ) -> io::Result<()> {
         let (name, ts, dur) = (json!(name), micros(ns), micros(length));
-        writeln!(self.out, ",")?;
-        write!(
-            self.out,
-            r#"{{"ph":"X","cat":"{cat}","name":{name},"pid":{pid},"tid":{tid},"ts":{ts},"dur":{dur},"args":{args}}}"#
-        )
+        let place = format!(r#""pid":{pid},"tid":{tid},"ts":{ts},"dur":{dur}"#);
+        self.event(format_args!(
+            r#"{{"ph":"X","cat":"{cat}","name":{name},{place},"args":{args}}}"#
+        ))
     }
 }

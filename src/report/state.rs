@@ -2,9 +2,9 @@
 
 use super::format::{clock, title_of};
 use super::json::{OrderedObject, compact};
-use super::summary::{Paint, Style, heading, more};
+use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
-use winstorm_base::text::{columns, one_line};
+use winstorm_base::text::{Column, column_widths, one_line, table_row};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, StateTable};
 
 /// The maximum number of rows per table, unless all are requested.
@@ -28,32 +28,18 @@ pub fn state_text(
     if !faults.is_empty() {
         heading(&mut out, "faults in force", style);
     }
-    out.extend(
-        faults
-            .iter()
-            .map(|fault| format!("  {} since {}\n", one_line(&fault.title()), clock(fault.from))),
-    );
+    for fault in faults {
+        out += &format!("  {} since {}\n", one_line(&fault.title()), clock(fault.from));
+    }
     for table in tables {
         out.push_str(&format!("\n{}\n", style.paint(Paint::Strong, table.head.0)));
         let shown = if full { table.rows.len() } else { ROWS_MAX };
-        let cells = table
-            .rows
-            .iter()
-            .take(shown)
-            .map(|row| row.iter().map(|cell| one_line(cell)).collect());
-        let rows: Vec<Vec<String>> =
-            [column_names(table).collect()].into_iter().chain(cells).collect();
-        let widest =
-            |column: usize| rows.iter().map(|row| columns(&row[column])).max().unwrap_or(0);
-        let widths: Vec<usize> = (0..rows[0].len()).map(widest).collect();
+        let mut rows = vec![Vec::from_iter(column_names(table))];
+        let cells = |row: &Vec<String>| row.iter().map(|cell| one_line(cell)).collect();
+        rows.extend(table.rows.iter().take(shown).map(cells));
+        let layout = Vec::from_iter(column_widths(&rows).into_iter().map(Column::Left));
         for (n, row) in rows.iter().enumerate() {
-            let line: String =
-                row.iter().zip(&widths).map(|(cell, wide)| format!("  {cell:wide$}")).collect();
-            let line = line.trim_end();
-            out.extend([
-                if n == 0 { style.paint(Paint::Dim, line) } else { line.into() },
-                "\n".into(),
-            ]);
+            table_line(&mut out, &format!("  {}", table_row(&layout, row)), n == 0, style);
         }
         more(&mut out, table.rows.len(), shown, " with --full");
     }
@@ -84,8 +70,6 @@ pub fn state_json<'a>(
         seed: result.seed,
         time_ns: result.sim_time.nanos(),
         faults: faults.iter().map(|fault| fault.title()).collect(),
-        tables: OrderedObject(
-            tables.iter().map(|table| (table.head.0.into(), rows(table))).collect(),
-        ),
+        tables: OrderedObject(tables.iter().map(|it| (it.head.0.into(), rows(it))).collect()),
     })
 }

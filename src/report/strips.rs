@@ -39,11 +39,10 @@ pub(super) fn height(chart: &Chart) -> u32 {
 pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, top) = (f64::from(SIZE.0), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
-    let widest = |texts: &dyn Fn(&ChartLine) -> String, most: f64| {
-        lines.iter().map(|l| text_width(&texts(l), TEXT)).fold(0.0, f64::max).min(most)
+    let widest = |text: fn(&ChartLine) -> &String| {
+        lines.iter().map(|line| text_width(text(line), TEXT)).fold(0.0, f64::max)
     };
-    let names = widest(&|l| l.name.clone(), 380.0);
-    let notes = widest(&|l| l.note.clone(), 300.0);
+    let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(300.0));
     let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
     let strip = strip_height(chart);
     let bottom = top + strip * lines.len() as f64;
@@ -58,11 +57,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
         }
     }
     stroke(out, (axis.left, bottom), (axis.right, bottom), 1.0, AXIS);
-    let what = if axis.log {
-        format!("{} (logarithmic)", chart.axis_label)
-    } else {
-        chart.axis_label.clone()
-    };
+    let what = chart.axis_label.clone() + if axis.log { " (logarithmic)" } else { "" };
     let what = shorten(&what, TEXT, width - 2.0 * MARGIN);
     text(out, (axis.right, bottom + 40.0), &what, TEXT, Anchor::End, SOFT);
     for (index, line) in lines.iter().enumerate() {
@@ -140,11 +135,11 @@ fn dots(
     };
     // Stack overlapping dots around the centre line, and compress a stack that is too tall.
     let column = |v: f64| (axis.x(v) / (2.0 * RADIUS)).round();
-    for heap in shown.chunk_by(|a, b| column(*a) == column(*b)) {
-        let step = (2.0 * RADIUS).min(2.0 * room / heap.len() as f64);
-        let x = heap.iter().map(|v| axis.x(*v)).sum::<f64>() / heap.len() as f64;
-        for i in 0..heap.len() {
-            let y = middle + (i as f64 - (heap.len() - 1) as f64 / 2.0) * step;
+    for stack in shown.chunk_by(|a, b| column(*a) == column(*b)) {
+        let step = (2.0 * RADIUS).min(2.0 * room / stack.len() as f64);
+        let x = stack.iter().map(|v| axis.x(*v)).sum::<f64>() / stack.len() as f64;
+        for i in 0..stack.len() {
+            let y = middle + (i as f64 - (stack.len() - 1) as f64 / 2.0) * step;
             out.push(Shape::Dot { at: (x, y), radius: RADIUS, colour: ink, alpha: 0.55 });
         }
     }
@@ -158,10 +153,7 @@ mod tests {
 
     fn chart(strips: &[Vec<f64>]) -> Chart {
         let mut chart = Chart::strips("x", "X".into(), "x".into(), "s");
-        for values in strips {
-            let points = values.iter().map(|&v| (v, 0.0)).collect();
-            chart.lines.push(ChartLine::new("one".into(), true, points));
-        }
+        strips.iter().for_each(|values| chart.add_strip("one".into(), values, String::new()));
         chart
     }
 
@@ -201,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heap_stays_in_its_strip_and_a_setting_without_values_is_an_empty_one() {
+    fn stacked_dots_stay_in_their_strip_and_strips_may_be_empty() {
         let strips = vec![vec![3.0; 100], Vec::new(), vec![0.0], vec![4.0; 100]];
         let dots = drawn(&chart(&strips));
         let strip = strip_height(&chart(&strips));

@@ -6,11 +6,10 @@
 
 use super::command::{failure_command, replay_command};
 use super::format::{clock, duration, metric_label_in, seconds_per, title_of, value};
-use super::timeline;
-use super::timeline::fault_figures;
+use super::timeline::{self, fault_figures};
 use std::path::PathBuf;
-use winstorm_base::escape_controls;
-use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
+use winstorm_base::{escape_controls, sorted_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
 
@@ -85,8 +84,7 @@ pub struct SummaryExtras {
 /// Returns the summary of a run, with a trailing newline.
 pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    let mut out = String::new();
-    out.push_str(&headline(result, extras, style));
+    let mut out = headline(result, extras, style);
     if let Some(missing) = missing(result) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
     }
@@ -95,19 +93,13 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
     }
     expectations(&mut out, result, style);
     if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
-        heading(
-            &mut out,
-            &hanging(&format!("why: {}", why.failure.title()), 5, style.width),
-            style,
-        );
+        let title = hanging(&format!("why: {}", why.failure.title()), 5, style.width);
+        heading(&mut out, &title, style);
         reasons(&mut out, &why.brief, style);
     }
     if !result.warnings.is_empty() {
         heading(&mut out, "remarks", style);
-        result
-            .warnings
-            .iter()
-            .for_each(|it| out.push_str(&format!("  {}\n", hanging(it, 4, style.width))));
+        out.extend(result.warnings.iter().map(|it| format!("  {}\n", hanging(it, 4, style.width))));
     }
     faults(&mut out, result, style);
     steps(&mut out, result, style);
@@ -118,13 +110,9 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
     out.push('\n');
     files(&mut out, &extras.files, style);
     if let Some(why) = &result.why {
-        out.push_str(&format!(
-            "{}  {}\n",
-            style.paint(Paint::Dim, "cause"),
-            failure_command("why", result, &why.failure)
-        ));
+        labelled(&mut out, "cause", &failure_command("why", result, &why.failure), style);
     }
-    out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), replay_command(result)));
+    labelled(&mut out, "again", &replay_command(result), style);
     out
 }
 
@@ -132,13 +120,8 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
 /// complete run.
 pub(super) fn missing(result: &RunResult) -> Option<String> {
     let missing = result.missing.as_secs_f64();
-    (missing > 0.0).then(|| {
-        format!(
-            "interrupted at {}: the last {} were not simulated, and nothing here is about them",
-            clock(result.sim_time.as_secs_f64()),
-            duration(missing)
-        )
-    })
+    let (at, rest) = (clock(result.sim_time.as_secs_f64()), duration(missing));
+    (missing > 0.0).then(|| format!("interrupted at {at}: the last {rest} were not simulated, and nothing here is about them"))
 }
 
 fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
@@ -150,10 +133,9 @@ fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
         format!("digest {:016x}", result.digest),
     ];
     let title = one_line(title_of(result));
-    let (paint, word) = if result.is_impact_only() {
-        (Paint::Strong, DONE)
-    } else {
-        (verdict_paint(verdict), verdict_word(verdict))
+    let (paint, word) = match result.is_impact_only() {
+        true => (Paint::Strong, DONE),
+        false => (verdict_paint(verdict), verdict_word(verdict)),
     };
     let mut line = format!("{}  {}", style.paint(paint, word), style.paint(Paint::Strong, &title));
     let mut used = columns(word) + 2 + columns(&title);
@@ -168,8 +150,7 @@ fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
         line.push_str(&fact);
         used += wide;
     }
-    line.push('\n');
-    line
+    line + "\n"
 }
 
 /// Returns a verdict in uppercase, for the headline and wherever it must stand out.
@@ -200,6 +181,17 @@ pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
 
 pub(super) fn heading(out: &mut String, title: &str, style: Style) {
     out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
+}
+
+/// Appends a line of `text` after a dimmed `label`.
+pub(super) fn labelled(out: &mut String, label: &str, text: &str, style: Style) {
+    out.push_str(&format!("{}  {text}\n", style.paint(Paint::Dim, label)));
+}
+
+/// Appends a line of a table without its trailing spaces. The heading is dimmed.
+pub(super) fn table_line(out: &mut String, line: &str, is_heading: bool, style: Style) {
+    let style = Style { colour: style.colour && is_heading, ..style };
+    out.extend([&style.paint(Paint::Dim, line.trim_end()), "\n"]);
 }
 
 /// Appends a line such as `and 3 more` if a list shows only `shown` of its `all` items. The text
@@ -283,15 +275,10 @@ fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>
 /// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
 /// if it was instantaneous.
 pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
-    let until = if fault.until >= result.sim_time.as_secs_f64() {
-        "the end".to_string()
-    } else {
-        clock(fault.until)
-    };
-    if fault.until <= fault.from {
-        clock(fault.from)
-    } else {
-        format!("{} to {until}", clock(fault.from))
+    match clock(fault.from) {
+        from if fault.until <= fault.from => from,
+        from if fault.until >= result.sim_time.as_secs_f64() => format!("{from} to the end"),
+        from => format!("{from} to {}", clock(fault.until)),
     }
 }
 
@@ -304,18 +291,16 @@ pub(super) fn fault_metric<'a>(metric: &'a str, slug: &str) -> Option<&'a str> {
 
 /// Formats a metric briefly: a single value, or the median and maximum.
 pub(super) fn brief(m: &Metric) -> String {
-    if m.n == 0 {
-        return "never".to_string();
+    match value(m.max, &m.unit) {
+        _ if m.n == 0 => "never".to_string(),
+        max if is_single(m) => max,
+        max => format!("{} (at most {max})", value(m.p50, &m.unit)),
     }
-    if is_single(m) {
-        return value(m.max, &m.unit);
-    }
-    format!("{} (at most {})", value(m.p50, &m.unit), value(m.max, &m.unit))
 }
 
 /// Returns whether a single number fully describes a metric.
 pub(super) fn is_single(m: &Metric) -> bool {
-    m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
+    m.n <= 1 || (m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
 /// Selects at most `ROWS_MAX` metrics for the terminal, and returns them in their original order.
@@ -323,15 +308,14 @@ pub(super) fn is_single(m: &Metric) -> bool {
 /// If there are too many, metrics whose value is zero are dropped first, followed by metrics that
 /// the catalogue ranks as details. Within each group, later metrics are dropped first.
 fn most_informative<'a>(catalogue: &Catalogue, rows: &[&'a Metric]) -> Vec<&'a Metric> {
-    let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
-    kept.sort_by_cached_key(|(_, m)| {
+    let ranked = sorted_by_key(0..rows.len(), |&index| {
+        let m = rows[index];
         // A zero is informative for a metric where more is better.
         let is_wanted = || catalogue.find(&m.name).is_some_and(|it| it.better == Better::More);
         (m.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&m.name), Rank::Detail(_)))
     });
-    kept.truncate(ROWS_MAX);
-    kept.sort_by_key(|(place, _)| *place);
-    kept.into_iter().map(|(_, m)| m).collect()
+    let kept = &ranked[..ranked.len().min(ROWS_MAX)];
+    (0..rows.len()).filter(|index| kept.contains(index)).map(|index| rows[index]).collect()
 }
 
 fn numbers(out: &mut String, result: &RunResult, style: Style) {
@@ -346,17 +330,13 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
     if !single.is_empty() {
         heading(out, "numbers", style);
-        let figures: Vec<String> = single
-            .iter()
-            .map(|m| if m.n == 0 { "-".into() } else { value(m.max, &m.unit) })
-            .collect();
+        let figure = |m: &&Metric| if m.n == 0 { "-".into() } else { value(m.max, &m.unit) };
+        let figures: Vec<String> = single.iter().map(figure).collect();
         let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
         let name_column = name_column_width(name_column, column + 2, style);
         for (m, figure) in single.iter().zip(&figures) {
-            out.push_str(&format!(
-                "  {}  {figure:>column$}\n",
-                name_cell(result, &m.name, name_column)
-            ));
+            let name = name_cell(result, &m.name, name_column);
+            out.push_str(&format!("  {name}  {figure:>column$}\n"));
         }
     }
     if !spread.is_empty() {
@@ -377,8 +357,7 @@ fn distributions(
         let [p50, p90, p99, max] = [m.p50, m.p90, m.p99, m.max].map(|v| value(v, &m.unit));
         [p50, p90, p99, max, super::format::grouped(m.n)]
     }));
-    let mut shown: Vec<(usize, usize)> =
-        (0..5).map(|c| (c, table.iter().map(|row| columns(&row[c])).max().unwrap_or(0))).collect();
+    let mut shown = Vec::from_iter(column_widths(&table).into_iter().enumerate());
     let wide = |shown: &[(usize, usize)]| shown.iter().map(|(_, wide)| wide + 2).sum::<usize>();
     // If space is short, drop the 90th percentile first, then the 99th.
     while 2 + name_column + wide(&shown) > style.width && shown.len() > 3 {
@@ -394,11 +373,7 @@ fn distributions(
         for &(column, wide) in &shown {
             line.push_str(&format!("  {:>wide$}", row[column]));
         }
-        if i == 0 {
-            line = style.paint(Paint::Dim, &line);
-        }
-        out.push_str(&line);
-        out.push('\n');
+        table_line(out, &line, i == 0, style);
     }
 }
 
@@ -411,10 +386,9 @@ fn name_column_width(names: usize, figures: usize, style: Style) -> usize {
 /// Pads a metric's name to `column`. A longer name gets its own line.
 fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
     let name = metric_label_in(result, &one_line(name));
-    if columns(&name) > column {
-        format!("{name}\n  {:column$}", "")
-    } else {
-        format!("{name:column$}")
+    match columns(&name) > column {
+        true => format!("{name}\n  {:column$}", ""),
+        false => format!("{name:column$}"),
     }
 }
 
@@ -433,7 +407,7 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
         }
     }
     for (i, (folder, names)) in folders.iter().enumerate() {
-        let label = style.paint(Paint::Dim, if i == 0 { "files" } else { "     " });
+        let label = if i == 0 { "files" } else { "     " };
         let indent = 7 + columns(folder) + 3;
         let names = match names.len() {
             ..=6 => hanging(&names.join(", "), indent, style.width.max(indent + 30)),
@@ -442,7 +416,7 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
             }
             many => format!("{many} files"),
         };
-        out.push_str(&format!("{label}  {folder}/  {names}\n"));
+        labelled(out, label, &format!("{folder}/  {names}"), style);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Chooses the positions and labels of axis ticks.
 
-use super::format::{duration, number, seconds_per};
+use super::format::{duration, number, seconds_per, unique_in_order};
 
 const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
@@ -104,8 +104,7 @@ pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Ve
     }
     if min > 0.0 && max - min < max * 0.3 && max.is_finite() {
         let near = near(min, max, unit, whole);
-        let distinct: std::collections::BTreeSet<&str> =
-            near.2.iter().map(|(_, label)| label.as_str()).collect();
+        let distinct = unique_in_order(near.2.iter().map(|(_, label)| label.as_str()));
         // Identical labels would mislead, and mean that the values do not differ significantly.
         if distinct.len() == near.2.len() {
             return near;
@@ -234,26 +233,23 @@ mod tests {
     }
 
     #[test]
-    fn an_axis_of_dots_goes_close_to_values_that_lie_close_together() {
+    fn a_strip_axis_zooms_in_on_clustered_values() {
         let (low, high, ticks) = span(99.82, 99.97, "%", false);
         assert!(low <= 99.82 && high >= 99.97 && low > 99.0 && high <= 100.0, "{low} {high}");
         assert!((3..=8).contains(&ticks.len()), "{ticks:?}");
-        let distinct: std::collections::BTreeSet<&str> = labels(&ticks).into_iter().collect();
-        assert_eq!(distinct.len(), ticks.len(), "{ticks:?}");
+        assert_eq!(unique_in_order(labels(&ticks).into_iter()).len(), ticks.len(), "{ticks:?}");
         assert_eq!(span(3.0, 90.0, "s", false).0, 0.0);
         for (min, max, unit) in
             [(5.0, 5.0, "s"), (0.0, 0.0, "1"), (100.0, 100.0, "%"), (41.0, 42.0, "1")]
         {
             let (low, high, ticks) = span(min, max, unit, true);
-            assert!(
-                low < high && low <= min && high >= max && ticks.len() > 1,
-                "{min} {max} {ticks:?}"
-            );
+            assert!(low < high && low <= min && high >= max, "{min} {max} {ticks:?}");
+            assert!(ticks.len() > 1, "{min} {max} {ticks:?}");
         }
     }
 
     #[test]
-    fn log_axes_hold_their_range_at_times_people_name() {
+    fn log_axes_cover_their_range_with_conventional_durations() {
         for (min, max) in [(0.001, 0.002), (0.02, 1900.0), (1e-6, 1e6), (5.0, 5.0)] {
             let (low, high, ticks) = log(min, max, "s");
             assert!(low <= min && high >= max && low < high, "{low} {high}");

@@ -1,7 +1,7 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
-use super::format::{clock, date, grouped};
+use super::format::{clock, date, grouped, pluralize};
 use super::summary::{brief, fault_metric};
 use serde::Serialize;
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, RunResult};
@@ -30,8 +30,8 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let measured = |slug: &str| -> Vec<String> {
         let named = result.metrics.iter().filter_map(|m| Some((m, fault_metric(&m.name, slug)?)));
         // Omit `not_recovered` when it is zero.
-        let reported = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
-        let own = named.filter(|(m, what)| !what.contains('.') && reported(m, what));
+        let is_shown = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
+        let own = named.filter(|(m, what)| !what.contains('.') && is_shown(m, what));
         own.map(|(m, what)| format!("{} {}", super::format::humanize(what), brief(m))).collect()
     };
     let nth = result.faults[..=place].iter().filter(|other| other.slug() == slug).count();
@@ -47,11 +47,8 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
 /// `stopped no packet`.
 fn packets(fault: &FaultSpan) -> Option<String> {
     let hit = fault.packets?;
-    Some(match hit.count {
-        0 => format!("{} no packet", hit.how),
-        1 => format!("{} 1 packet", hit.how),
-        n => format!("{} {} packets", hit.how, grouped(n)),
-    })
+    let count = if hit.count == 0 { "no packet".into() } else { pluralize(hit.count, "packet") };
+    Some(format!("{} {count}", hit.how))
 }
 
 /// Returns the faults and notable events in chronological order. Simultaneous entries keep the
@@ -100,13 +97,10 @@ pub fn timeline(result: &RunResult) -> String {
     for (entry, time) in all.iter().zip(&times) {
         // Start each day with its date, in the calendar that host clocks and captures also use.
         if result.epoch_unix_s > 0 && day.replace(day_of(entry.at)) != Some(day_of(entry.at)) {
-            out.push_str(&date(day_of(entry.at)));
-            out.push('\n');
+            out.extend([&date(day_of(entry.at)), "\n"]);
         }
         let line = format!("{time:<time_column$}  {:<who_column$}  {}", entry.who, entry.what);
-        let clean: String = line.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-        out.push_str(clean.trim_end());
-        out.push('\n');
+        out.extend([line.replace(char::is_control, " ").trim_end(), "\n"]);
     }
     if result.notable_left_out > 0 {
         let more = grouped(result.notable_left_out);

@@ -5,6 +5,7 @@ use super::values::ParseError;
 use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use toml_writer::{ToTomlKey, ToTomlValue, TomlKeyBuilder, TomlStringBuilder};
 
 pub use super::types::Span;
 
@@ -132,7 +133,7 @@ pub(crate) fn bare_value(node: &Item) -> String {
 /// Formats a value as single-line TOML.
 pub fn write_value(node: &Item) -> String {
     match &node.value {
-        Toml::Text(text) => format!("{:?}", text),
+        Toml::Text(text) => basic_string(text),
         Toml::Integer(Some(n)) => n.to_string(),
         Toml::Integer(None) => "?".to_string(),
         Toml::Other(name) => (*name).to_string(),
@@ -142,20 +143,15 @@ pub fn write_value(node: &Item) -> String {
             format!("[{}]", items.join(", "))
         }
         Toml::Table(table) => {
-            let entries: Vec<String> = table
-                .entries
-                .iter()
-                .map(|e| format!("{:?} = {}", e.key, write_value(&e.node)))
-                .collect();
-            format!("{{ {} }}", entries.join(", "))
+            let entry = |e: &Entry| format!("{} = {}", basic_string(&e.key), write_value(&e.node));
+            format!("{{ {} }}", Vec::from_iter(table.entries.iter().map(entry)).join(", "))
         }
     }
 }
 
 /// Formats a TOML key, quoting it if necessary.
 pub fn quoted_key(key: &str) -> String {
-    let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    if is_bare && !key.is_empty() { key.to_string() } else { quoted(key) }
+    TomlKeyBuilder::new(key).as_unquoted().map_or_else(|| quoted(key), |bare| bare.to_toml_key())
 }
 
 /// Returns `true` if `text` can be written as a single-quoted TOML literal string.
@@ -163,13 +159,16 @@ pub fn is_literal(text: &str) -> bool {
     !text.contains(|c: char| c == '\'' || c.is_control())
 }
 
-/// Formats `text` as a TOML string.
+/// Formats `text` as a single-line TOML string, in single quotes if that avoids escapes.
 pub fn quoted(text: &str) -> String {
-    match text.contains(['\\', '"']) && is_literal(text) {
-        true => format!("'{text}'"),
-        // A JSON string is also a valid TOML string, except that JSON leaves DEL unescaped.
-        false => serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f"),
-    }
+    let literal = TomlStringBuilder::new(text).as_literal();
+    let literal = literal.filter(|_| text.contains(['\\', '"']) && is_literal(text));
+    literal.map_or_else(|| basic_string(text), |literal| literal.to_toml_value())
+}
+
+/// Formats `text` as a TOML string in double quotes.
+fn basic_string(text: &str) -> String {
+    TomlStringBuilder::new(text).as_basic().to_toml_value()
 }
 
 /// Parses the value of override number `n`, which starts at byte `offset` of that override.

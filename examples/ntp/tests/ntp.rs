@@ -34,6 +34,7 @@ fn run_passes_and_why_explains_the_injected_bug() {
     assert_prints(&["run", FILE, "--twice"], 0, "clients take only accurate time");
     assert_prints(&["run", FILE, "--set", BUG], 1, "ntp-accurate");
     assert_prints(&["why", FILE, "--set", BUG], 0, "time reply with alarm");
+    assert_prints(&["run", FILE], 0, "again  winstorm-ntp run");
     assert_prints(&["schema"], 0, "\"reference_lost\"");
 }
 

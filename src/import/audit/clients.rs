@@ -5,6 +5,7 @@ use crate::traffic::{NoiseRule, SeenAnswers, SeenHost, SeenQuestion, SeenTraffic
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::sorted_by_key;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The evaluation of the observed traffic, which can be written as text, JSON or CSV.
@@ -57,11 +58,9 @@ impl<'a> WinsAudit<'a> {
     /// A name with suffix `<03>` that is not a computer's belongs to a person, and is redacted
     /// unless `shows_persons` is set.
     pub fn new(seen: &'a SeenTraffic, shows_persons: bool, code_page: CodePage) -> WinsAudit<'a> {
-        let mut clients: Vec<_> = seen
-            .hosts
-            .iter()
-            .filter_map(|(address, host)| AuditedClient::new(seen, *address, host))
-            .collect();
+        let hosts = seen.hosts.iter();
+        let mut clients =
+            Vec::from_iter(hosts.filter_map(|(at, it)| AuditedClient::new(seen, *at, it)));
         for asker in 0..clients.len() {
             let needed: BTreeSet<Ipv4Addr> =
                 clients[asker].needs().flat_map(|it| it.addresses()).copied().collect();
@@ -72,16 +71,12 @@ impl<'a> WinsAudit<'a> {
                 }
             }
         }
-        clients.sort_by_cached_key(|it| {
+        let clients = sorted_by_key(clients, |it| {
             let times: u64 = it.needs().map(|need| u64::from(need.seen.times)).sum();
             (it.dependence, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
         });
-        WinsAudit {
-            code_page,
-            seen,
-            clients,
-            persons: if shows_persons { BTreeMap::new() } else { persons(seen) },
-        }
+        let persons = if shows_persons { BTreeMap::new() } else { persons(seen) };
+        WinsAudit { code_page, seen, clients, persons }
     }
 
     /// Returns `true` if the captures hold any port 137 traffic to evaluate.
@@ -92,26 +87,21 @@ impl<'a> WinsAudit<'a> {
     /// Formats a queried name for output, replacing a person's name with a number. Every queried
     /// name must be printed through this method.
     pub(super) fn display_name(&self, name: NetbiosName) -> String {
-        self.persons.get(&name).map_or_else(
-            || name.to_string_in(self.code_page),
-            |number| format!("(person {number})<03>"),
-        )
+        let person = self.persons.get(&name).map(|number| format!("(person {number})<03>"));
+        person.unwrap_or_else(|| name.to_string_in(self.code_page))
     }
 
     /// Formats an address with its computer name, such as `10.0.0.5 FILES`.
     pub(super) fn display_host(&self, address: Ipv4Addr) -> String {
         let name = self.seen.hosts.get(&address).and_then(|host| host.computer());
-        name.map_or_else(
-            || address.to_string(),
-            |name| format!("{address} {}", name.text_in(self.code_page)),
-        )
+        name.map_or(address.to_string(), |it| format!("{address} {}", it.text_in(self.code_page)))
     }
 
     pub(super) fn clients_with(
         &self,
-        standing: Dependence,
+        kind: Dependence,
     ) -> impl Iterator<Item = &AuditedClient<'a>> {
-        self.clients.iter().filter(move |client| client.dependence == standing)
+        self.clients.iter().filter(move |client| client.dependence == kind)
     }
 
     /// Returns the number of clients that sent requests to `server`.
@@ -138,28 +128,16 @@ impl<'a> WinsAudit<'a> {
 
 impl<'a> AuditedClient<'a> {
     /// Evaluates a host. Returns `None` if it shows no NetBIOS activity or configuration.
-    fn new(
-        seen: &'a SeenTraffic,
-        address: Ipv4Addr,
-        host: &'a SeenHost,
-    ) -> Option<AuditedClient<'a>> {
-        let [first, last] = [0, u8::MAX].map(|byte| (address, NetbiosName::from_bytes([byte; 16])));
-        let evaluated =
-            seen.questions.range(first..=last).map(|(&(_, name), question)| EvaluatedQuestion {
-                name,
-                verdict: NameVerdict::of(seen, name, question),
-                seen: question,
-            });
-        let mut questions: Vec<_> =
-            evaluated.filter(|it| it.seen.packets() > 0 || it.verdict.depends()).collect();
-        questions.sort_by_key(|it| (it.verdict, Reverse(it.seen.times)));
-        let mut client = AuditedClient {
-            address,
-            host,
-            dependence: Dependence::NoWins,
-            questions,
-            needed_by: 0,
-        };
+    fn new(seen: &'a SeenTraffic, address: Ipv4Addr, host: &'a SeenHost) -> Option<Self> {
+        let evaluated = seen.questions_of(address).map(|(name, question)| EvaluatedQuestion {
+            name,
+            verdict: NameVerdict::of(seen, name, question),
+            seen: question,
+        });
+        let relevant = evaluated.filter(|it| it.seen.packets() > 0 || it.verdict.depends());
+        let questions = sorted_by_key(relevant, |it| (it.verdict, Reverse(it.seen.times)));
+        let dependence = Dependence::NoWins;
+        let mut client = AuditedClient { address, host, dependence, questions, needed_by: 0 };
         client.dependence = match client.questions.first().map(|worst| worst.verdict) {
             Some(verdict) if verdict.depends() => Dependence::Depends,
             Some(NameVerdict::Differs | NameVerdict::NoAnswerSeen) => Dependence::Unclear,
@@ -187,10 +165,8 @@ impl<'a> AuditedClient<'a> {
     /// Returns the host's NetBIOS node type as a letter such as `H`. The type that the host reports
     /// takes precedence over the type that DHCP assigned.
     pub(super) fn node_type(&self) -> Option<String> {
-        self.host
-            .node_type
-            .or_else(|| self.host.lease.as_ref()?.node_type)
-            .map(|it| format!("{it:?}"))
+        let node_type = self.host.node_type.or_else(|| self.host.lease.as_ref()?.node_type);
+        node_type.map(|it| format!("{it:?}"))
     }
 }
 
@@ -203,10 +179,8 @@ impl<'a> EvaluatedQuestion<'a> {
 
     /// Returns the addresses from the first resolution method that found any.
     pub(super) fn addresses(&self) -> &'a [Ipv4Addr] {
-        self.methods()
-            .into_iter()
-            .find(|(_, way)| way.is_found())
-            .map_or(&[], |(_, way)| &way.addresses)
+        let found = self.methods().into_iter().find(|(_, answers)| answers.is_found());
+        found.map_or(&[], |(_, answers)| &answers.addresses)
     }
 }
 
@@ -230,9 +204,8 @@ fn persons(seen: &SeenTraffic) -> BTreeMap<NetbiosName, usize> {
     let asked = seen.questions.keys().map(|(_, name)| *name);
     let mut persons: BTreeSet<_> =
         asked.filter(|name| name.suffix() == Suffix::MESSENGER).collect();
-    for computer in
-        seen.hosts.values().flat_map(|host| host.names.keys()).filter(|name| is_host_name(name))
-    {
+    let held = seen.hosts.values().flat_map(|host| host.names.keys());
+    for computer in held.filter(|name| is_host_name(name)) {
         persons.remove(&computer.with_suffix(Suffix::MESSENGER));
     }
     persons.into_iter().zip(1..).collect()

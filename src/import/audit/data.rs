@@ -1,6 +1,6 @@
 //! The audit as JSON and CSV, without truncation. `docs/audit.md` describes the keys and columns.
 
-use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, WinsAudit};
+use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, NoiseCount, WinsAudit};
 use crate::traffic::SeenAnswers;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -44,11 +44,8 @@ impl WinsAudit<'_> {
         }
         out("],\"clients\":[");
         for (at, client) in self.clients.iter().enumerate() {
-            out(&format!(
-                "{}{}",
-                comma(at),
-                open_array_in(&client_json(client, self.code_page), "questions")
-            ));
+            out(comma(at));
+            out(&open_array_in(&client_json(client, self.code_page), "questions"));
             for (at, question) in client.questions.iter().enumerate() {
                 out(&format!("{}{}", comma(at), self.question_json(question)));
             }
@@ -89,13 +86,14 @@ impl WinsAudit<'_> {
         let servers = self.seen.servers.iter().map(|(address, server)| {
             let pulled = self.seen.partners.keys().filter(|(puller, _)| puller == address);
             json!({
-                "address": address, "clients": self.clients_of(*address), "requests": server.requests,
-                "answers": server.answers, "pulls_from": Vec::from_iter(pulled.map(|(_, source)| source)),
+                "address": address, "clients": self.clients_of(*address),
+                "requests": server.requests, "answers": server.answers,
+                "pulls_from": Vec::from_iter(pulled.map(|(_, source)| source)),
             })
         });
         let noise = self.noise().into_iter().map(|(rule, count)| {
-            let (name, why) = rule.describe();
-            json!({ "rule": name, "why": why, "questions": count.questions, "packets": count.packets })
+            let ((name, why), NoiseCount { questions, packets }) = (rule.describe(), count);
+            json!({ "rule": name, "why": why, "questions": questions, "packets": packets })
         });
         let standings = Dependence::ALL.map(|it| (it.labels().0, self.clients_with(it).count()));
         json!({

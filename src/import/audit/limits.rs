@@ -2,7 +2,7 @@
 //! could see.
 
 use super::clients::WinsAudit;
-use crate::traffic::is_host_name;
+use crate::traffic::{SeenQuestion, is_host_name};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::duration;
 
@@ -30,31 +30,22 @@ impl WinsAudit<'_> {
         if users <= 1 {
             notes.push("only a capture at the WINS servers shows all who use them".into());
         }
+        let skipped_dns = |it: &SeenQuestion| it.dns.asked == 0 && !it.is_for_dns;
         let mut needs = self.clients.iter().flat_map(|client| client.needs());
         if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
-            notes.push(
-                "no DNS was captured: it may have names that only WINS was seen to answer; add a \
-                 capture of port 53"
-                    .into(),
-            );
-        } else if needs
-            .any(|it| is_host_name(&it.name) && it.seen.dns.asked == 0 && !it.seen.is_for_dns)
-        {
-            notes.push(
-                "\"DNS not asked\" is weak evidence: DNS may have answered before the capture \
-                 began"
-                    .into(),
-            );
+            let note = "no DNS was captured: it may have names that only WINS was seen to answer; \
+                        add a capture of port 53";
+            notes.push(note.into());
+        } else if needs.any(|it| is_host_name(&it.name) && skipped_dns(it.seen)) {
+            let note = "\"DNS not asked\" is weak evidence: DNS may have answered before the \
+                        capture began";
+            notes.push(note.into());
         }
-        if seen
-            .questions
-            .values()
-            .any(|it| it.broadcast.asked > 0 && it.noise.is_none() && !it.is_found())
-        {
-            notes.push(
-                "answers to broadcasts go to the asker alone: a switch hides them from others"
-                    .into(),
-            );
+        let mut broadcasts = seen.questions.values().filter(|it| it.broadcast.asked > 0);
+        if broadcasts.any(|it| it.noise.is_none() && !it.is_found()) {
+            let note =
+                "answers to broadcasts go to the asker alone: a switch hides them from others";
+            notes.push(note.into());
         }
         if !self.persons.is_empty() {
             notes.push("names of persons (suffix 03) are left out; --persons shows them".into());

@@ -14,5 +14,4 @@ mod verdict;
 
 pub use clients::WinsAudit;
 pub(crate) use tasks::fits_dns;
-pub use verdict::NameVerdict;
-pub(crate) use verdict::is_through_dns;
+pub(crate) use verdict::{NameVerdict, is_through_dns};

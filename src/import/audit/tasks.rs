@@ -51,9 +51,8 @@ impl WinsAudit<'_> {
     fn for_names(&self) -> impl Iterator<Item = AuditTask> {
         let mut askers: Vec<NameAsker<'_>> = Vec::new();
         for client in &self.clients {
-            askers.extend(
-                client.questions.iter().filter_map(|it| Some((task_of(it)?, client.address, it))),
-            );
+            let questions = client.questions.iter();
+            askers.extend(questions.filter_map(|it| Some((task_of(it)?, client.address, it))));
         }
         askers.sort_unstable_by_key(|&(task, client, question)| (task, client, question.name));
         askers.dedup_by_key(|&mut (task, client, _)| (task, client));
@@ -65,22 +64,16 @@ impl WinsAudit<'_> {
             at += same.len();
         }
         order.sort_unstable();
-        let in_dns: BTreeMap<_, _> = self
-            .seen
-            .dns_names
-            .iter()
-            .map(|(full, answer)| ((short_name(full), answer.addresses.first()), full))
-            .collect();
+        let mut in_dns = BTreeMap::new();
+        for (full, answer) in &self.seen.dns_names {
+            in_dns.insert((short_name(full), answer.addresses.first()), full.as_str());
+        }
         order.into_iter().map(move |(_, Reverse((count, _)), at)| {
             let (same, ((task, name), _, question)) = (&askers[at..at + count], askers[at]);
-            let is_borrowed = same.iter().any(|(.., it)| it.seen.is_for_dns);
+            let is_from_wins = same.iter().any(|(.., it)| it.seen.is_for_dns);
             let full =
                 question.addresses().iter().find_map(|address| in_dns.get(&(name, Some(address))));
-            let (kind, text) = self.advice(
-                task,
-                question,
-                full.filter(|_| !is_borrowed).map(|full| full.as_str()),
-            );
+            let (kind, text) = self.advice(task, question, full.copied().filter(|_| !is_from_wins));
             AuditTask { kind, text, clients: same.iter().map(|(_, client, _)| *client).collect() }
         })
     }
@@ -93,53 +86,35 @@ impl WinsAudit<'_> {
     ) -> (&'static str, String) {
         let (name, at) =
             (question.name.text_in(self.code_page), abbreviate_list(question.addresses()));
+        let dns = &question.seen.dns;
         match (task, in_dns) {
-            (NameTask::PutInDns, Some(full)) => (
-                "suffix",
-                format!(
-                    "{name} ({at}) is in DNS as {full}: give these clients that suffix, and see \
-                     that they ask DNS."
-                ),
-            ),
-            (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => (
-                "rename",
-                format!(
-                    "{name} ({at}) is no host name for DNS: rename it, and put the new name there."
-                ),
-            ),
-            (NameTask::PutInDns, None)
-                if question.seen.dns.asked == 0 && !question.seen.is_for_dns =>
-            {
-                (
-                    "put-in-dns",
-                    format!(
-                        "Put {name} ({at}) into DNS unless it is there, and see that these \
-                         clients ask DNS."
-                    ),
-                )
+            (NameTask::PutInDns, Some(full)) => {
+                let advice = "give these clients that suffix, and see that they ask DNS";
+                ("suffix", format!("{name} ({at}) is in DNS as {full}: {advice}."))
+            }
+            (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => {
+                let advice = "rename it, and put the new name there";
+                ("rename", format!("{name} ({at}) is no host name for DNS: {advice}."))
+            }
+            (NameTask::PutInDns, None) if dns.asked == 0 && !question.seen.is_for_dns => {
+                let advice = "unless it is there, and see that these clients ask DNS";
+                ("put-in-dns", format!("Put {name} ({at}) into DNS {advice}."))
             }
             (NameTask::PutInDns, None) => ("put-in-dns", format!("Put {name} ({at}) into DNS.")),
             (NameTask::Netbios, _) => {
-                let (name, cure) =
+                let (name, advice) =
                     (self.display_name(question.name), remedy_for(question.name.suffix()));
-                ("netbios-only", format!("{name} ({at}) has no equal in DNS: {cure}."))
+                ("netbios-only", format!("{name} ({at}) has no equal in DNS: {advice}."))
             }
             (NameTask::Differs, _) => {
-                let other = abbreviate_list(&question.seen.dns.addresses);
-                (
-                    "differs",
-                    format!(
-                        "{name} is {at} in WINS and {other} in DNS: mend the one that is stale."
-                    ),
-                )
+                let (other, advice) =
+                    (abbreviate_list(&dns.addresses), "mend the one that is stale");
+                ("differs", format!("{name} is {at} in WINS and {other} in DNS: {advice}."))
             }
-            (NameTask::AnsweredNoise, _) => (
-                "answered-noise",
-                format!(
-                    "{name} counts as noise, but WINS answers it with {at}: if that is meant, set \
-                     it by DHCP or policy."
-                ),
-            ),
+            (NameTask::AnsweredNoise, _) => {
+                let fact = format!("{name} counts as noise, but WINS answers it with {at}");
+                ("answered-noise", fact + ": if that is meant, set it by DHCP or policy.")
+            }
         }
     }
 

@@ -25,16 +25,12 @@ impl WinsAudit<'_> {
     /// Writes the audit to `out` line by line, wrapped at `width` columns. Long lists are truncated
     /// unless `all` is set.
     pub fn text(&self, all: bool, width: usize, out: &mut dyn FnMut(&str)) {
-        let mut text = AuditText {
-            audit: self,
-            shown_max: if all { usize::MAX } else { SHOWN_MAX },
-            width,
-            out,
-        };
+        let shown_max = if all { usize::MAX } else { SHOWN_MAX };
+        let mut text = AuditText { audit: self, shown_max, width, out };
         text.answer();
         text.tasks();
         text.servers();
-        Dependence::ALL.into_iter().for_each(|standing| text.clients(standing));
+        Dependence::ALL.into_iter().for_each(|dependence| text.clients(dependence));
         text.noise();
     }
 }
@@ -42,10 +38,8 @@ impl WinsAudit<'_> {
 impl AuditText<'_> {
     fn line(&mut self, head: &str, text: &str) {
         let indent = head.chars().count();
-        (self.out)(&format!(
-            "{head}{}\n",
-            hanging(text, indent, self.width.max(indent + COLUMNS_MIN)).trim_end()
-        ));
+        let text = hanging(text, indent, self.width.max(indent + COLUMNS_MIN));
+        (self.out)(&format!("{head}{}\n", text.trim_end()));
     }
 
     fn heading(&mut self, text: &str) {
@@ -73,18 +67,16 @@ impl AuditText<'_> {
             _ => format!("{} of {all} depend on WINS", grouped(depend)),
         };
         for (count, what) in [(unclear, "unclear"), (configured, "only configured for it")] {
-            answer.extend(
-                (count > 0 && audit.has_evidence()).then(|| format!("; {} {what}", grouped(count))),
-            );
+            if count > 0 && audit.has_evidence() {
+                answer += &format!("; {} {what}", grouped(count));
+            }
         }
         self.line("", &format!("{answer}."));
         let names = abbreviate_list(seen.files.iter().map(|file| &file.name));
         let packets = pluralize(seen.files.iter().map(|file| file.packets).sum(), "packet");
         let of_names = grouped(seen.files.iter().map(|file| file.name_packets).sum());
-        let mut read = format!(
-            "{names}: {packets} in {}, {of_names} of port 137",
-            duration(seen.span.as_secs_f64())
-        );
+        let span = duration(seen.span.as_secs_f64());
+        let mut read = format!("{names}: {packets} in {span}, {of_names} of port 137");
         let twice: u64 = seen.files.iter().map(|file| file.duplicates).sum();
         read.extend((twice > 0).then(|| format!("; {} recorded twice", grouped(twice))));
         self.line("  read  ", &read);
@@ -97,18 +89,15 @@ impl AuditText<'_> {
             if number == 1 {
                 self.heading("To do, in this order");
             }
-            if *of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1)
-                > self.shown_max
-            {
+            let count = of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1);
+            if *count > self.shown_max {
                 left_out += 1;
                 continue;
             }
             self.more("      ", std::mem::take(&mut left_out));
             self.line(&format!("{number:4}. "), &task.text);
-            self.line(
-                "      for ",
-                &abbreviate_list(task.clients.iter().map(|client| audit.display_host(*client))),
-            );
+            let clients = task.clients.iter().map(|client| audit.display_host(*client));
+            self.line("      for ", &abbreviate_list(clients));
         }
         self.more("      ", left_out);
     }
@@ -124,23 +113,20 @@ impl AuditText<'_> {
                 (server.requests, "request"),
                 (server.answers, "answer"),
             ]);
-            for ((_, source), partner) in
-                seen.partners.iter().filter(|((puller, _), _)| *puller == address)
-            {
-                text +=
-                    &format!("; pulls from {source} ({})", pluralize(partner.records, "record"));
+            for ((_, source), it) in seen.partners.iter().filter(|(ends, _)| ends.0 == address) {
+                text += &format!("; pulls from {source} ({})", pluralize(it.records, "record"));
             }
             self.line(&format!("  {}: ", audit.display_host(address)), &text);
         }
         self.more("  ", seen.servers.len().saturating_sub(self.shown_max));
     }
 
-    fn clients(&mut self, standing: Dependence) {
-        let (audit, count) = (self.audit, self.audit.clients_with(standing).count());
+    fn clients(&mut self, dependence: Dependence) {
+        let (audit, count) = (self.audit, self.audit.clients_with(dependence).count());
         if count > 0 {
-            self.heading(&format!("{} ({})", standing.labels().1, grouped(count as u64)));
+            self.heading(&format!("{} ({})", dependence.labels().1, grouped(count as u64)));
         }
-        for client in audit.clients_with(standing).take(self.shown_max) {
+        for client in audit.clients_with(dependence).take(self.shown_max) {
             self.client(client);
             self.questions(&client.questions);
         }
@@ -149,10 +135,8 @@ impl AuditText<'_> {
 
     fn client(&mut self, client: &AuditedClient<'_>) {
         let host = client.host;
-        let mut about = vec![
-            host.system()
-                .map_or("system not visible".into(), |it| format!("{} (by {})", it.text, it.sign)),
-        ];
+        let system = host.system().map(|it| format!("{} (by {})", it.text, it.sign));
+        let mut about = vec![system.unwrap_or("system not visible".into())];
         about.extend(client.asks_for_dns().then(|| "DNS server".into()));
         about.extend(client.node_type().map(|letter| format!("{letter}-node")));
         for (what, servers) in
@@ -163,18 +147,13 @@ impl AuditText<'_> {
         }
         if !host.wins_servers.is_empty() {
             let ending = if host.refreshes == 1 { "" } else { "es" };
-            about.push(format!(
-                "{}, {} refresh{ending}",
-                pluralize(host.registrations, "registration"),
-                grouped(host.refreshes)
-            ));
+            let registrations = pluralize(host.registrations, "registration");
+            about.push(format!("{registrations}, {} refresh{ending}", grouped(host.refreshes)));
         }
         about.push(pluralize(host.broadcasts, "broadcast"));
         if client.needed_by > 0 {
-            about.push(format!(
-                "found through WINS alone by {}",
-                pluralize(client.needed_by as u64, "client")
-            ));
+            let clients = pluralize(client.needed_by as u64, "client");
+            about.push(format!("found through WINS alone by {clients}"));
         } else if host.registrations + host.refreshes > 0 {
             about.push("nobody seen to need its records".into());
         }
@@ -185,18 +164,15 @@ impl AuditText<'_> {
     fn questions(&mut self, all: &[EvaluatedQuestion<'_>]) {
         let (real, noise) = all.split_at(all.partition_point(|it| it.seen.noise.is_none()));
         for question in real.iter().take(self.shown_max) {
-            let head = format!(
-                "      {:19} {:>5}x  ",
-                self.audit.display_name(question.name),
-                grouped(question.seen.times.into())
-            );
-            self.line(&head, &evidence(question));
+            let name = self.audit.display_name(question.name);
+            let times = grouped(question.seen.times.into());
+            self.line(&format!("      {name:19} {times:>5}x  "), &evidence(question));
         }
         self.more("      ", real.len().saturating_sub(self.shown_max));
         for same in noise.chunk_by(|a, b| a.verdict == b.verdict) {
             let names =
                 Vec::from_iter(same.iter().map(|question| self.audit.display_name(question.name)));
-            let rule = same[0].seen.noise.map_or("", |rule| rule.describe().0);
+            let rule = same[0].seen.noise.expect("noise sorts last").describe().0;
             let names =
                 if self.shown_max > SHOWN_MAX { names.join(", ") } else { abbreviate_list(names) };
             self.line(&format!("      noise ({rule}): "), &names);
@@ -207,18 +183,12 @@ impl AuditText<'_> {
         let (noise, all) = (self.audit.noise(), self.audit.query_packets());
         let packets: u64 = noise.values().map(|count| count.packets).sum();
         if packets > 0 {
-            self.heading(&format!(
-                "Noise: {} of {} ({} %)",
-                grouped(packets),
-                pluralize(all, "query packet"),
-                packets * 100 / all
-            ));
+            let (percent, all) = (packets * 100 / all, pluralize(all, "query packet"));
+            self.heading(&format!("Noise: {} of {all} ({percent} %)", grouped(packets)));
         }
         for (rule, count) in noise {
-            let ((name, why), counts) = (
-                rule.describe(),
-                counted(&[(count.questions, "question"), (count.packets, "packet")]),
-            );
+            let (name, why) = rule.describe();
+            let counts = counted(&[(count.questions, "question"), (count.packets, "packet")]);
             self.line(&format!("  {name:16}"), &format!("{counts}: {why}"));
         }
     }

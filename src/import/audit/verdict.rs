@@ -7,22 +7,36 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// A classification of what would happen without WINS to one client's queries for one name. The
 /// variants are ordered from most to least urgent.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum NameVerdict {
+pub(crate) enum NameVerdict {
+    /// DNS answered, but the DNS server got the answer from WINS.
     ThroughDns,
+    /// Only WINS answered, for a name that DNS could hold.
     OnlyWins,
+    /// A broadcast was answered by a proxy, which got the answer from WINS.
     ThroughProxy,
+    /// Only WINS answered, for a suffix that DNS cannot express.
     NetbiosOnly,
+    /// WINS and DNS returned different addresses.
     Differs,
+    /// WINS was queried, but the capture has no response.
     NoAnswerSeen,
+    /// A broadcast, LLMNR or mDNS found the name, which works only within a subnet.
     SubnetOnly,
+    /// WINS does not know the name, and nothing else answered.
     Dead,
+    /// DNS answered without the help of WINS.
     InDns,
+    /// The name was queried only by broadcast, and the capture has no response.
     BroadcastOnly,
     Noise(NoiseRule),
 }
 
 impl NameVerdict {
-    pub fn of(seen: &SeenTraffic, name: NetbiosName, question: &SeenQuestion) -> NameVerdict {
+    pub(crate) fn of(
+        seen: &SeenTraffic,
+        name: NetbiosName,
+        question: &SeenQuestion,
+    ) -> NameVerdict {
         let SeenQuestion { wins, broadcast, dns, llmnr, mdns, .. } = question;
         let is_near =
             |way: &&SeenAnswers| way.is_found() && (!wins.is_found() || way.agrees_with(wins));
@@ -45,13 +59,13 @@ impl NameVerdict {
     }
 
     /// Returns `true` if the lookup works today but would fail without WINS.
-    pub fn depends(self) -> bool {
+    pub(crate) fn depends(self) -> bool {
         self <= NameVerdict::NetbiosOnly
     }
 
     /// Returns two labels for this verdict: an identifier for JSON and CSV, and a description for
     /// the text report.
-    pub fn labels(self) -> (&'static str, &'static str) {
+    pub(crate) fn labels(self) -> (&'static str, &'static str) {
         match self {
             NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
             NameVerdict::OnlyWins => ("only-wins", "only WINS answered"),
@@ -87,16 +101,10 @@ fn forwarded_query<'a>(
 /// Only WINS queries for the suffix `<00>` are considered, because a DNS server always uses that
 /// suffix (Q173161).
 pub(crate) fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
-    let forwarders = dns
-        .from
-        .and_then(|server| seen.hosts.get(&server))
-        .into_iter()
-        .flat_map(|it| &it.dns_servers);
+    let server = dns.from.and_then(|server| seen.hosts.get(&server));
+    let mut servers = dns.from.iter().chain(server.into_iter().flat_map(|it| &it.dns_servers));
     let name = name.with_suffix(Suffix::WORKSTATION);
-    dns.from
-        .iter()
-        .chain(forwarders)
-        .any(|server| forwarded_query(seen, *server, name, dns).is_some_and(|it| it.is_for_dns))
+    servers.any(|at| forwarded_query(seen, *at, name, dns).is_some_and(|it| it.is_for_dns))
 }
 
 fn is_through_proxy(seen: &SeenTraffic, name: NetbiosName, broadcast: &SeenAnswers) -> bool {

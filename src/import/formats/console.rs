@@ -25,8 +25,8 @@ pub(super) fn is_typical(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     let (mut is_first, mut places) = (true, BTreeMap::new());
     export.each_line(text, &[], |line, export| {
-        let is_titles = std::mem::take(&mut is_first) && line.text.contains(SEPARATORS);
-        if is_titles && fields::addresses_in(line.text).next().is_none() {
+        let is_heading = std::mem::take(&mut is_first) && line.text.contains(SEPARATORS);
+        if is_heading && fields::addresses_in(line.text).next().is_none() {
             return Ok(());
         }
         let row = row(line, export)?;

@@ -56,7 +56,7 @@ pub enum FormatError {
 
 /// The kind of author that writes a file format: a person, a console command or a GUI program.
 #[derive(Copy, Clone, PartialEq)]
-enum WriterKind {
+enum Writer {
     /// A person, who may omit the final newline.
     Hand,
     /// A console command, which uses the OEM code page.
@@ -69,24 +69,24 @@ enum WriterKind {
 ///
 /// The detector receives a trimmed, lower-case line, and returns `true` if the line is typical of
 /// the format.
-type TextFormat = (&'static str, WriterKind, fn(&str) -> bool, fn(&str, &mut Export));
+type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export));
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
 /// a tie, the format listed later wins.
 const FORMATS: [TextFormat; 13] = [
-    ("LMHOSTS file", WriterKind::Hand, lmhosts::is_typical, lmhosts::read),
-    ("zone file", WriterKind::Hand, zone::is_typical, zone::read),
-    ("dnsmasq configuration", WriterKind::Hand, dnsmasq::is_typical, dnsmasq::read),
-    ("dhcpd.conf", WriterKind::Hand, dhcpd::is_typical, dhcpd::read),
-    ("smb.conf", WriterKind::Hand, smb_conf::is_typical, smb_conf::read),
-    ("ipconfig output", WriterKind::Command, ipconfig::is_typical, ipconfig::read),
-    ("netsh text", WriterKind::Command, netsh::is_typical, netsh::read),
-    ("list of the WINS console", WriterKind::Window, console::is_typical, console::read),
-    ("WINSDMP list", WriterKind::Command, winsdmp::is_typical, winsdmp::read),
-    ("browse.dat", WriterKind::Command, browse_dat::is_typical, browse_dat::read),
-    ("wins.dat", WriterKind::Hand, wins_dat::is_typical, wins_dat::read),
-    ("LDIF of Samba", WriterKind::Command, ldb::is_typical, ldb::read),
-    ("Export-DhcpServer file", WriterKind::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+    ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
+    ("zone file", Writer::Hand, zone::is_typical, zone::read),
+    ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
+    ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
+    ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
+    ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
+    ("netsh text", Writer::Command, netsh::is_typical, netsh::read),
+    ("list of the WINS console", Writer::Window, console::is_typical, console::read),
+    ("WINSDMP list", Writer::Command, winsdmp::is_typical, winsdmp::read),
+    ("browse.dat", Writer::Command, browse_dat::is_typical, browse_dat::read),
+    ("wins.dat", Writer::Hand, wins_dat::is_typical, wins_dat::read),
+    ("LDIF of Samba", Writer::Command, ldb::is_typical, ldb::read),
+    ("Export-DhcpServer file", Writer::Hand, dhcp_xml::is_typical, dhcp_xml::read),
 ];
 
 /// Reads a file that is not a packet capture.
@@ -115,7 +115,7 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     } else {
         read_text(bytes, &mut export)?;
     }
-    export.warnings.sort_by_key(|warning| warning.at.line);
+    export.warnings = winstorm_base::sorted_by_key(export.warnings, |warning| warning.at.line);
     Ok(export)
 }
 
@@ -138,7 +138,7 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     // Old editors end a file with ^Z.
     let text = text.trim_end_matches(['\x1A', '\0']);
     reader(text, export);
-    let is_open = writer != WriterKind::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
+    let is_open = writer != Writer::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
     if is_open && let Some(last) = lines(text).last() {
         export.warn(last, LineIssue::warning("the file ends within this line: it may be cut"));
     }
@@ -146,9 +146,9 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
 }
 
 fn format_of(text: &str) -> Result<TextFormat, FormatError> {
-    let is_said = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
-    let description = lines(text).map(|line| line.text).filter(is_said);
-    let sample: Vec<String> = description.take(SAMPLE).map(str::to_lowercase).collect();
+    let is_content = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
+    let content = lines(text).map(|line| line.text).filter(is_content);
+    let sample: Vec<String> = content.take(SAMPLE).map(str::to_lowercase).collect();
     let typical = |format: &TextFormat| sample.iter().filter(|line| format.2(line)).count();
     let best = FORMATS.into_iter().max_by_key(typical).filter(|best| typical(best) > 0);
     best.ok_or(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })
@@ -159,10 +159,10 @@ fn format_of(text: &str) -> Result<TextFormat, FormatError> {
 ///
 /// The encoding in which more of the non-ASCII bytes are letters is chosen. The result is always
 /// `false` unless `page` is a Western code page.
-fn is_ansi(bytes: &[u8], writer: WriterKind, page: CodePage) -> bool {
+fn is_ansi(bytes: &[u8], writer: Writer, page: CodePage) -> bool {
     let high = || bytes.iter().filter(|byte| !byte.is_ascii());
     let oem = high().filter(|&&byte| page.decode(byte).is_some_and(char::is_alphabetic)).count();
     let ansi = high().filter(|&&byte| char::from(byte) >= 'À').count();
-    let is_better = ansi > oem || ansi == oem && writer == WriterKind::Window;
+    let is_better = ansi > oem || ansi == oem && writer == Writer::Window;
     is_better && matches!(page.number(), 437 | 850 | 858)
 }

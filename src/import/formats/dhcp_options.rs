@@ -42,10 +42,7 @@ impl OptionFacts {
     pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
         let first = || values.first().copied().ok_or("its value is missing");
         let hosts = || -> LineResult<Vec<Ipv4Addr>> {
-            Ok(fields::addresses(values)?
-                .into_iter()
-                .filter(|&address| is_host_address(address))
-                .collect())
+            Ok(fields::addresses(values)?.into_iter().filter(|&it| is_host_address(it)).collect())
         };
         match code {
             NETBIOS if fields::contains_any(&vendor.to_lowercase(), &["microsoft", "msft"]) => {
@@ -89,6 +86,7 @@ impl OptionFacts {
 }
 
 impl Export {
+    /// Returns the DHCP server on `machine`, adding it if necessary.
     pub(super) fn dhcp_server(
         &mut self,
         line: ExportLine,

@@ -29,18 +29,15 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let Some((whole, is_cut)) = export.ok_or_warn(ExportLine::default(), close_open_tags(text))
-    else {
-        return;
-    };
+    let repaired = export.ok_or_warn(ExportLine::default(), close_open_tags(text));
+    let Some((whole, is_cut)) = repaired else { return };
     if is_cut {
         export.warn_on_file(LineIssue::warning("it is cut: its end is missing"));
     }
     match Document::parse(&whole) {
         Ok(document) => {
             let ends = whole.match_indices('\n').map(|(at, _)| at).collect();
-            let server =
-                DhcpServerFact { at: export.cite(ExportLine::default()), ..Default::default() };
+            let server = DhcpServerFact { at: export.cite_file(), ..Default::default() };
             let (mut xml, mut options) = (DhcpXml { ends, server, export }, OptionFacts::default());
             xml.children(document.root(), &mut options);
             xml.export.dhcp.push(DhcpServerFact { options, ..xml.server });
@@ -139,9 +136,8 @@ impl DhcpXml<'_> {
             }
             "IPRange" | "ExclusionRange" => {
                 let scope = self.server.scope_of(address(field(node, "StartRange"))?)?;
-                scope
-                    .excluded
-                    .push(scope.range(field(node, "StartRange"), field(node, "EndRange"))?);
+                let range = scope.range(field(node, "StartRange"), field(node, "EndRange"))?;
+                scope.excluded.push(range);
             }
             "Lease" => return Err(LineIssue::left_out("leases are given anew in the simulation")),
             name if fields::is_among(name, LISTS) => self.children(node, options),

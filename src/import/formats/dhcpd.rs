@@ -30,7 +30,7 @@ const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardw
                       interface match vendor";
 
 /// A statement in `dhcpd.conf`: the words up to the next semicolon, brace or the end of the file.
-struct DhcpdStatement<'a> {
+struct Statement<'a> {
     line: ExportLine<'a>,
     words: Vec<String>,
     end: Option<char>,
@@ -38,7 +38,7 @@ struct DhcpdStatement<'a> {
 
 /// The settings collected from a block.
 #[derive(Default)]
-struct DhcpdBlock {
+struct Block {
     options: OptionFacts,
     /// The name of a `host` block.
     host: String,
@@ -47,7 +47,7 @@ struct DhcpdBlock {
 }
 
 struct DhcpdConf<'a> {
-    ahead: std::vec::IntoIter<DhcpdStatement<'a>>,
+    ahead: std::vec::IntoIter<Statement<'a>>,
     /// The names of the option spaces that a `vendor-option-space` statement selects. Only options
     /// in these spaces are sent to clients.
     sent: BTreeSet<String>,
@@ -74,10 +74,10 @@ pub(super) fn read(text: &str, export: &mut Export) {
         ahead: all.into_iter(),
         codes: OPTIONS.iter().map(|&(name, code)| (name.to_string(), code)).collect(),
         ranges: Vec::new(),
-        server: DhcpServerFact { at: export.cite(ExportLine::default()), ..Default::default() },
+        server: DhcpServerFact { at: export.cite_file(), ..Default::default() },
         export,
     };
-    let mut whole = DhcpdBlock::default();
+    let mut whole = Block::default();
     while let Some(line) = conf.fill(&mut whole, 0) {
         conf.export.warn(line, "this brace closes nothing".into());
     }
@@ -91,7 +91,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     conf.export.dhcp.push(DhcpServerFact { options: whole.options, ..conf.server });
 }
 
-fn statements(text: &str) -> Vec<DhcpdStatement<'_>> {
+fn statements(text: &str) -> Vec<Statement<'_>> {
     let (mut all, mut open, mut first) = (Vec::new(), String::new(), None);
     // The type in the definition of an option may stand in braces.
     let mut is_definition = false;
@@ -103,7 +103,7 @@ fn statements(text: &str) -> Vec<DhcpdStatement<'_>> {
             is_definition |= letter == '=' && open.starts_with("option");
             if !quoted && (letter == ';' || matches!(letter, '{' | '}') && !is_definition) {
                 let (line, words) = (first.take().unwrap_or(line), fields::words(&open));
-                all.push(DhcpdStatement { line, words, end: Some(letter) });
+                all.push(Statement { line, words, end: Some(letter) });
                 (open, is_definition) = (String::new(), false);
             } else if first.is_some() || !letter.is_whitespace() {
                 first.get_or_insert(line);
@@ -112,16 +112,16 @@ fn statements(text: &str) -> Vec<DhcpdStatement<'_>> {
         }
         open.extend(first.map(|_| ' '));
     }
-    all.extend(first.map(|line| DhcpdStatement { line, words: fields::words(&open), end: None }));
+    all.extend(first.map(|line| Statement { line, words: fields::words(&open), end: None }));
     all
 }
 
 impl<'a> DhcpdConf<'a> {
     /// Parses statements up to a closing brace and returns its line, or `None` at the end of the
     /// file.
-    fn fill(&mut self, block: &mut DhcpdBlock, depth: usize) -> Option<ExportLine<'a>> {
+    fn fill(&mut self, block: &mut Block, depth: usize) -> Option<ExportLine<'a>> {
         loop {
-            let DhcpdStatement { line, words, end } = self.ahead.next()?;
+            let Statement { line, words, end } = self.ahead.next()?;
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let outcome = match end {
                 Some('{') => self.block(line, &words, block, depth + 1),
@@ -140,7 +140,7 @@ impl<'a> DhcpdConf<'a> {
     fn skip(&mut self, why: LineIssue) -> LineResult {
         let mut depth = 1;
         while depth > 0
-            && let Some(DhcpdStatement { end, .. }) = self.ahead.next()
+            && let Some(Statement { end, .. }) = self.ahead.next()
         {
             depth += i64::from(end == Some('{')) - i64::from(end == Some('}'));
         }
@@ -151,20 +151,18 @@ impl<'a> DhcpdConf<'a> {
         &mut self,
         line: ExportLine,
         head: &[&str],
-        outer: &mut DhcpdBlock,
+        outer: &mut Block,
         depth: usize,
     ) -> LineResult {
         let (scopes, reservations) = (self.server.scopes.len(), self.server.reservations.len());
         let kind = head.first().unwrap_or(&"").to_lowercase();
-        let mut block = DhcpdBlock { is_for_windows: names_windows(head), ..Default::default() };
+        let mut block = Block { is_for_windows: names_windows(head), ..Default::default() };
         match (kind.as_str(), head) {
             _ if depth > NESTING_MAX => return self.skip("blocks are nested too deeply".into()),
             ("subnet", [_, network, _, mask]) => {
-                let (at, subnet) = (self.export.cite(line), address(network));
-                let subnet = subnet.and_then(|network| fields::subnet(network, mask));
-                if let Err(why) =
-                    subnet.and_then(|subnet| self.server.add_scope(at, subnet).map(drop))
-                {
+                let subnet = address(network).and_then(|network| fields::subnet(network, mask));
+                let at = self.export.cite(line);
+                if let Err(why) = subnet.and_then(|it| self.server.add_scope(at, it).map(drop)) {
                     return self.skip(why);
                 }
             }
@@ -206,27 +204,18 @@ impl<'a> DhcpdConf<'a> {
         }
         match (head, scopes) {
             (["shared-network", name], [only]) => only.name = Some(name.to_string()),
-            (["shared-network", ..], [_, _, ..]) => {
-                return Err(code::SHARED_NETWORK_SPLIT);
-            }
+            (["shared-network", ..], [_, _, ..]) => return Err(code::SHARED_NETWORK_SPLIT),
             (_, []) if reservations.is_empty() && *options != OptionFacts::default() => {
                 return Err(CLASS_OPTION_IGNORED);
             }
             // Only without a scope; otherwise the reservations inherit the options through it.
-            (_, []) => {
-                reservations.iter_mut().for_each(|one| one.options = one.options.or(options))
-            }
+            (_, []) => reservations.iter_mut().for_each(|it| it.options = it.options.or(options)),
             _ => {}
         }
         Ok(())
     }
 
-    fn statement(
-        &mut self,
-        line: ExportLine<'a>,
-        words: &[&str],
-        block: &mut DhcpdBlock,
-    ) -> LineResult {
+    fn statement(&mut self, line: ExportLine<'a>, words: &[&str], block: &mut Block) -> LineResult {
         let first = words[0].to_lowercase();
         match (first.as_str(), &words[1..]) {
             ("option", [name, "code", code, ..]) => {

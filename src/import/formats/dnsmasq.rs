@@ -4,7 +4,7 @@
 //! last.
 
 use super::fields::{address, before_comment, is_among, starts_with_any};
-use super::lines::{ExportLine, LineIssue, LineResult};
+use super::lines::{LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
 use crate::facts::{Citation, DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,10 +39,10 @@ pub(super) fn is_typical(line: &str) -> bool {
 
 pub(super) fn read(text: &str, export: &mut Export) {
     let (mut conf, mut options) = (DnsmasqConf::default(), Vec::new());
-    conf.server.at = export.cite(ExportLine::default());
+    conf.server.at = export.cite_file();
     export.each_line(text, &['#'], |line, export| {
-        let description = before_comment(line.text, '#');
-        let (key, value) = description.split_once('=').unwrap_or((description, ""));
+        let setting = before_comment(line.text, '#');
+        let (key, value) = setting.split_once('=').unwrap_or((setting, ""));
         let parts = value.split(',').map(|part| part.trim().trim_matches('"'));
         let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
         if !is_among(key.trim(), "dhcp-option dhcp-option-force") {
@@ -69,6 +69,7 @@ fn is_lease(part: &str) -> bool {
 
 impl<'a> DnsmasqConf<'a> {
     fn setting(&mut self, at: Citation, key: &str, parts: &[&'a str]) -> LineResult {
+        let is_foreign = |c: char| !c.is_ascii_alphanumeric() && c != '-';
         match (key, parts) {
             ("dhcp-range", _) if !parts.iter().any(|part| part.contains("::")) => {
                 self.range(at, parts)?
@@ -87,13 +88,10 @@ impl<'a> DnsmasqConf<'a> {
                 return Err(LineIssue::INCLUDE);
             }
             _ if is_among(key, "address host-record cname addn-hosts") => {
-                return Err(LineIssue::warning(
-                    "the DNS side of dnsmasq is not read: import a zone file",
-                ));
+                let why = "the DNS side of dnsmasq is not read: import a zone file";
+                return Err(LineIssue::warning(why));
             }
-            _ if key.contains(|c: char| !c.is_ascii_alphanumeric() && c != '-')
-                || key.is_empty() =>
-            {
+            _ if key.is_empty() || key.contains(is_foreign) => {
                 return Err("no setting of dnsmasq".into());
             }
             _ => return Err(LineIssue::IRRELEVANT),
@@ -170,24 +168,24 @@ impl<'a> DnsmasqConf<'a> {
             _ if value == THIS_MACHINE => &own,
             _ => value,
         });
-        let mut text = OptionFacts::default();
-        text.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
+        let mut parsed = OptionFacts::default();
+        parsed.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
         match tags[..] {
-            [] => self.server.options = text.or(&self.server.options),
-            [asked] => self.apply_to_tag(tag(asked), &text)?,
+            [] => self.server.options = parsed.or(&self.server.options),
+            [asked] => self.apply_to_tag(tag(asked), &parsed)?,
             _ => return Err(code::CLASS_OPTION_IGNORED),
         }
         if given.contains(&THIS_MACHINE) { guess } else { Ok(()) }
     }
 
-    fn apply_to_tag(&mut self, tag: &str, text: &OptionFacts) -> LineResult {
+    fn apply_to_tag(&mut self, tag: &str, new: &OptionFacts) -> LineResult {
         let (scopes, reservations) = (self.scopes.get(tag), self.reservations.get(tag));
         for &place in scopes.into_iter().flatten() {
-            self.server.scopes[place].options = text.or(&self.server.scopes[place].options);
+            self.server.scopes[place].options = new.or(&self.server.scopes[place].options);
         }
         for &place in reservations.into_iter().flatten() {
             self.server.reservations[place].options =
-                text.or(&self.server.reservations[place].options);
+                new.or(&self.server.reservations[place].options);
         }
         scopes.or(reservations).map(drop).ok_or(code::CLASS_OPTION_IGNORED)
     }

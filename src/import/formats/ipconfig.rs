@@ -12,7 +12,7 @@ use winstorm_wire::is_host_address;
 use winstorm_wire::name_service::NodeType;
 
 #[derive(Copy, Clone, PartialEq)]
-enum IpconfigLabel {
+enum Label {
     HostName,
     NodeType,
     Proxy,
@@ -31,22 +31,22 @@ enum IpconfigLabel {
 
 /// The word fragments by which each label in `ipconfig` output is recognized. The first entry with
 /// a matching fragment is used.
-const LABELS: [(IpconfigLabel, &[&str]); 15] = [
-    (IpconfigLabel::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
-    (IpconfigLabel::HostName, &["host", "nom de l'h"]),
-    (IpconfigLabel::NodeType, &["node", "knoten", "type de n", "nodo"]),
-    (IpconfigLabel::Proxy, &["proxy"]),
-    (IpconfigLabel::Wins, &["wins"]),
-    (IpconfigLabel::Scope, &["scope", "bereich", "tendue"]),
-    (IpconfigLabel::Netbios, &["netbios"]),
-    (IpconfigLabel::Search, &["list"]),
-    (IpconfigLabel::Suffix, &["suf"]),
-    (IpconfigLabel::Dns, &["dns"]),
-    (IpconfigLabel::Other, &["serv", "descri", "beschr", "lease", "bail", "conces", "medi", "dia"]),
-    (IpconfigLabel::Dhcp, &["dhcp"]),
-    (IpconfigLabel::Mask, &["mask", "masque", "scara"]),
-    (IpconfigLabel::Gateway, &["gateway", "passerelle", "puerta"]),
-    (IpconfigLabel::Address, &["ipv4", "ip ad", "ip-ad", " ip"]),
+const LABELS: [(Label, &[&str]); 15] = [
+    (Label::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
+    (Label::HostName, &["host", "nom de l'h"]),
+    (Label::NodeType, &["node", "knoten", "type de n", "nodo"]),
+    (Label::Proxy, &["proxy"]),
+    (Label::Wins, &["wins"]),
+    (Label::Scope, &["scope", "bereich", "tendue"]),
+    (Label::Netbios, &["netbios"]),
+    (Label::Search, &["list"]),
+    (Label::Suffix, &["suf"]),
+    (Label::Dns, &["dns"]),
+    (Label::Other, &["serv", "descri", "beschr", "lease", "bail", "conces", "medi", "dia"]),
+    (Label::Dhcp, &["dhcp"]),
+    (Label::Mask, &["mask", "masque", "scara"]),
+    (Label::Gateway, &["gateway", "passerelle", "puerta"]),
+    (Label::Address, &["ipv4", "ip ad", "ip-ad", " ip"]),
 ];
 
 const TITLES: [(&str, &str); 3] =
@@ -54,12 +54,12 @@ const TITLES: [(&str, &str); 3] =
 
 /// The parser state carried over from previous lines.
 #[derive(Default)]
-struct IpconfigPage {
+struct IpconfigParser {
     /// The scenario profile for the host's Windows version, if the title of the output names the
     /// version. Only old versions do so.
     profile: Option<&'static str>,
     /// The last label, which applies to values on continuation lines.
-    label: Option<IpconfigLabel>,
+    label: Option<Label>,
     /// Whether the current adapter uses DHCP.
     by_dhcp: Option<bool>,
     has_address: bool,
@@ -70,7 +70,7 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let mut page = IpconfigPage::default();
+    let mut page = IpconfigParser::default();
     export.each_line(text, &[], |line, export| page.line(line, export));
 }
 
@@ -78,73 +78,62 @@ fn is_on(value: &str) -> bool {
     starts_with_any(value, &["y", "j", "oui", "s", "enabled", "aktiv", "activ", "habilit"])
 }
 
-impl IpconfigPage {
+impl IpconfigParser {
     fn line(&mut self, line: ExportLine, export: &mut Export) -> LineResult {
-        let small = line.text.to_lowercase() + " ";
+        let lower = line.text.to_lowercase() + " ";
         let is_label = |label: &str| line.is_indented || label.contains(". .");
-        let value = match small.split_once(": ").filter(|(label, _)| is_label(label)) {
+        let value = match lower.split_once(": ").filter(|(label, _)| is_label(label)) {
             Some((label, value)) => {
                 self.label =
                     LABELS.iter().find(|known| contains_any(label, known.1)).map(|known| known.0);
                 value.trim()
             }
-            None if line.is_indented => small.trim(),
-            None if small.ends_with(": ") || contains_any(&small, &["windows", "ipconfig"]) => {
-                let title = TITLES.iter().find(|known| small.contains(known.0));
-                *self =
-                    IpconfigPage { profile: title.map(|known| known.1), ..IpconfigPage::default() };
+            None if line.is_indented => lower.trim(),
+            None if lower.ends_with(": ") || contains_any(&lower, &["windows", "ipconfig"]) => {
+                let title = TITLES.iter().find(|known| lower.contains(known.0));
+                *self = Self { profile: title.map(|known| known.1), ..Self::default() };
                 return Ok(());
             }
             None => return Err("no line of ipconfig".into()),
         };
         let label = self.label.ok_or("the label is not known in this language")?;
-        if label == IpconfigLabel::HostName || export.clients.is_empty() {
-            export.clients.push(ClientFact {
-                at: export.cite(line),
-                profile: self.profile,
-                ..Default::default()
-            });
+        if label == Label::HostName || export.clients.is_empty() {
+            let (at, profile) = (export.cite(line), self.profile);
+            export.clients.push(ClientFact { at, profile, ..Default::default() });
         }
-        match export.clients.last_mut().filter(|_| !value.is_empty()) {
-            Some(machine) => self.value(label, value, machine),
-            None => Ok(()),
-        }
+        let machine = export.clients.last_mut().expect("the first line adds a host");
+        if value.is_empty() { Ok(()) } else { self.value(label, value, machine) }
     }
 
-    fn value(&mut self, label: IpconfigLabel, value: &str, machine: &mut ClientFact) -> LineResult {
+    fn value(&mut self, label: Label, value: &str, machine: &mut ClientFact) -> LineResult {
         let host = addresses_in(value).find(|&host| is_host_address(host) && !host.is_link_local());
         let host = host.ok_or(LineIssue::left_out("no IPv4 address of a host"));
         let options = &mut machine.options;
         match label {
-            IpconfigLabel::HostName => {
-                machine.name = MachineRef::of(value).and_then(MachineRef::name)
-            }
-            IpconfigLabel::NodeType => options.node_type = Some(node_type(value)?),
-            IpconfigLabel::Proxy => machine.is_proxy = is_on(value),
-            IpconfigLabel::Wins | IpconfigLabel::Dns => {
+            Label::HostName => machine.name = MachineRef::of(value).and_then(MachineRef::name),
+            Label::NodeType => options.node_type = Some(node_type(value)?),
+            Label::Proxy => machine.is_proxy = is_on(value),
+            Label::Wins | Label::Dns => {
                 let own = machine.addresses.first().map(|own| own.0);
                 let host = host.map(|host| own.filter(|_| host.is_loopback()).unwrap_or(host))?;
-                let list =
-                    if label == IpconfigLabel::Wins { &mut options.wins } else { &mut options.dns };
+                let list = if label == Label::Wins { &mut options.wins } else { &mut options.dns };
                 let list = list.get_or_insert_default();
                 if !list.contains(&host) {
                     list.push(host);
                 }
             }
-            IpconfigLabel::Scope => options.set("", NETBIOS_SCOPE, &[value])?,
+            Label::Scope => options.set("", NETBIOS_SCOPE, &[value])?,
             // Tunnel adapters have NetBIOS disabled, and one adapter with it enabled is enough.
-            IpconfigLabel::Netbios
+            Label::Netbios
                 if self.has_address && (is_on(value) || machine.addresses.len() == 1) =>
             {
                 options.netbios = Some(is_on(value));
             }
-            IpconfigLabel::Search => machine.search.push(dns_name(value)?),
-            IpconfigLabel::Suffix if options.domain.is_none() => {
-                options.domain = Some(dns_name(value)?)
-            }
-            IpconfigLabel::Dhcp => self.by_dhcp = Some(is_on(value)),
-            IpconfigLabel::Gateway if options.router.is_none() => options.router = Some(host?),
-            IpconfigLabel::Address => {
+            Label::Search => machine.search.push(dns_name(value)?),
+            Label::Suffix if options.domain.is_none() => options.domain = Some(dns_name(value)?),
+            Label::Dhcp => self.by_dhcp = Some(is_on(value)),
+            Label::Gateway if options.router.is_none() => options.router = Some(host?),
+            Label::Address => {
                 machine.addresses.push((host?, None));
                 (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
                 // Only `/all` shows the host name. In that output, a missing WINS or DNS line means
@@ -154,7 +143,7 @@ impl IpconfigPage {
                     options.dns.get_or_insert_default();
                 }
             }
-            IpconfigLabel::Mask if self.has_address => {
+            Label::Mask if self.has_address => {
                 if let Some((own, subnet)) = machine.addresses.last_mut() {
                     *subnet = Some(fields::subnet(*own, value)?);
                 }

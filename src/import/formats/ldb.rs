@@ -41,12 +41,8 @@ impl LdbEntry {
         self.0.get(attribute).and_then(|values| Some(&values.first()?[..])).or_else(in_dn)
     }
 
-    fn get<T>(
-        &self,
-        attribute: &str,
-        read: impl Fn(&str) -> LineResult<T>,
-    ) -> LineResult<Option<T>> {
-        self.bytes(attribute).map(|value| read(String::from_utf8_lossy(value).trim())).transpose()
+    fn get<T>(&self, name: &str, read: impl Fn(&str) -> LineResult<T>) -> LineResult<Option<T>> {
+        self.bytes(name).map(|value| read(String::from_utf8_lossy(value).trim())).transpose()
     }
 }
 
@@ -94,14 +90,12 @@ fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> LineResult {
 /// Adds the facts from an entry to `export`.
 pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
     let is = |class| entry.texts("objectclass").any(|known| is_among(known, class));
+    let is_structural = |dn: &str| dn.starts_with('@') || is_among(dn, "CN=VERSION CN=PARTNERS");
     if is("wreplPartner") {
         partner(line, entry, export)
     } else if is("winsRecord") || entry.bytes("type").is_some() {
         record(line, entry, export)
-    } else if entry
-        .texts("dn")
-        .any(|dn| dn.starts_with('@') || is_among(dn, "CN=VERSION CN=PARTNERS"))
-    {
+    } else if entry.texts("dn").any(is_structural) {
         // Structural entries: indexes, the version counter and the partners container.
         Ok(())
     } else {
@@ -118,9 +112,7 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
     export.add_record(RecordFact {
         at: export.cite(line),
         name,
-        scope: entry
-            .get("scope", |text| fields::scope(export.code_page, text))?
-            .unwrap_or_default(),
+        scope: entry.get("scope", |it| fields::scope(export.code_page, it))?.unwrap_or_default(),
         kind: NameKind::from_code(entry.get("recordtype", two_bits)?.unwrap_or(0)),
         state: entry.get("recordstate", fields::state_by_code)?.unwrap_or(RecordState::Active),
         is_static: entry.get("isstatic", number::<u8>)?.is_some_and(|flag| flag != 0),

@@ -43,14 +43,14 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     all.filter(|line| !line.text.is_empty())
 }
 
-/// Returns the index of the first server for which `is_it` returns `true`. If there is none, calls
+/// Returns the index of the first server for which `is_wanted` returns `true`. If there is none, calls
 /// `new` to create a server, appends it and returns its index.
 pub(super) fn find_or_insert<T>(
     servers: &mut Vec<T>,
-    is_it: impl Fn(&T) -> bool,
+    is_wanted: impl Fn(&T) -> bool,
     new: impl FnOnce() -> T,
 ) -> LineResult<usize> {
-    if let Some(place) = servers.iter().position(is_it) {
+    if let Some(place) = servers.iter().position(is_wanted) {
         return Ok(place);
     } else if servers.len() == SERVERS_MAX {
         return Err("more servers than any network has".into());
@@ -105,7 +105,7 @@ impl Export {
 
     /// Returns the value of `outcome`, or records its issue as a warning and returns `None`.
     pub(super) fn ok_or_warn<T>(&mut self, line: ExportLine, outcome: LineResult<T>) -> Option<T> {
-        outcome.map_err(|objection| self.warn(line, objection)).ok()
+        outcome.map_err(|issue| self.warn(line, issue)).ok()
     }
 
     pub(super) fn warn(&mut self, line: ExportLine, LineIssue(kind, why): LineIssue) {
@@ -115,8 +115,8 @@ impl Export {
         self.warnings.push(ExportWarning { at: self.cite(line), kind, why, text });
     }
 
-    pub(super) fn warn_on_file(&mut self, objection: LineIssue) {
-        self.warn(ExportLine::default(), objection);
+    pub(super) fn warn_on_file(&mut self, issue: LineIssue) {
+        self.warn(ExportLine::default(), issue);
     }
 
     pub(super) fn cite(&self, line: ExportLine) -> Citation {
@@ -155,12 +155,12 @@ impl Export {
             other => (other.cloned().and_then(MachineRef::name), None),
         };
         let at = self.cite(line);
-        let is_it = |known: &WinsServerFact| match address {
+        let is_wanted = |known: &WinsServerFact| match address {
             Some(_) => known.address == address,
             None => known.name == name && (name.is_some() || known.address.is_none()),
         };
         let new = || WinsServerFact { at, name: name.clone(), address, ..Default::default() };
-        find_or_insert(&mut self.servers, is_it, new)
+        find_or_insert(&mut self.servers, is_wanted, new)
     }
 }
 

@@ -21,8 +21,8 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let is_said = |line: &ExportLine| is_typical(&line.text.to_lowercase());
-    let of_windows = lines(text).filter(is_said).any(|line| contains_any(line.text, &KEYWORDS));
+    let is_entry = |line: &ExportLine| is_typical(&line.text.to_lowercase());
+    let of_windows = lines(text).filter(is_entry).any(|line| contains_any(line.text, &KEYWORDS));
     export.each_line(text, &[], |line, export| {
         entry(line, of_windows, export)?;
         match lint_line(line.text, true, export.code_page) {

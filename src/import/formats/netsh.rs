@@ -76,23 +76,20 @@ fn without_prompt(line: &str) -> &str {
         }
         None => text.find(":\\").is_some_and(|at| at <= "PS C".len()),
     };
-    line.split_once('>')
-        .filter(|(prompt, _)| is_prompt(prompt))
-        .map_or(line, |(_, rest)| rest.trim())
+    line.split_once('>').filter(|it| is_prompt(it.0)).map_or(line, |(_, rest)| rest.trim())
 }
 
 impl NetshContext {
     fn line(&mut self, line: ExportLine, export: &mut Export) -> LineResult {
         let text = without_prompt(line.text);
-        let small = text.to_lowercase();
+        let lower = text.to_lowercase();
         let is_record = at_bracket(text).is_some();
-        let is_frame = starts_with_any(&small, &FRAME) || is_among(text, "rem popd exit pause");
+        let is_frame = starts_with_any(&lower, &FRAME) || is_among(text, "rem popd exit pause");
         if !is_record && (is_frame || !text.contains(char::is_alphanumeric)) {
             return Ok(());
-        } else if finds_no_service(&small) {
-            return Err(LineIssue::warning(
-                "no WINS here: the service did not run where netsh asked",
-            ));
+        } else if finds_no_service(&lower) {
+            let why = "no WINS here: the service did not run where netsh asked";
+            return Err(LineIssue::warning(why));
         }
         let words = fields::words(text);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -105,7 +102,7 @@ impl NetshContext {
             let words = banner.trim_end_matches(['*', '.', ' ']).rsplit(' ');
             self.server = words.take(1).find_map(MachineRef::of);
             return export.wins_server(line, self.server.as_ref()).map(drop);
-        } else if small.starts_with("changed the current scope context") {
+        } else if lower.starts_with("changed the current scope context") {
             self.scope = fields::addresses_in(text).next();
             return Ok(());
         }

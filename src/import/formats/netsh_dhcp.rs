@@ -13,6 +13,8 @@ const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databaseb
                              databasecleanupinterval dnsconfig dnscredentials auditlog \
                              detectconflictretry napstate napdeffail nappolicy delayoffer filter \
                              mscope comment bindings server";
+/// The prefixes of the lines of `show optionvalue` output that carry no needed information.
+const OTHER_LABELS: [&str; 3] = ["option value", "number of option", "option element type"];
 /// The maximum number of values read for one DHCP option. An option holds at most 255 bytes, so it
 /// cannot have more values.
 const VALUES_MAX: usize = 255;
@@ -54,9 +56,7 @@ pub(super) fn command(
             let known = server.reservations.iter_mut().rfind(|known| known.address == reserved);
             option(rest, &mut known.ok_or("the file has no such reservation")?.options)?;
         }
-        ("set superscope", _) => {
-            return Err(super::dhcp_options::SHARED_NETWORK_SPLIT);
-        }
+        ("set superscope", _) => return Err(super::dhcp_options::SHARED_NETWORK_SPLIT),
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
             return Err(LineIssue::IRRELEVANT);
         }
@@ -112,27 +112,21 @@ impl OptionOutputParser {
         scope: Option<Ipv4Addr>,
         export: &mut Export,
     ) -> Option<LineResult> {
-        let small = line.text.to_lowercase();
-        let value = small.split_once([':', '=']).map_or("", |(_, value)| value.trim());
-        if small.starts_with("options for scope") {
-            *self = OptionOutputParser {
-                scope: fields::addresses_in(&small).next(),
-                ..Default::default()
-            };
-        } else if starts_with_any(&small, &["dhcp standard option", "for vendor class"]) {
-            self.vendor = small.split_once('[').map_or("", |(_, class)| class).to_string();
+        let lower = line.text.to_lowercase();
+        let value = lower.split_once([':', '=']).map_or("", |(_, value)| value.trim());
+        if lower.starts_with("options for scope") {
+            *self = Self { scope: fields::addresses_in(&lower).next(), ..Self::default() };
+        } else if starts_with_any(&lower, &["dhcp standard option", "for vendor class"]) {
+            self.vendor = lower.split_once('[').map_or("", |(_, class)| class).to_string();
             self.is_of_users = false;
-        } else if starts_with_any(&small, &["general option", "for user class"]) {
-            self.is_of_users = small.starts_with("for");
-        } else if small.starts_with("optionid") {
+        } else if starts_with_any(&lower, &["general option", "for user class"]) {
+            self.is_of_users = lower.starts_with("for");
+        } else if lower.starts_with("optionid") {
             (self.code, self.values) = (number(value).ok(), Vec::new());
-        } else if small.starts_with("option element value") && self.values.len() < VALUES_MAX {
+        } else if lower.starts_with("option element value") && self.values.len() < VALUES_MAX {
             self.values.push(value.to_string());
             return Some(self.keep(line, machine, self.scope.or(scope), export));
-        } else if !starts_with_any(
-            &small,
-            &["option value", "number of option", "option element type"],
-        ) {
+        } else if !starts_with_any(&lower, &OTHER_LABELS) {
             return None;
         }
         Some(Ok(()))

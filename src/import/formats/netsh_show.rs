@@ -8,7 +8,6 @@ use super::fields;
 use super::fields::{address, addresses_in, at_bracket, contains_any, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, MachineRef, RecordFact};
-use std::net::Ipv4Addr;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, Suffix};
@@ -54,11 +53,11 @@ impl WinsOutputParser {
             export.database_of = export.database_of.take().or(server.cloned());
             return self.begin(line, before, suffix, rest, export);
         }
-        let small = line.text.to_lowercase();
-        let is_title = starts_with_any(&small, &COUNTS_AND_TITLES);
+        let lower = line.text.to_lowercase();
+        let is_title = starts_with_any(&lower, &COUNTS_AND_TITLES);
         if let Some((record, _)) = &mut self.open {
-            let first = small.split(['-', ' ', '\t']).find(|word| !word.is_empty()).map(address);
-            match (first, small.split_once(':')) {
+            let first = lower.split(['-', ' ', '\t']).find(|word| !word.is_empty()).map(address);
+            match (first, lower.split_once(':')) {
                 (Some(Ok(member)), _) => {
                     record.addresses.push(member);
                     return Ok(());
@@ -69,28 +68,25 @@ impl WinsOutputParser {
                 _ => self.close(export),
             }
         }
-        let cells: Vec<&str> = small.split(" -").map(str::trim).collect();
+        let cells: Vec<&str> = lower.split(" -").map(str::trim).collect();
         match cells[..] {
             [_, other, ways] if contains_any(ways, &["pull", "push", "both"]) => {
                 let (at, place) = (export.cite(line), export.wins_server(line, server)?);
                 let ways =
                     (contains_any(ways, &["pull", "both"]), contains_any(ways, &["push", "both"]));
-                export.servers[place]
-                    .partner(at, MachineRef::Address(address(other)?), ways)
-                    .map(drop)
+                let partner = MachineRef::Address(address(other)?);
+                export.servers[place].partner(at, partner, ways).map(drop)
             }
-            [id, owner, _] if id.parse::<u32>().is_ok() => {
-                other_server(line, address(owner)?, export)
+            // A table row with a server's address beside its owner ID or a counter.
+            [number, other, _] | [other, number, _] if number.parse::<u32>().is_ok() => {
+                export.wins_server(line, Some(&MachineRef::Address(address(other)?))).map(drop)
             }
-            [other, count, _] if count.parse::<u32>().is_ok() => {
-                other_server(line, address(other)?, export)
-            }
-            _ if small.starts_with("ip address") && addresses_in(&small).next().is_some() => {
+            _ if lower.starts_with("ip address") && addresses_in(&lower).next().is_some() => {
                 let place = export.wins_server(line, server)?;
-                export.servers[place].address = addresses_in(&small).next();
+                export.servers[place].address = addresses_in(&lower).next();
                 Ok(())
             }
-            _ if is_title || small.contains(" = ") => {
+            _ if is_title || lower.contains(" = ") => {
                 Err(LineIssue::left_out("a title or a counter"))
             }
             _ => Err("neither a command of netsh nor a known line of its output".into()),
@@ -129,10 +125,6 @@ impl WinsOutputParser {
         self.open = Some((record, line.text.to_string()));
         Ok(())
     }
-}
-
-fn other_server(line: ExportLine, address: Ipv4Addr, export: &mut Export) -> LineResult {
-    export.wins_server(line, Some(&MachineRef::Address(address))).map(drop)
 }
 
 /// Parses a table row such as `-D-A- 1f3 -U- 10.0.0.5 - date`. Cells are matched by position,

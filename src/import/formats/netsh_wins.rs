@@ -5,7 +5,6 @@ use super::fields::number;
 use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Citation, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
 use std::collections::BTreeMap;
-use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
@@ -110,14 +109,12 @@ impl WinsScript {
                 return Err(LineIssue::warning("partners found by multicast are not in the file"));
             }
             "set pgmode" | "add pgserver" => {
-                return Err(LineIssue::warning(
-                    "a list of the only accepted owners is not simulated",
-                ));
+                let why = "a list of the only accepted owners is not simulated";
+                return Err(LineIssue::warning(why));
             }
             "add pngserver" => {
-                server
-                    .persona_non_grata
-                    .extend(fields::addresses(&list(needed(&tags, "server")?))?);
+                let owners = fields::addresses(&list(needed(&tags, "server")?))?;
+                server.persona_non_grata.extend(owners);
             }
             "set pullparam" => self.pull.entry(place).or_default().extend(partners),
             "set pushparam" => self.push.entry(place).or_default().extend(partners),
@@ -186,9 +183,7 @@ fn list(word: &str) -> Vec<&str> {
 }
 
 fn seconds(word: &str) -> LineResult<Option<SettingValue>> {
-    Ok(Some(fields::duration(word)?)
-        .filter(|&time| time > SimDuration::ZERO)
-        .map(SettingValue::Time))
+    Ok(Some(fields::duration(word)?).filter(|time| !time.is_zero()).map(SettingValue::Time))
 }
 
 fn count(word: &str) -> LineResult<Option<SettingValue>> {

@@ -3,7 +3,7 @@
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{address, is_among, starts_with_any};
-use super::lines::{ExportLine, LineIssue, LineResult, lines};
+use super::lines::{LineIssue, LineResult, lines};
 use crate::facts::{Citation, ClientFact, Export, SettingValue, WinsServerFact};
 use winstorm_wire::name_service::NodeType;
 
@@ -44,7 +44,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         let outcome = conf.line(export.cite(line), &whole);
         export.ok_or_warn(line, outcome);
     }
-    let at = export.cite(ExportLine::default());
+    let at = export.cite_file();
     let mut machine = ClientFact { at, is_samba: true, ..conf.machine };
     if machine.options.wins.is_none() && conf.serves.is_none() {
         (machine.options.wins, machine.options.node_type) = (Some(Vec::new()), None);
@@ -67,9 +67,8 @@ fn key_of(text: &str) -> String {
 
 fn flag(value: &str) -> LineResult<bool> {
     let is_on = is_among(value, "yes true on 1");
-    (is_on || is_among(value, "no false off 0"))
-        .then_some(is_on)
-        .ok_or("yes or no was expected".into())
+    let is_valid = is_on || is_among(value, "no false off 0");
+    is_valid.then_some(is_on).ok_or("yes or no was expected".into())
 }
 
 impl SmbConf {
@@ -137,9 +136,8 @@ impl SmbConf {
             }
             "interfaces" => interfaces(&list, machine)?,
             "dnsproxy" if flag(value)? => {
-                return Err(LineIssue::warning(
-                    "a server that asks DNS for unknown names is not simulated",
-                ));
+                let why = "a server that asks DNS for unknown names is not simulated";
+                return Err(LineIssue::warning(why));
             }
             "winshook" => {
                 return Err(LineIssue::warning("whatever this program feeds depends on WINS too"));
@@ -167,9 +165,6 @@ fn interfaces(list: &[&str], machine: &mut ClientFact) -> LineResult {
             machine.addresses.push((own, subnet));
         }
     }
-    machine
-        .addresses
-        .first()
-        .map(drop)
-        .ok_or(LineIssue::left_out("it has no address of the machine"))
+    let first = machine.addresses.first();
+    first.map(drop).ok_or(LineIssue::left_out("it has no address of the machine"))
 }

@@ -111,17 +111,15 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
 /// owner, WINS flags including the state, and the addresses.
 fn read_nmbd_record(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> LineResult {
     let cut = |_| LineIssue::from("a damaged entry");
-    let mut record = RecordFact::new(
-        export.cite(line),
-        fields::name(export.code_page, line.text, Suffix(suffix))?,
-    );
+    let name = fields::name(export.code_page, line.text, Suffix(suffix))?;
+    let mut record = RecordFact::new(export.cite(line), name);
     let mut bytes = LittleEndian::new(value);
     let [flags, _, source] = bytes.array().map_err(cut)?;
     if source == NMBD_BUILT_IN {
         return Err(LineIssue::left_out("a name that every nmbd has"));
     }
-    let [stop_kind, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
+    let [expiry, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
     record.state = RecordState::from_code((bits? >> 2 & 3) as u8).ok_or("a damaged entry")?;
     record.addresses = (0..count?).map(|_| bytes.ipv4().map_err(cut)).collect::<LineResult<_>>()?;
-    wins_dat::add(record, flags, stop_kind?.into(), export)
+    wins_dat::add(record, flags, expiry?.into(), export)
 }

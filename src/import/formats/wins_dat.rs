@@ -8,7 +8,7 @@ use super::fields;
 use super::fields::{number, number_in};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::facts::{Export, MachineRef, RecordFact};
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, sorted_by_key};
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::NbFlags;
@@ -27,11 +27,9 @@ pub(super) fn is_typical(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     // The file has no date, so estimate one from the expiry times. Use the median, so that one
     // distant date entered by hand does not make the other lines look expired.
-    let stop_kind =
-        |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
-    let mut deaths: Vec<i64> = lines(text).filter_map(stop_kind).collect();
-    deaths.sort_unstable();
-    let written = deaths.get(deaths.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
+    let expiry = |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
+    let expiries: Vec<i64> = sorted_by_key(lines(text).filter_map(expiry), |at| *at);
+    let written = expiries.get(expiries.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
     export.each_line(text, &['#'], |line, export| match line.text.starts_with("VERSION ") {
         true => Ok(()),
         false => read_record(line, written, export),
@@ -51,7 +49,7 @@ fn split(line: &str) -> Option<(&str, Vec<&str>)> {
 
 fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResult {
     let (name, rest) = split(line.text).ok_or("no record of wins.dat")?;
-    let [stop_kind, addresses @ .., flags] = &rest[..] else {
+    let [expiry, addresses @ .., flags] = &rest[..] else {
         return Err("fields are missing".into());
     };
     let flags =
@@ -61,27 +59,23 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
         return Err(LineIssue::warning("dropped, as nmbd does: more than 15 characters"));
     }
     let name = fields::name_in_capitals(export.code_page, name, Suffix(number_in(suffix, 16)?))?;
-    let (stop_kind, addresses) = (number(stop_kind)?, fields::addresses(addresses)?);
-    if stop_kind != 0 && stop_kind < written {
+    let (expiry, addresses) = (number(expiry)?, fields::addresses(addresses)?);
+    if expiry != 0 && expiry < written {
         return Err(LineIssue::warning("dropped, as nmbd does: it expired long before the others"));
     }
-    add(
-        RecordFact { addresses, ..RecordFact::new(export.cite(line), name) },
-        flags,
-        stop_kind,
-        export,
-    )
+    let record = RecordFact { addresses, ..RecordFact::new(export.cite(line), name) };
+    add(record, flags, expiry, export)
 }
 
 /// Fills in the remaining fields of `record` and adds it to `export`.
 ///
-/// `flags` holds the record's flags as nmbd stores them. `stop_kind` is the expiry time in seconds
+/// `flags` holds the record's flags as nmbd stores them. `expiry` is the expiry time in seconds
 /// since 1970, or 0 for a static record. If the record is one of the server's own names, its
 /// address is also recorded as the server's address.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,
-    stop_kind: i64,
+    expiry: i64,
     export: &mut Export,
 ) -> LineResult {
     let (nb_flags, is_own) = (NbFlags(u16::from(flags) << 8), flags & PERMANENT != 0);
@@ -91,8 +85,8 @@ pub(super) fn add(
         (true, _) => NameKind::Group,
     };
     record.node_type = Some(nb_flags.node_type());
-    record.is_static = stop_kind == 0;
-    record.expires = fields::stamp(stop_kind);
+    record.is_static = expiry == 0;
+    record.expires = fields::stamp(expiry);
     // Lines added by hand often copy the flags of the server's own records.
     let is_server = is_own && !record.is_static && record.name.suffix() == Suffix::SERVER;
     if let (true, None, Some(&own)) = (is_server, &export.database_of, record.addresses.first()) {

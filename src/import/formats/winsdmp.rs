@@ -32,9 +32,15 @@ fn split(line: &str) -> Option<(&str, &str, Vec<&str>)> {
     Some((owner, name, rest.trim_matches([',', ' ']).split(',').map(str::trim).collect()))
 }
 
-/// Returns the radix of the suffixes and the radix of the version numbers. Neither is documented,
-/// so both are inferred from the file.
-fn infer_radixes(text: &str, export: &mut Export) -> (u32, u32) {
+/// The radixes in which a file writes its numbers.
+#[derive(Copy, Clone)]
+struct Radixes {
+    suffixes: u32,
+    versions: u32,
+}
+
+/// Infers the radixes from the file, because they are not documented.
+fn infer_radixes(text: &str, export: &mut Export) -> Radixes {
     let has_letter =
         |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
     let (mut decimal, mut hexadecimal, mut matters, mut lettered_version) = (0, 0, false, false);
@@ -45,19 +51,15 @@ fn infer_radixes(text: &str, export: &mut Export) -> (u32, u32) {
         matters |= suffix.len() > 1 || low.len() > 1;
         lettered_version |= has_letter(high) || has_letter(low);
     }
-    let is_open = decimal == hexadecimal;
-    if is_open && matters && !lettered_version {
+    let is_tie = decimal == hexadecimal;
+    if is_tie && matters && !lettered_version {
         export.warn_on_file(LineIssue::guessed("suffixes and versions are read as decimal"));
     }
-    let suffixes = if hexadecimal > decimal || is_open && lettered_version { 16 } else { 10 };
-    (suffixes, if lettered_version { 16 } else { suffixes })
+    let suffixes = if hexadecimal > decimal || is_tie && lettered_version { 16 } else { 10 };
+    Radixes { suffixes, versions: if lettered_version { 16 } else { suffixes } }
 }
 
-fn read_record(
-    line: ExportLine,
-    (suffixes, versions): (u32, u32),
-    export: &mut Export,
-) -> LineResult {
+fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineResult {
     let (owner, name, rest) = split(line.text).ok_or("no record of WINSDMP")?;
     let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
     else {
@@ -72,7 +74,7 @@ fn read_record(
     } else if addresses.len() < count || addresses.len() > count.max(1) {
         return Err("it has not as many addresses as it says".into());
     }
-    let name = fields::name(export.code_page, name, Suffix(number_in(suffix, suffixes)?))?;
+    let name = fields::name(export.code_page, name, Suffix(number_in(suffix, radixes.suffixes)?))?;
     let has_scope = number::<u32>(length)? > UNSCOPED_LENGTH;
     export.add_record(RecordFact {
         kind,
@@ -80,7 +82,7 @@ fn read_record(
         is_static: number::<u8>(fixed)? != 0,
         addresses,
         owner: Some(address(owner)?),
-        version: Some(fields::version(high, low, versions)?),
+        version: Some(fields::version(high, low, radixes.versions)?),
         expires: fields::stamp(stamp.parse().map_err(|_| "a time stamp was expected")?),
         ..RecordFact::new(export.cite(line), name)
     })?;

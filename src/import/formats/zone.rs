@@ -133,7 +133,7 @@ impl ZoneParser {
             let name = dns_name(&if is_soa { owner.clone() } else { self.qualify("@") })?;
             export.zones.push(ZoneFact { at: at.clone(), name, ..Default::default() });
         }
-        let zone = export.zones.last_mut().ok_or("it is of no zone")?;
+        let zone = export.zones.last_mut().expect("the first record adds a zone");
         zone.dynamic_update |= rest.iter().any(|word| is_age(word));
         self.read_record(at, &owner, kind, data, zone)
     }
@@ -160,9 +160,8 @@ impl ZoneParser {
                 zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
             }
             _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
-                return Err(LineIssue::left_out(
-                    "only A, CNAME, WINS and the SRV of controllers count",
-                ));
+                let why = "only A, CNAME, WINS and the SRV of controllers count";
+                return Err(LineIssue::left_out(why));
             }
             _ if owner.starts_with('*') => {
                 return Err(LineIssue::warning("wildcards are not simulated"));
@@ -181,9 +180,8 @@ impl ZoneParser {
                 zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
             }
             ("wins" | "type65281", _) if is_top => {
-                zone.wins = Some(
-                    parse_wins_record(at, data).ok_or("a WINS record without usable servers")?,
-                );
+                let record = parse_wins_record(at, data);
+                zone.wins = Some(record.ok_or("a WINS record without usable servers")?);
                 return Err(LineIssue::warning(
                     "this zone asks WINS for names that it lacks: clients of DNS depend on WINS \
                      too",
@@ -201,7 +199,7 @@ impl ZoneParser {
 /// Parses the data of a WINS record: `[LOCAL] L2 C900 address..`, the same form with bare numbers,
 /// or raw bytes (RFC 3597 5). Returns `None` if the data is malformed or lists no server.
 fn parse_wins_record(at: Citation, data: &[&str]) -> Option<WinsLookupFact> {
-    let mut fact = WinsLookupFact { at, servers: Vec::new(), timeout: None, cache: None };
+    let mut fact = WinsLookupFact::new(at, Vec::new());
     if let [r"\#", _, digits @ ..] = data {
         // The layout is flags, two times, a count and the addresses. Each time is read in whichever
         // byte order gives the smaller value.

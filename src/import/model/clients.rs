@@ -7,6 +7,7 @@ use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -61,99 +62,74 @@ impl ImportedNetwork {
             })
         });
         for address in Vec::from_iter(places) {
-            let machine = self.machine(address);
-            (machine.purpose, machine.by_dhcp) = (Some("client"), Some(true));
-            machine.guessed.insert("on", "it stands for the unknown clients there");
+            let host = self.machine(address);
+            (host.purpose, host.by_dhcp) = (Some("client"), Some(true));
+            host.guessed.insert("on", "it stands for the unknown clients there");
         }
         if self.machines.len() == servers.len() {
             self.add_placeholder_host("client");
         }
-        let has_names = !self.records.is_empty()
-            || exports
-                .iter()
-                .any(|it| it.lookups.iter().any(|it| it.asks_wins) || it.is_database());
+        let shows_names =
+            |it: &Export| it.lookups.iter().any(|it| it.asks_wins) || it.is_database();
+        let has_names = !self.records.is_empty() || exports.iter().any(shows_names);
         if !has_names && self.live_servers().next().is_some() {
-            self.add_client(&ClientFact {
-                name: Some(PLACEHOLDER_SERVER.into()),
-                ..ClientFact::default()
-            });
+            let name = Some(PLACEHOLDER_SERVER.into());
+            self.add_client(&ClientFact { name, ..ClientFact::default() });
         }
     }
 
     pub(super) fn configure_clients(&mut self) {
         let mut subnets = std::mem::take(&mut self.subnets);
-        subnets
-            .values_mut()
-            .flat_map(|it| &mut it.dhcp)
-            .for_each(|(_, scope)| self.normalize_options(&mut scope.options));
+        for (_, scope) in subnets.values_mut().flat_map(|it| &mut it.dhcp) {
+            self.normalize_options(&mut scope.options);
+        }
         self.subnets = subnets;
         let (servers, dhcp) = (self.infrastructure(), self.dhcp_servers());
-        let zone = self
-            .zones
-            .iter()
-            .rev()
-            .max_by_key(|(_, it)| it.records.len())
-            .map(|(name, _)| name.clone());
+        let largest = self.zones.iter().rev().max_by_key(|(_, it)| it.records.len());
+        let zone = largest.map(|(name, _)| name.clone());
         let mut machines = std::mem::take(&mut self.machines);
-        for (&address, machine) in &mut machines {
-            self.normalize_options(&mut machine.options);
-            machine.owner =
-                machine.owner.filter(|&it| is_usable(it)).map(|it| self.primary_address(it));
-            let lease =
-                self.lease_options(address, machine).filter(|_| !servers.contains(&address));
-            if lease.is_some() && machine.by_dhcp.is_none() {
-                machine.guessed.insert("dhcp", "the address is in a scope's range");
+        for (&address, host) in &mut machines {
+            self.normalize_options(&mut host.options);
+            host.owner = host.owner.filter(|&it| is_usable(it)).map(|it| self.primary_address(it));
+            let lease = self.lease_options(address, host).filter(|_| !servers.contains(&address));
+            if lease.is_some() && host.by_dhcp.is_none() {
+                host.guessed.insert("dhcp", "the address is in a scope's range");
             }
-            machine.by_dhcp = Some(lease.is_some());
+            host.by_dhcp = Some(lease.is_some());
             let lease = lease.cloned().unwrap_or_default();
-            self.configure_netbios(address, machine, &lease);
-            self.configure_dns(machine, &lease, zone.as_ref());
-            self.choose_profile(
-                address,
-                machine,
-                servers.contains(&address),
-                dhcp.contains(&address),
-            );
+            self.configure_netbios(address, host, &lease);
+            self.configure_dns(host, &lease, zone.as_ref());
+            let (serves, has_dhcp) = (servers.contains(&address), dhcp.contains(&address));
+            self.choose_profile(address, host, serves, has_dhcp);
         }
         self.machines = machines;
     }
 
     fn normalize_options(&self, options: &mut OptionFacts) {
         for list in options.wins.iter_mut().chain(&mut options.dns) {
-            let (all, mut seen) = (
-                list.iter().filter(|it| is_usable(**it)).map(|&it| self.primary_address(it)),
-                BTreeSet::new(),
-            );
-            *list = all.filter(|it| seen.insert(*it)).take(SERVERS_MAX).collect();
+            let all = list.iter().filter(|it| is_usable(**it)).map(|&it| self.primary_address(it));
+            *list = unique_in_order(all).into_iter().take(SERVERS_MAX).collect();
         }
-        options
-            .netbios_scope
-            .take_if(|it| it.is_none() || !can_be_written(&(NetbiosName::MSBROWSE, it.clone())));
+        let scope = &mut options.netbios_scope;
+        scope.take_if(|it| it.is_none() || !can_be_written(&(NetbiosName::MSBROWSE, it.clone())));
     }
 
     /// Returns the DHCP options that a host receives, or `None` if its address or its records show
     /// that it does not use DHCP.
-    fn lease_options(&self, address: Ipv4Addr, machine: &ImportedHost) -> Option<&OptionFacts> {
-        let scope = self.scope_at(address).filter(|_| machine.extra_addresses.is_empty())?;
+    fn lease_options(&self, address: Ipv4Addr, host: &ImportedHost) -> Option<&OptionFacts> {
+        let scope = self.scope_at(address).filter(|_| host.extra_addresses.is_empty())?;
         let is_in_range =
             scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
-        let is_muted = scope.options.netbios == Some(false)
-            && (machine.owner.is_some()
-                || machine.queries_wins
-                || machine.options.netbios == Some(true));
-        (machine.by_dhcp.unwrap_or(is_in_range && machine.controlled_domain().is_none())
-            && !is_muted)
-            .then_some(&scope.options)
+        let uses_netbios =
+            host.owner.is_some() || host.queries_wins || host.options.netbios == Some(true);
+        let contradicts_scope = uses_netbios && scope.options.netbios == Some(false);
+        let by_dhcp = host.by_dhcp.unwrap_or(is_in_range && host.controlled_domain().is_none());
+        (by_dhcp && !contradicts_scope).then_some(&scope.options)
     }
 
-    fn configure_netbios(
-        &self,
-        address: Ipv4Addr,
-        machine: &mut ImportedHost,
-        lease: &OptionFacts,
-    ) {
-        let (own, is_server) = (&mut machine.options, self.servers.contains_key(&address));
-        if is_server || machine.owner.is_some() || machine.queries_wins {
+    fn configure_netbios(&self, address: Ipv4Addr, host: &mut ImportedHost, lease: &OptionFacts) {
+        let (own, is_server) = (&mut host.options, self.servers.contains_key(&address));
+        if is_server || host.owner.is_some() || host.queries_wins {
             own.netbios = None;
             // The host uses WINS, whatever node type it reports.
             if own.node_type.or(lease.node_type) == Some(NodeType::B) {
@@ -161,12 +137,12 @@ impl ImportedNetwork {
             }
         }
         own.wins.take_if(|it| is_server && it.is_empty());
-        let is_made_up = machine.guessed.contains_key("address");
+        let is_placeholder = host.guessed.contains_key("address");
         let is_guessed = own.wins.is_none();
         // A capture shows only some of a client's WINS servers, in no particular order.
-        if let (Some(seen), Some(owner)) = (&mut own.wins, machine.owner)
+        if let (Some(seen), Some(owner)) = (&mut own.wins, host.owner)
             && self.has_database
-            && machine.settings_at.is_none()
+            && host.settings_at.is_none()
             && (!seen.contains(&owner)
                 || self.servers.get(&seen[0]).is_some_and(|it| !it.is_silent))
         {
@@ -174,59 +150,49 @@ impl ImportedNetwork {
             seen.insert(0, owner);
             seen.truncate(SERVERS_MAX);
         }
-        let likely = machine
-            .owner
-            .or(is_server.then_some(address))
-            .or_else(|| self.live_servers().next().filter(|_| is_made_up));
+        let first = self.live_servers().next().filter(|_| is_placeholder);
+        let likely = host.owner.or(is_server.then_some(address)).or(first);
         own.wins = manual_servers(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
         if is_guessed && own.wins.is_some() && !is_server {
-            let why = if is_made_up {
-                "the first there is"
-            } else {
-                "it has the records; is there a second?"
+            let why = match is_placeholder {
+                true => "the first there is",
+                false => "it has the records; is there a second?",
             };
-            machine.guessed.insert("nbt.servers", why);
+            host.guessed.insert("nbt.servers", why);
         }
         let has_server = own.wins.iter().chain(&lease.wins).any(|it| !it.is_empty());
         // With manually configured servers, only some versions honor the lease's node type
         // (Q142042).
-        let reported = lease.node_type.unwrap_or(NodeType::H);
-        let is_sure = own.wins.is_none() || reported == NodeType::H;
-        own.node_type = own
-            .node_type
-            .or(Some(reported))
-            .filter(|&it| has_server && !(is_sure && it == reported));
-        machine.is_proxy &= has_server;
-        let is_as_told = machine.names.is_empty()
-            || machine.scope == lease.netbios_scope.clone().unwrap_or_default();
-        own.netbios_scope = (!is_as_told).then(|| machine.scope.clone());
+        let leased = lease.node_type.unwrap_or(NodeType::H);
+        let is_sure = own.wins.is_none() || leased == NodeType::H;
+        let node_type = own.node_type.unwrap_or(leased);
+        own.node_type = Some(node_type).filter(|&it| has_server && !(is_sure && it == leased));
+        host.is_proxy &= has_server;
+        let matches_lease =
+            host.names.is_empty() || host.scope == lease.netbios_scope.clone().unwrap_or_default();
+        own.netbios_scope = (!matches_lease).then(|| host.scope.clone());
     }
 
-    fn configure_dns(
-        &self,
-        machine: &mut ImportedHost,
-        lease: &OptionFacts,
-        zone: Option<&String>,
-    ) {
-        let own = &mut machine.options;
-        machine.search.retain(|it| is_dns_name(it));
+    fn configure_dns(&self, host: &mut ImportedHost, lease: &OptionFacts, zone: Option<&String>) {
+        let own = &mut host.options;
+        host.search.retain(|it| is_dns_name(it));
         own.dns = manual_servers(own.dns.take(), &lease.dns);
         own.domain.take_if(|it| Some(&*it) == lease.domain.as_ref());
         let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
-        if own.domain.is_none() && lease.domain.is_none() && machine.search.is_empty() {
+        if own.domain.is_none() && lease.domain.is_none() && host.search.is_empty() {
             own.domain = Some(zone.clone());
-            machine.guessed.insert("dns", "the domain");
+            host.guessed.insert("dns", "the domain");
         }
         if own.dns.is_none() && lease.dns.is_none() {
             own.dns = Some(vec![server]);
-            machine.guessed.insert("dns", "it may have none");
+            host.guessed.insert("dns", "it may have none");
         }
     }
 
     fn choose_profile(
         &self,
         address: Ipv4Addr,
-        machine: &mut ImportedHost,
+        host: &mut ImportedHost,
         serves: bool,
         has_dhcp: bool,
     ) {
@@ -237,29 +203,25 @@ impl ImportedNetwork {
                 || !has_global_names
                     && (LEGACY_SERVER_PROFILES.contains(&it) || it == "samba" && !has_dhcp)
         };
-        let (profile, why) = match machine.profile {
+        let (profile, why) = match host.profile {
             Some(known) if !serves || can_serve(known) => return,
             Some(_) => {
                 (MODERN_SERVER_PROFILES[0], "its own system is not simulated with these services")
             }
-            None if serves || machine.controlled_domain().is_some() => {
-                (MODERN_SERVER_PROFILES[0], "")
-            }
-            None if machine.has_suffix(Suffix::MESSENGER) => {
+            None if serves || host.controlled_domain().is_some() => (MODERN_SERVER_PROFILES[0], ""),
+            None if host.has_suffix(Suffix::MESSENGER) => {
                 ("xp", "suffix 03 means Samba, or Windows before Vista")
             }
             None => ("w10", ""),
         };
-        machine.profile = Some(profile);
-        machine.guessed.insert("profile", why);
+        host.profile = Some(profile);
+        host.guessed.insert("profile", why);
     }
 
     /// Returns `true` if the DNS server that hosts the zones supports the GlobalNames zone.
     pub(crate) fn can_have_global_names(&self) -> bool {
-        self.dns_servers
-            .first()
-            .and_then(|it| self.machines[it].profile)
-            .is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
+        let profile = self.dns_servers.first().and_then(|it| self.machines[it].profile);
+        profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
     }
 
     /// Assigns each host and subnet its identifier in the scenario file.
@@ -270,35 +232,25 @@ impl ImportedNetwork {
     pub(super) fn assign_ids(&mut self) {
         let mut ids =
             IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
-        let mut named = Vec::from_iter(
-            self.machines
-                .values_mut()
-                .filter_map(|it| Some((it.computer?.text_in(self.code_page), it))),
-        );
-        named.sort_by_cached_key(|(name, _)| slugify(name).to_uppercase() != *name);
-        for (name, machine) in named {
-            machine.id = ids.allocate(&slugify(&name));
+        let page = self.code_page;
+        let named =
+            self.machines.values_mut().filter_map(|it| Some((it.computer?.text_in(page), it)));
+        for (name, host) in sorted_by_key(named, |it| slugify(&it.0).to_uppercase() != it.0) {
+            host.id = ids.allocate(&slugify(&name));
         }
-        ids.taken.extend(
-            self.records
-                .keys()
-                .chain(self.holders.keys())
-                .map(|(name, _)| name.text_in(self.code_page).to_lowercase()),
-        );
-        for machine in self.machines.values_mut().filter(|it| it.computer.is_none()) {
-            machine.id = ids.allocate_numbered(machine.purpose.unwrap_or("host"));
+        let names = self.records.keys().chain(self.holders.keys());
+        ids.taken.extend(names.map(|(name, _)| name.text_in(page).to_lowercase()));
+        for host in self.machines.values_mut().filter(|it| it.computer.is_none()) {
+            host.id = ids.allocate_numbered(host.purpose.unwrap_or("host"));
         }
         for (network, subnet) in &mut self.subnets {
             let name = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.name.clone());
             let mut machines = self.machines.range(*network..=subnet.prefix.broadcast());
-            let is_made_up =
+            let is_placeholder =
                 subnet.at.is_none() && machines.any(|(_, it)| it.guessed.contains_key("address"));
-            let numbered = || {
-                if is_made_up {
-                    "somewhere".into()
-                } else {
-                    format!("net-{}", network.to_string().trim_end_matches(".0"))
-                }
+            let numbered = || match is_placeholder {
+                true => "somewhere".into(),
+                false => format!("net-{}", network.to_string().trim_end_matches(".0")),
             };
             subnet.id = ids.allocate(&slugify(&name.unwrap_or_else(numbered)));
         }
@@ -313,9 +265,7 @@ fn manual_servers(
     own: Option<Vec<Ipv4Addr>>,
     lease: &Option<Vec<Ipv4Addr>>,
 ) -> Option<Vec<Ipv4Addr>> {
-    own.filter(|own| {
-        lease.as_ref().is_none_or(|reported| own.iter().any(|it| !reported.contains(it)))
-    })
+    own.filter(|own| lease.as_ref().is_none_or(|lease| own.iter().any(|it| !lease.contains(it))))
 }
 
 /// Converts `text` to an identifier without characters that are special in TOML, templates or
@@ -337,11 +287,8 @@ struct IdAllocator {
 
 impl IdAllocator {
     fn allocate(&mut self, wanted: &str) -> String {
-        if self.taken.insert(wanted.into()) {
-            wanted.into()
-        } else {
-            self.allocate_numbered(wanted)
-        }
+        let is_free = self.taken.insert(wanted.into());
+        if is_free { wanted.into() } else { self.allocate_numbered(wanted) }
     }
 
     fn allocate_numbered(&mut self, stem: &str) -> String {

@@ -4,7 +4,7 @@ use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::facts::Export;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, sorted_by_key};
 use winstorm_dns::CONTROLLERS;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -30,19 +30,12 @@ impl ImportedNetwork {
         for lookup in lookups().filter(|it| !it.is_for_dns || !direct.contains(&it.name)) {
             let client = self.primary_address(lookup.client);
             let is_other = |own: NetbiosName| own.base() != lookup.name.base();
-            if self
-                .machines
-                .get(&client)
-                .is_some_and(|it| it.has_netbios() && it.computer.is_none_or(is_other))
-            {
-                let pace = LOOKUP_INTERVALS_MINS
-                    .map(SimDuration::from_mins)
-                    .into_iter()
-                    .min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
-                let how = (
-                    pace.unwrap_or(LONGEST_INTERVAL),
-                    self.must_bypass_dns(lookup).then_some("netbios"),
-                );
+            let host = self.machines.get(&client);
+            if host.is_some_and(|it| it.has_netbios() && it.computer.is_none_or(is_other)) {
+                let intervals = LOOKUP_INTERVALS_MINS.map(SimDuration::from_mins).into_iter();
+                let nearest = intervals.min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
+                let application = self.must_bypass_dns(lookup).then_some("netbios");
+                let how = (nearest.expect("there are intervals to choose from"), application);
                 by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
@@ -53,17 +46,11 @@ impl ImportedNetwork {
             names.push(name);
             gaps.extend(clients.into_values());
         }
-        for ((hosts, (every, by)), (names, gaps)) in alike {
-            let seen = gaps.first().copied().zip(gaps.last().copied());
-            self.demands.push(ImportedDemand {
-                hosts,
-                names,
-                interval: every,
-                application: by,
-                observed_intervals: seen,
-            });
-        }
-        self.demands.sort_by_key(|it| std::cmp::Reverse(it.hosts.len()));
+        let demands = alike.into_iter().map(|((hosts, (interval, application)), (names, gaps))| {
+            let observed_intervals = gaps.first().copied().zip(gaps.last().copied());
+            ImportedDemand { hosts, names, interval, application, observed_intervals }
+        });
+        self.demands = sorted_by_key(demands, |it| std::cmp::Reverse(it.hosts.len()));
         let lacks_wins = self.live_servers().next().is_some()
             && !lookups().any(|it| it.asks_wins || it.needs_wins);
         if self.demands.is_empty() || lacks_wins {
@@ -72,7 +59,7 @@ impl ImportedNetwork {
                 true => "nobody asks for anything: no source has names to ask for",
                 false => "who asks for what: all clients for a few likely names",
             };
-            self.uncertainties.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
+            self.findings.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
         } else if self.has_database {
             // A capture shows neither the clients of other servers nor clients that were idle while
             // it ran.
@@ -87,17 +74,13 @@ impl ImportedNetwork {
     /// Adds a guessed workload for the hosts selected by `is_unknown`, whose real lookups are not
     /// known.
     fn guess_demand(&mut self, is_unknown: impl Fn(&Ipv4Addr, &ImportedHost) -> bool) {
-        let domains = BTreeSet::from_iter(
-            self.hosts_in_default_scope().filter_map(|(_, it)| it.controlled_domain()),
-        );
+        let domains = self.hosts_in_default_scope().filter_map(|(_, it)| it.controlled_domain());
+        let mut domains = Vec::from_iter(BTreeSet::from_iter(domains));
         let servers = self.infrastructure();
-        let mut domains = Vec::from_iter(domains);
         // Domain membership is unknown. If DNS lists domain controllers, prefer those domains.
         let is_in_dns = |name: &NetbiosName| {
             let mut listing = self.zones.iter().filter(|it| it.1.records.contains_key(CONTROLLERS));
-            listing.any(|(zone, _)| {
-                zone.split('.').next() == Some(&name.text_in(self.code_page).to_lowercase())
-            })
+            listing.any(|(zone, _)| zone.split('.').next() == Some(&self.dns_label(name)))
         };
         if domains.iter().any(is_in_dns) {
             domains.retain(is_in_dns);
@@ -113,7 +96,7 @@ impl ImportedNetwork {
                 (is_for_all || it.is_before_2000() || it.has_suffix(Suffix::MESSENGER))
                     && names
                         .iter()
-                        .any(|name| it.computer.is_none_or(|own| own.base() != name.base()))
+                        .any(|name| it.computer.is_none_or(|it| it.base() != name.base()))
             };
             let clients = self.hosts_in_default_scope().filter(|(address, it)| {
                 !servers.contains(address) && is_unknown(address, it) && asks(it)
@@ -140,33 +123,28 @@ impl ImportedNetwork {
     /// Returns the names that clients probably look up: static mappings, and hosts that look like
     /// servers.
     fn likely_names(&self) -> Vec<NetbiosName> {
-        let statics = self
-            .servers
-            .values()
-            .flat_map(|it| &it.statics)
-            .filter(|it| !it.is_group() && it.scope.is_none());
+        let statics = self.servers.values().flat_map(|it| &it.statics);
+        let statics = statics.filter(|it| !it.is_group() && it.scope.is_none());
         // Sort by address, so that renaming the hosts does not change the selection.
-        let statics = BTreeSet::from_iter(statics.map(|it| (it.addresses.first(), it.name)));
-        let mut statics = Vec::from_iter(statics.into_iter().map(|(_, name)| name));
-        statics.sort_by_key(|it| {
-            (Suffix::OF_COMPUTER.contains(&it.suffix()), it.suffix() != Suffix::SERVER)
+        let mut statics = sorted_by_key(statics, |it| {
+            let (suffix, address) = (it.name.suffix(), it.addresses.first().copied());
+            (Suffix::OF_COMPUTER.contains(&suffix), suffix != Suffix::SERVER, address, it.name)
         });
         let mut bases = BTreeSet::new();
-        statics.retain(|it| bases.insert(it.with_suffix(Suffix::SERVER)));
+        statics.retain(|it| bases.insert(it.name.with_suffix(Suffix::SERVER)));
         let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
         let mut alike: BTreeMap<String, usize> = BTreeMap::new();
         self.hosts_in_default_scope()
             .for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
         let servers = self.infrastructure();
-        let mut sharing = Vec::from_iter(
-            self.hosts_in_default_scope().filter(|(_, it)| it.has_suffix(Suffix::SERVER)),
-        );
-        sharing.sort_by_cached_key(|(address, it)| {
+        let sharing = self.hosts_in_default_scope().filter(|(_, it)| it.has_suffix(Suffix::SERVER));
+        let sharing = sorted_by_key(sharing, |(address, it)| {
             (!it.is_server, it.is_leased(), alike[&stem(&it.id)], servers.contains(address))
         });
         let sharing =
             sharing.iter().filter_map(|(_, it)| Some(it.computer?.with_suffix(Suffix::SERVER)));
-        let names = statics.into_iter().take(GUESSED_MAX).chain(sharing.take(GUESSED_MAX));
+        let names =
+            statics.iter().map(|it| it.name).take(GUESSED_MAX).chain(sharing.take(GUESSED_MAX));
         Vec::from_iter(BTreeSet::from_iter(names))
     }
 }

@@ -10,6 +10,7 @@ use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::sorted_by_key;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -19,7 +20,7 @@ impl ImportedNetwork {
     /// If a query's response was not captured and no WINS database was imported, the queried name
     /// is assumed to exist, and a host is added to hold it.
     pub(super) fn apply_observed_queries(&mut self, exports: &[Export]) {
-        let mut made_up = BTreeSet::new();
+        let mut assumed = BTreeSet::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.asks_wins) {
             let (client, name) = (self.primary_address(lookup.client), lookup.name);
             let scope = self.scope_at(client).map(|it| (it.options.clone(), it.at.clone()));
@@ -29,30 +30,23 @@ impl ImportedNetwork {
                 |it: &OptionFacts| it.netbios == Some(false) || it.node_type == Some(NodeType::B);
             let own = machine.settings_at.clone().map(|at| (machine.options.clone(), at));
             for (_, by) in scope.into_iter().chain(own).filter(|it| forbids(&it.0)) {
-                self.uncertainties.add_contradiction(
-                    client,
-                    (&"asks WINS", &lookup.at),
-                    (&"is told not to", &by),
-                );
+                let observed = (&"asks WINS" as _, &lookup.at);
+                self.findings.add_conflict(client, observed, (&"is told not to", &by));
             }
             if lookup.is_unanswered && !self.has_database && self.holder_of(name).is_none() {
                 let names = vec![(name, name.suffix() == Suffix::DOMAIN_CONTROLLERS)];
-                let computer = is_host_name(&name).then(|| name.text_in(self.code_page));
-                if made_up.insert(name) {
-                    self.add_client(&ClientFact {
-                        at: lookup.at.clone(),
-                        name: computer,
-                        names,
-                        ..ClientFact::default()
-                    });
+                let (at, computer) = (lookup.at.clone(), is_host_name(&name).then_some(name));
+                if assumed.insert(name) {
+                    let name = computer.map(|it| it.text_in(self.code_page));
+                    self.add_client(&ClientFact { at, name, names, ..ClientFact::default() });
                 }
             }
         }
-        if !made_up.is_empty() {
-            self.uncertainties.caveats.push(format!(
-                "no answer was captured for {}: taken to exist",
-                abbreviate_list(made_up)
-            ));
+        if !assumed.is_empty() {
+            let names = abbreviate_list(assumed.iter().map(|it| it.to_string_in(self.code_page)));
+            self.findings
+                .caveats
+                .push(format!("no answer was captured for {names}: taken to exist"));
         }
     }
 
@@ -60,18 +54,13 @@ impl ImportedNetwork {
     pub(crate) fn holder_of(&self, name: NetbiosName) -> Option<Ipv4Addr> {
         let key = (name, ScopeId::none());
         let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());
-        self.holders
-            .get(&key)
-            .map(|it| it.0)
-            .or(record.and_then(|it| it.addresses.first().copied()))
+        let holder = self.holders.get(&key).map(|it| it.0);
+        holder.or(record.and_then(|it| it.addresses.first().copied()))
     }
 
     /// Returns the record with which the scenario's DNS would answer `lookup`, if any.
     fn dns_answer(&self, lookup: &LookupFact) -> Option<&ImportedName> {
-        let (client, label) = (
-            self.primary_address(lookup.client),
-            lookup.name.text_in(self.code_page).to_lowercase(),
-        );
+        let (client, label) = (self.primary_address(lookup.client), self.dns_label(&lookup.name));
         let machine = self.machines.get(&client).filter(|_| is_host_name(&lookup.name))?;
         let domain = self.options_at(client).domain;
         let mut zones = machine.search.iter().chain(&domain).filter_map(|it| self.zones.get(it));
@@ -87,11 +76,7 @@ impl ImportedNetwork {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
             let what = format_args!("{} in DNS, for {client}", name.text_in(self.code_page));
-            self.uncertainties.add_contradiction(
-                what,
-                (&"no such name", at),
-                (&comma_list(&data), &by),
-            );
+            self.findings.add_conflict(what, (&"no such name", at), (&comma_list(&data), &by));
             return true;
         }
         lookup.skips_dns && !lookup.is_for_dns
@@ -104,7 +89,7 @@ impl ImportedNetwork {
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
         let held = self.holders.iter().map(|((name, _), (address, at))| (*name, (*address, at)));
         let all = records.chain(held).filter(|(name, _)| is_host_name(name));
-        all.map(|(name, leads)| (name.text_in(self.code_page).to_lowercase(), leads)).collect()
+        all.map(|(name, target)| (self.dns_label(&name), target)).collect()
     }
 
     /// Returns the DNS records for a single-label name, from every zone.
@@ -121,9 +106,8 @@ impl ImportedNetwork {
             let holder = self.primary_address(address);
             let is_other =
                 |it: &String| it.parse().is_ok_and(|it| self.primary_address(it) != holder);
-            for (by, data) in
-                self.dns_records_for_label(&label).filter(|it| it.1.iter().all(is_other))
-            {
+            let records = self.dns_records_for_label(&label);
+            for (by, data) in records.filter(|it| it.1.iter().all(is_other)) {
                 let (name, data) = (label.to_uppercase(), comma_list(data));
                 stale.push(format!(
                     "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are \
@@ -131,7 +115,7 @@ impl ImportedNetwork {
                 ));
             }
         }
-        self.uncertainties.contradictions.extend(stale);
+        self.findings.conflicts.extend(stale);
     }
 
     /// Returns the names that only WINS knows and that no workload looks up.
@@ -140,17 +124,15 @@ impl ImportedNetwork {
     /// the name at some point.
     fn unevaluated_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
-        let asked = BTreeSet::from_iter(asked.map(|it| it.text_in(self.code_page).to_lowercase()));
+        let asked = BTreeSet::from_iter(asked.map(|it| self.dns_label(it)));
         let mut all = self.host_names();
         all.retain(|label, _| {
             !asked.contains(label) && self.dns_records_for_label(label).next().is_none()
         });
         let statics = self.records.values().filter(|it| it.is_static);
-        let statics =
-            BTreeSet::from_iter(statics.map(|it| it.name.text_in(self.code_page).to_lowercase()));
-        let mut all = Vec::from_iter(all);
+        let statics = BTreeSet::from_iter(statics.map(|it| self.dns_label(&it.name)));
         // Sort by address, so that renaming the hosts does not change which ones are listed.
-        all.sort_by_key(|(label, (address, _))| (!statics.contains(label), *address));
+        let all = sorted_by_key(all, |(label, (address, _))| (!statics.contains(label), *address));
         all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
     }
 
@@ -180,7 +162,7 @@ impl ImportedNetwork {
 
     /// Adds caveats that list the assumptions behind the result.
     pub(super) fn add_caveats(&mut self, exports: &[Export]) {
-        let mut hidden: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        let mut hidden: BTreeMap<_, BTreeSet<NetbiosName>> = BTreeMap::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.needs_wins) {
             if let Some(why) = self.hidden_dependency_reason(lookup) {
                 hidden.entry(why).or_default().insert(lookup.name);
@@ -194,7 +176,8 @@ impl ImportedNetwork {
         let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
         let guessed = BTreeSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
         let has_capture = exports.iter().flat_map(|it| &it.lookups).any(|it| it.asks_wins);
-        let unjudged = Some(self.unevaluated_names()).filter(|it| !it.is_empty());
+        let unevaluated =
+            Some(self.unevaluated_names()).filter(|it| !it.is_empty()).map(abbreviate_list);
         let is_doubted =
             exports.iter().flat_map(|it| &it.warnings).any(|it| it.why == NEVER_ANSWERED);
         let all = [
@@ -204,11 +187,8 @@ impl ImportedNetwork {
                     "who asks for what is guessed: import a capture taken at a WINS server".into()
                 }
             }),
-            unjudged.map(|it| {
-                format!(
-                    "not in DNS, and not judged since nobody asks for them here: {}",
-                    abbreviate_list(it)
-                )
+            unevaluated.map(|it| {
+                format!("not in DNS, and not judged since nobody asks for them here: {it}")
             }),
             is_doubted.then(|| "a WINS server that never answered is taken to run".into()),
             self.address_of(PLACEHOLDER_SERVER)
@@ -218,15 +198,41 @@ impl ImportedNetwork {
                 .then(|| "DNS knows only what it was seen to answer: import a zone file".into()),
             counted(versions, "machine").map(|it| format!("the version is guessed for {it}")),
             counted(masks, "subnet").map(|it| format!("the mask is guessed for {it}")),
-            counted(self.uncertainties.contradictions.len(), "contradiction")
+            counted(self.findings.conflicts.len(), "contradiction")
                 .map(|it| format!("{it} between sources: see the end of the file")),
         ];
-        let page = self.code_page;
         let hidden = hidden.into_iter().map(|(why, names)| {
-            let mut names = abbreviate_list(names);
-            page.decode_escapes(&mut names);
+            let names = abbreviate_list(names.iter().map(|it| it.to_string_in(self.code_page)));
             format!("only WINS was seen to answer for {names}, but here {why}")
         });
-        self.uncertainties.caveats.extend(hidden.chain(all.into_iter().flatten()));
+        self.findings.caveats.extend(hidden.chain(all.into_iter().flatten()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::ImportedScenario;
+    use crate::facts::{ClientFact, Export, LookupFact};
+    use winstorm_wire::{CodePage, NetbiosName};
+
+    #[test]
+    fn caveats_show_names_in_the_code_page() {
+        let (page, client) = (CodePage::DEFAULT, [10, 0, 0, 7].into());
+        let lookup = LookupFact {
+            at: Default::default(),
+            client,
+            name: NetbiosName::parse_in("BÜRO", page).unwrap(),
+            every: winstorm_base::SimDuration::from_mins(1),
+            asks_wins: true,
+            needs_wins: false,
+            is_unanswered: true,
+            dns_denied: false,
+            skips_dns: false,
+            is_for_dns: false,
+        };
+        let clients = vec![ClientFact::new(Default::default(), client)];
+        let export = Export { clients, lookups: vec![lookup], ..Export::default() };
+        let toml = ImportedScenario::from_exports(&[export], &[], page).toml;
+        assert!(toml.contains("no answer was captured for BÜRO<20>"), "{toml}");
     }
 }

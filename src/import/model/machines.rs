@@ -6,6 +6,7 @@ use crate::facts::{Citation, ClientFact, MachineRef, RecordFact, ReservationFact
 use crate::traffic::is_host_name;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::sorted_by_key;
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -25,20 +26,20 @@ const SERVER_ROLES: ServerType = ServerType::NT_SERVER
 impl ImportedNetwork {
     /// Adds the hosts that registered the active records.
     pub(super) fn add_registrants(&mut self) {
-        let mut records =
-            Vec::from_iter(self.records.values().filter(|it| it.is_active()).cloned());
+        let records = self.records.values().filter(|it| it.is_active()).cloned();
         // Start with the records that show which addresses belong to the same host.
-        records.sort_by_key(|it| (it.is_group(), it.addresses.len() < 2, !is_host_name(&it.name)));
+        let records = sorted_by_key(records, |it| {
+            (it.is_group(), it.addresses.len() < 2, !is_host_name(&it.name))
+        });
         records.iter().for_each(|record| self.add_holders(record));
     }
 
     /// Adds the hosts that hold the name in `record`, which comes from a database or from a
     /// captured response.
     fn add_holders(&mut self, record: &RecordFact) {
-        let mut addresses =
-            Vec::from_iter(record.addresses.iter().copied().filter(|&it| is_usable(it)));
+        let usable = record.addresses.iter().copied().filter(|&it| is_usable(it));
         // In a server's own record, put the server's address first.
-        addresses.sort_by_key(|&it| Some(it) != record.owner);
+        let mut addresses = sorted_by_key(usable, |&it| Some(it) != record.owner);
         match record.kind {
             NameKind::Group => return,
             // Locating a domain succeeds only if a host exists at the address.
@@ -57,9 +58,8 @@ impl ImportedNetwork {
                 let node_type = record.node_type.filter(|_| !record.is_group());
                 if let Some(node_type) = node_type.filter(|_| machine.options.node_type.is_none()) {
                     machine.options.node_type = Some(node_type);
-                    machine
-                        .stated_settings
-                        .insert(NODE_TYPE, (format!("{node_type:?}"), record.at.clone()));
+                    let stated = (format!("{node_type:?}"), record.at.clone());
+                    machine.stated_settings.insert(NODE_TYPE, stated);
                 }
             }
         }
@@ -72,16 +72,13 @@ impl ImportedNetwork {
     pub(super) fn add_group_members(&mut self) {
         let clients =
             self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
-        let held = BTreeSet::from_iter(
-            clients.flat_map(|(_, it)| it.names.keys().map(|name| (*name, it.scope.clone()))),
-        );
-        let is_open = |it: &&RecordFact| {
-            it.kind == NameKind::Group
-                && it.is_active()
-                && !it.is_static
-                && !held.contains(&it.key())
-        };
-        for record in Vec::from_iter(self.records.values().filter(is_open).cloned()) {
+        let held =
+            clients.flat_map(|(_, it)| it.names.keys().map(|name| (*name, it.scope.clone())));
+        let held = BTreeSet::from_iter(held);
+        let groups = self.records.values().filter(|it| it.kind == NameKind::Group);
+        let empty =
+            groups.filter(|it| it.is_active() && !it.is_static && !held.contains(&it.key()));
+        for record in Vec::from_iter(empty.cloned()) {
             let last =
                 record.addresses.iter().chain(&record.owner).map(|&it| self.primary_address(it));
             let fits = |it: &Ipv4Addr| {
@@ -125,11 +122,8 @@ impl ImportedNetwork {
         let (address, name) = (self.primary_address(address), key.0);
         let record = self.records.get(&key).filter(|it| it.is_active());
         // Registration builds a member list only for groups with the suffix `<1C>`.
-        let group = if name.suffix() == Suffix::DOMAIN_CONTROLLERS {
-            NameKind::InternetGroup
-        } else {
-            NameKind::Group
-        };
+        let has_members = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+        let group = if has_members { NameKind::InternetGroup } else { NameKind::Group };
         if record.is_some_and(|it| if is_group { it.kind != group } else { it.is_group() })
             || !can_be_written(&key)
             || !is_kept_by_wins(name, is_group)
@@ -140,10 +134,9 @@ impl ImportedNetwork {
             !is_group && it.addresses.iter().all(|&it| self.primary_address(it) != address)
         });
         let holder = elsewhere.and_then(|it| Some((*it.addresses.first()?, it.at.clone())));
-        if let Some((holder, by)) =
-            holder.or(self.holders.get(&key).cloned()).filter(|(it, _)| *it != address)
-        {
-            self.uncertainties.add_contradiction(
+        let holder = holder.or(self.holders.get(&key).cloned());
+        if let Some((holder, by)) = holder.filter(|(it, _)| *it != address) {
+            self.findings.add_conflict(
                 name.text_in(self.code_page),
                 (&holder, &by),
                 (&address, at),
@@ -169,8 +162,7 @@ impl ImportedNetwork {
     pub(super) fn choose_computer_names(&mut self) {
         for (&address, machine) in self.machines.iter_mut().filter(|(_, it)| it.computer.is_none())
         {
-            let own =
-                || machine.names.iter().filter(|(_, is_group)| !**is_group).map(|(name, _)| *name);
+            let own = || machine.names_of_kind(false).copied();
             let all = own().filter(is_host_name).map(|it| it.with_suffix(Suffix::WORKSTATION));
             let free = all.filter(|it| !self.computers.contains_key(it));
             machine.computer =
@@ -198,7 +190,7 @@ impl ImportedNetwork {
                 if let Some((by, _)) =
                     origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
                 {
-                    self.uncertainties.contradictions.insert(format!(
+                    self.findings.conflicts.insert(format!(
                         "{address} is {} by {at}, but {} by {by}; one host has both names here. \
                          If two subnets have the same addresses, import each site alone",
                         computer.text_in(self.code_page),
@@ -234,9 +226,8 @@ impl ImportedNetwork {
 
     pub(super) fn address_of(&self, name: &str) -> Option<Ipv4Addr> {
         let computer = computer_name(name, self.code_page)?;
-        let records = Suffix::OF_COMPUTER
-            .iter()
-            .filter_map(|&it| self.records.get(&(computer.with_suffix(it), ScopeId::none())));
+        let keys = Suffix::OF_COMPUTER.map(|it| (computer.with_suffix(it), ScopeId::none()));
+        let records = keys.iter().filter_map(|key| self.records.get(key));
         let in_wins =
             records.filter(|it| it.is_active() && !it.is_group()).flat_map(|it| &it.addresses);
         let zones = self.zones.values().filter_map(|zone| zone.records.get(&name.to_lowercase()));
@@ -251,12 +242,9 @@ impl ImportedNetwork {
     pub(super) fn set_computer_name(&mut self, address: Ipv4Addr, name: &str) {
         let address = self.primary_address(address);
         let is_free = |name: &NetbiosName| {
-            let key = (name.with_suffix(Suffix::SERVER), ScopeId::none());
+            let record = self.records.get(&(name.with_suffix(Suffix::SERVER), ScopeId::none()));
             !self.computers.contains_key(name)
-                && self
-                    .records
-                    .get(&key)
-                    .is_none_or(|it| !it.is_active() || it.addresses.contains(&address))
+                && record.is_none_or(|it| !it.is_active() || it.addresses.contains(&address))
         };
         if let Some(name) = computer_name(name, self.code_page).filter(is_free)
             && self.machine(address).computer.is_none()
@@ -281,26 +269,19 @@ impl ImportedNetwork {
             && names.is_empty()
             && client.options.netbios != Some(false)
         {
-            names.extend(
-                computer
-                    .into_iter()
-                    .flat_map(|it| [it, it.with_suffix(Suffix::SERVER)])
-                    .map(|it| (it, false)),
-            );
+            let both = computer.into_iter().flat_map(|it| [it, it.with_suffix(Suffix::SERVER)]);
+            names.extend(both.map(|it| (it, false)));
         }
         let roles = ServerType(client.server_type.unwrap_or(0));
-        if let Some(domain) =
-            client.workgroup.as_deref().and_then(|it| computer_name(it, self.code_page))
-        {
+        let workgroup = client.workgroup.as_deref();
+        if let Some(domain) = workgroup.and_then(|it| computer_name(it, self.code_page)) {
             names.push((domain, true));
-            let controls = roles.intersects(ServerType::PDC.with(ServerType::BDC));
-            names
-                .extend(controls.then_some((domain.with_suffix(Suffix::DOMAIN_CONTROLLERS), true)));
-            names.extend(
-                roles
-                    .contains(ServerType::PDC)
-                    .then_some((domain.with_suffix(Suffix::DOMAIN_MASTER), false)),
-            );
+            if roles.intersects(ServerType::PDC | ServerType::BDC) {
+                names.push((domain.with_suffix(Suffix::DOMAIN_CONTROLLERS), true));
+            }
+            if roles.contains(ServerType::PDC) {
+                names.push((domain.with_suffix(Suffix::DOMAIN_MASTER), false));
+            }
         }
         for (name, is_group) in names {
             self.claim_name(address, (name, scope.clone()), is_group, &client.at);
@@ -312,18 +293,16 @@ impl ImportedNetwork {
 
     fn add_settings(&mut self, address: Ipv4Addr, client: &ClientFact) {
         let machine = self.machines.entry(address).or_default();
-        if let Some(text) = &client.options.wins {
+        if let Some(wins) = &client.options.wins {
             match machine.options.wins.as_ref().zip(machine.settings_at.as_ref()) {
-                Some((known, by)) if text.iter().any(|it| !known.contains(it)) => {
-                    self.uncertainties.add_contradiction(
-                        format_args!("WINS servers of {address}"),
-                        (&comma_list(known), by),
-                        (&comma_list(text), &client.at),
-                    )
+                Some((known, by)) if wins.iter().any(|it| !known.contains(it)) => {
+                    let what = format_args!("WINS servers of {address}");
+                    let (known, other) = (comma_list(known), comma_list(wins));
+                    self.findings.add_conflict(what, (&known, by), (&other, &client.at));
                 }
                 None if client.at.line > 0 => {
-                    (machine.options.wins, machine.settings_at) =
-                        (Some(text.clone()), Some(client.at.clone()))
+                    machine.options.wins = Some(wins.clone());
+                    machine.settings_at = Some(client.at.clone());
                 }
                 _ => {}
             }
@@ -343,7 +322,7 @@ impl ImportedNetwork {
                 machine.stated_settings.entry(what).or_insert((text.clone(), client.at.clone()));
             if *taken != text {
                 let what = format_args!("{what} of {address}");
-                self.uncertainties.add_contradiction(what, (taken, by), (&text, &client.at));
+                self.findings.add_conflict(what, (taken, by), (&text, &client.at));
             }
         }
         machine.options = machine.options.or(&client.options);
@@ -365,7 +344,7 @@ impl ImportedNetwork {
             Some(known)
                 if known.is_group()
                     || answer.addresses.iter().any(|it| known.addresses.contains(it)) => {}
-            Some(known) => self.uncertainties.add_contradiction(
+            Some(known) => self.findings.add_conflict(
                 answer.name.text_in(self.code_page),
                 (&known.describe_answer(), &known.at),
                 (&answer.describe_answer(), &answer.at),
@@ -376,15 +355,8 @@ impl ImportedNetwork {
     pub(super) fn add_reservation(&mut self, fact: &ReservationFact) {
         let ReservationFact { at, address, name, options } = fact.clone();
         if is_usable(address) {
-            let addresses = vec![(address, None)];
-            self.add_client(&ClientFact {
-                at,
-                name,
-                addresses,
-                options,
-                by_dhcp: Some(true),
-                ..ClientFact::default()
-            });
+            let by_dhcp = Some(true);
+            self.add_client(&ClientFact { name, options, by_dhcp, ..ClientFact::new(at, address) });
         }
     }
 }

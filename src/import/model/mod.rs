@@ -51,9 +51,9 @@ impl ImportedNetwork {
     fn add_machines(&mut self, exports: &[Export]) {
         // A server is identified by the address that its partners know, even if it has others.
         let homes = exports.iter().filter_map(|it| it.database_of.as_ref());
-        homes
-            .filter(|it| matches!(it, MachineRef::Address(_)))
-            .for_each(|it| _ = self.locate(Some(it), "wins"));
+        for home in homes.filter(|it| matches!(it, MachineRef::Address(_))) {
+            self.locate(Some(home), "wins");
+        }
         self.add_registrants();
         self.choose_computer_names();
         let clients = || exports.iter().flat_map(|it| &it.clients);

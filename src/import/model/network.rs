@@ -41,7 +41,7 @@ pub(crate) struct ImportedNetwork {
     pub zones: BTreeMap<String, ImportedZone>,
     pub global_names: BTreeMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,
-    pub uncertainties: ImportUncertainties,
+    pub findings: Findings,
     placeholder_count: u32,
 }
 
@@ -133,10 +133,10 @@ pub(crate) struct ImportedDemand {
     pub observed_intervals: Option<(SimDuration, SimDuration)>,
 }
 
-/// Uncertainties that a reader should know about before trusting the scenario.
+/// Everything that a reader should know about before trusting the scenario.
 #[derive(Default)]
-pub(crate) struct ImportUncertainties {
-    pub contradictions: BTreeSet<String>,
+pub(crate) struct Findings {
+    pub conflicts: BTreeSet<String>,
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
@@ -145,18 +145,16 @@ pub(crate) struct ImportUncertainties {
     pub differences: BTreeMap<&'static str, Vec<String>>,
 }
 
-impl ImportUncertainties {
+impl Findings {
     /// Records that two sources disagree about `what`. The value in `taken` is the one used.
-    pub(crate) fn add_contradiction(
+    pub(crate) fn add_conflict(
         &mut self,
         what: impl Display,
-        taken: (&dyn Display, &Citation),
-        other: (&dyn Display, &Citation),
+        (taken, taken_at): (&dyn Display, &Citation),
+        (other, other_at): (&dyn Display, &Citation),
     ) {
-        self.contradictions.insert(format!(
-            "{what}: {} by {} (taken), but {} by {}",
-            taken.0, taken.1, other.0, other.1
-        ));
+        self.conflicts
+            .insert(format!("{what}: {taken} by {taken_at} (taken), but {other} by {other_at}"));
     }
 
     pub(crate) fn add_difference(&mut self, (name, scope): &ScopedName, why: &'static str) {
@@ -174,10 +172,13 @@ impl ImportedNetwork {
     /// Returns a label for a host in messages. Prefers the computer name, because the address may
     /// be a placeholder.
     pub(crate) fn display_name(&self, address: Ipv4Addr) -> String {
-        self.machines
-            .get(&address)
-            .and_then(|it| it.computer)
-            .map_or(address.to_string(), |it| it.text_in(self.code_page))
+        let computer = self.machines.get(&address).and_then(|it| it.computer);
+        computer.map_or(address.to_string(), |it| it.text_in(self.code_page))
+    }
+
+    /// Returns `name` without its suffix and in lower case, as DNS would hold it.
+    pub(crate) fn dns_label(&self, name: &NetbiosName) -> String {
+        name.text_in(self.code_page).to_lowercase()
     }
 
     pub(crate) fn is_taken(&self, address: Ipv4Addr) -> bool {
@@ -223,9 +224,7 @@ impl ImportedNetwork {
 
     /// Returns every DHCP scope with its subnet and its server's address.
     pub(crate) fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
-        self.subnets
-            .values()
-            .filter_map(|it| it.dhcp.as_ref().map(|(server, scope)| (it, *server, scope)))
+        self.subnets.values().filter_map(|it| it.dhcp.as_ref().map(|(at, scope)| (it, *at, scope)))
     }
 
     pub(crate) fn dhcp_servers(&self) -> BTreeSet<Ipv4Addr> {
@@ -252,8 +251,11 @@ impl ImportedNetwork {
         let scope = self.scope_at(address).filter(|_| machine.is_leased());
         let all = scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options));
         // Samba and Windows before 2000 do not support the DHCP option that disables NetBIOS.
-        let is_deaf = machine.is_before_2000() || machine.profile == Some("samba");
-        OptionFacts { netbios: if is_deaf { machine.options.netbios } else { all.netbios }, ..all }
+        let ignores_option = machine.is_before_2000() || machine.profile == Some("samba");
+        OptionFacts {
+            netbios: if ignores_option { machine.options.netbios } else { all.netbios },
+            ..all
+        }
     }
 
     /// Returns the WINS server with which a host registers, if any.
@@ -294,10 +296,16 @@ impl ImportedHost {
     /// Returns the `<1C>` name of the domain for which the host is a controller. Ignores the
     /// lowercase `<1C>` group that web servers register.
     pub(crate) fn controlled_domain(&self) -> Option<NetbiosName> {
-        let groups = self.names.iter().filter(|(_, is_group)| **is_group).map(|(name, _)| *name);
-        groups
-            .filter(|name| name.suffix() == Suffix::DOMAIN_CONTROLLERS)
-            .find(|name| !name.base().contains(&b'~'))
+        let mut groups = self.names_of_kind(true).copied();
+        groups.find(|it| it.suffix() == Suffix::DOMAIN_CONTROLLERS && !it.base().contains(&b'~'))
+    }
+
+    /// Returns the host's group names if `is_group` is `true`, and its unique names otherwise.
+    pub(crate) fn names_of_kind(
+        &self,
+        is_group: bool,
+    ) -> impl DoubleEndedIterator<Item = &NetbiosName> {
+        self.names.iter().filter(move |it| *it.1 == is_group).map(|(name, _)| name)
     }
 }
 

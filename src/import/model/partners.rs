@@ -36,11 +36,8 @@ impl ImportedNetwork {
             for (key, &value) in settings {
                 let taken = *known.entry(key).or_insert(value);
                 if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
-                    self.uncertainties.add_contradiction(
-                        format_args!("{key} of {pair}"),
-                        (&taken, by),
-                        (&value, &fact.at),
-                    );
+                    let what = format_args!("{key} of {pair}");
+                    self.findings.add_conflict(what, (&taken, by), (&value, &fact.at));
                 }
             }
         }
@@ -52,9 +49,8 @@ impl ImportedNetwork {
         for own in Vec::from_iter(self.live_servers()) {
             let server = &self.servers[&own];
             let pulls = server.pull_from.keys().map(|&other| (other, false));
-            for (other, pulls) in
-                Vec::from_iter(pulls.chain(server.push_to.keys().map(|&other| (other, true))))
-            {
+            let pushes = server.push_to.keys().map(|&other| (other, true));
+            for (other, pulls) in Vec::from_iter(pulls.chain(pushes)) {
                 let theirs = self.server(other);
                 let list = if pulls { &mut theirs.pull_from } else { &mut theirs.push_to };
                 if theirs.partners_at.is_none() && !list.contains_key(&own) {
@@ -76,16 +72,11 @@ impl ImportedNetwork {
                 }
             }
         }
-        let Some(&hub) = all.iter().find(|it| self.servers[it].owners.is_some()).or(all.first())
-        else {
-            return;
-        };
+        let hub = all.iter().find(|it| self.servers[it].owners.is_some()).or(all.first());
+        let Some(&hub) = hub else { return };
         for &own in all.iter().filter(|&&it| it != hub) {
-            let server = &self.servers[&own];
-            if server.owners.is_none()
-                && server.partners_at.is_none()
-                && server.pull_from.is_empty()
-            {
+            let it = &self.servers[&own];
+            if it.owners.is_none() && it.partners_at.is_none() && it.pull_from.is_empty() {
                 self.guess_pull(own, hub, "servers of one network usually replicate");
             }
         }
@@ -94,20 +85,12 @@ impl ImportedNetwork {
     /// Applies each server's server-wide replication settings to its partners, then removes
     /// settings that equal the defaults.
     pub(super) fn resolve_partner_settings(&mut self) {
+        let interval = SettingValue::Time(PULL_INTERVAL);
+        let changes = SettingValue::Number(UPDATE_COUNT.into());
         for (address, server) in &mut self.servers {
             let ways = [
-                (
-                    &mut server.pull_from,
-                    "pull_interval",
-                    "interval",
-                    SettingValue::Time(PULL_INTERVAL),
-                ),
-                (
-                    &mut server.push_to,
-                    "push_after_changes",
-                    "after_changes",
-                    SettingValue::Number(UPDATE_COUNT.into()),
-                ),
+                (&mut server.pull_from, "pull_interval", "interval", interval),
+                (&mut server.push_to, "push_after_changes", "after_changes", changes),
             ];
             for (partners, key_for_all, key, usual) in ways {
                 let for_all = server.settings.remove(key_for_all).map_or(usual, |it| it.1);
@@ -116,7 +99,7 @@ impl ImportedNetwork {
                         && !UPDATE_COUNTS.contains(count)
                     {
                         let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
-                        self.uncertainties.guesses.push(format!(
+                        self.findings.guesses.push(format!(
                             "{address} notifies {other} after {limit} changes, the limit, not \
                              {count}"
                         ));
@@ -138,9 +121,8 @@ impl ImportedNetwork {
     fn guess_pull(&mut self, own: Ipv4Addr, from: Ipv4Addr, why: &'static str) {
         let has = |at, owner| self.servers[&at].owners.as_ref().map(|all| all.contains(&owner));
         let is_one_way = has(from, own) == Some(false) && has(own, own) == Some(true);
-        for (puller, source) in
-            [(own, from), (from, own)].into_iter().take(if is_one_way { 1 } else { 2 })
-        {
+        let links = [(own, from), (from, own)];
+        for &(puller, source) in if is_one_way { &links[..1] } else { &links } {
             self.server(puller).pull_from.entry(source).or_default();
             self.server(source).push_to.entry(puller).or_default();
         }

@@ -9,6 +9,13 @@ use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
+/// The WINS servers at which a name will be registered, and the addresses that it will have.
+#[derive(Default)]
+struct Registration {
+    servers: BTreeSet<Ipv4Addr>,
+    addresses: BTreeSet<Ipv4Addr>,
+}
+
 impl RecordFact {
     pub(super) fn key(&self) -> ScopedName {
         (self.name, self.scope.clone())
@@ -52,11 +59,7 @@ impl ImportedNetwork {
         }
         let (taken, other) = (known.describe_answer(), record.describe_answer());
         if taken != other {
-            self.uncertainties.add_contradiction(
-                record.name,
-                (&taken, &known.at),
-                (&other, &record.at),
-            );
+            self.findings.add_conflict(record.name, (&taken, &known.at), (&other, &record.at));
         }
     }
 
@@ -72,9 +75,10 @@ impl ImportedNetwork {
                 let record = own.entry(name).or_insert(new);
                 match record.addresses.first() {
                     _ if record.addresses.contains(&line.address) => {}
-                    Some(first) if record.kind == NameKind::Unique => self
-                        .uncertainties
-                        .add_contradiction(name.text(), (first, &record.at), (&line.address, at)),
+                    Some(first) if record.kind == NameKind::Unique => {
+                        let what = name.text();
+                        self.findings.add_conflict(what, (first, &record.at), (&line.address, at))
+                    }
                     _ => record.addresses.push(line.address),
                 }
             }
@@ -83,7 +87,7 @@ impl ImportedNetwork {
             match self.records.get(&record.key()).filter(|known| known.is_active()) {
                 _ if !self.has_database => self.merge_record(record),
                 Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
-                    self.uncertainties.add_contradiction(
+                    self.findings.add_conflict(
                         record.name.text_in(self.code_page),
                         (&known.describe_answer(), &known.at),
                         (&record.describe_answer(), &record.at),
@@ -99,9 +103,7 @@ impl ImportedNetwork {
         } else {
             "its lines are static mappings in WINS"
         };
-        self.uncertainties
-            .guesses
-            .push(format!("{} does not say whose it is: {what}", export.file));
+        self.findings.guesses.push(format!("{} does not say whose it is: {what}", export.file));
     }
 
     /// Compares the names that the hosts will register with the imported records, and reports the
@@ -119,7 +121,7 @@ impl ImportedNetwork {
                 _ if record.name.suffix() == Suffix::LOCAL_MASTER => {
                     "names of master browsers: left out"
                 }
-                Some((servers, addresses)) if !record.is_static => {
+                Some(Registration { servers, addresses }) if !record.is_static => {
                     if record.kind != NameKind::Group
                         && addresses != record.addresses.iter().copied().collect()
                     {
@@ -141,30 +143,25 @@ impl ImportedNetwork {
                 _ if record.is_static => continue,
                 _ => "no host can register them: static here",
             };
-            self.uncertainties.add_difference(key, why);
+            self.findings.add_difference(key, why);
         }
         for key in registered.keys().filter(|_| self.has_database) {
-            self.uncertainties.add_difference(
-                key,
-                "in no database, but other sources show them: registered here",
-            );
+            let why = "in no database, but other sources show them: registered here";
+            self.findings.add_difference(key, why);
         }
         self.records = records;
     }
 
-    /// Predicts the registrations that the simulated hosts will make. Each name maps to two sets:
-    /// the WINS servers at which it will be registered, and the addresses that it will have.
-    fn expected_registrations(
-        &self,
-    ) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {
-        let mut all: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
+    /// Predicts how the simulated hosts will register each name.
+    fn expected_registrations(&self) -> BTreeMap<ScopedName, Registration> {
+        let mut all: BTreeMap<_, Registration> = BTreeMap::new();
         for (&address, machine) in &self.machines {
             let Some(server) = self.server_of(address) else { continue };
             for (name, is_group) in &machine.names {
-                let (servers, addresses) = all.entry((*name, machine.scope.clone())).or_default();
-                servers.insert(server);
-                addresses.insert(address);
-                addresses.extend(machine.extra_addresses.iter().filter(|_| !is_group));
+                let entry = all.entry((*name, machine.scope.clone())).or_default();
+                entry.servers.insert(server);
+                entry.addresses.insert(address);
+                entry.addresses.extend(machine.extra_addresses.iter().filter(|_| !is_group));
             }
         }
         all

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::unique_in_order;
 use winstorm_netbios::wins::model::keywords::PARAMETERS;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 use winstorm_scenario::check::check_scalar;
-use winstorm_scenario::document::override_value;
+use winstorm_scenario::document::{override_value, quoted};
 
 impl ImportedNetwork {
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
@@ -69,7 +70,7 @@ impl ImportedNetwork {
             self.servers.remove(&address);
             self.servers.values_mut().for_each(|it| _ = it.push_to.remove(&address));
             self.machine(address).purpose = Some("reader");
-            self.uncertainties
+            self.findings
                 .guesses
                 .push(format!("the partner {address} only reads: it is no WINS server"));
         }
@@ -79,9 +80,8 @@ impl ImportedNetwork {
     fn assign_missing_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
         for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
-            for address in
-                record.addresses.iter().filter(|_| !record.is_static && record.is_active())
-            {
+            let is_registered = !record.is_static && record.is_active();
+            for address in record.addresses.iter().filter(|_| is_registered) {
                 let machine = self.machines.get_mut(address);
                 machine.into_iter().for_each(|it| it.owner = it.owner.or(record.owner));
             }
@@ -98,32 +98,20 @@ impl ImportedNetwork {
     /// duplicates.
     fn referenced_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
-        let reported =
+        let configured =
             scopes.chain(self.machines.values().map(|it| &it.options)).flat_map(|it| &it.wins);
         let zones = self.zones.values().flat_map(|it| &it.wins).map(|it| &it.servers);
         let owners = self.records.values().filter(|it| it.is_active()).flat_map(|it| &it.owner);
         let answering = self.machines.values().flat_map(|it| &it.owner);
-        let mut seen = BTreeSet::new();
-        reported
-            .chain(zones)
-            .flatten()
-            .chain(owners)
-            .chain(answering)
-            .copied()
-            .filter(|&it| is_usable(it) && seen.insert(it))
-            .collect()
+        let all = configured.chain(zones).flatten().chain(owners).chain(answering);
+        unique_in_order(all.copied().filter(|&it| is_usable(it)))
     }
 
     /// Adds the server whose database `export` contains, and returns its address.
     fn add_database(&mut self, export: &Export, candidates: &[Ipv4Addr]) -> Ipv4Addr {
         let mut owners: BTreeMap<Ipv4Addr, usize> = BTreeMap::new();
-        for owner in export
-            .records
-            .iter()
-            .filter(|it| it.is_active())
-            .filter_map(|it| it.owner)
-            .filter(|&it| is_usable(it))
-        {
+        let active = export.records.iter().filter(|it| it.is_active());
+        for owner in active.filter_map(|it| it.owner).filter(|&it| is_usable(it)) {
             *owners.entry(self.primary_address(owner)).or_default() += 1;
         }
         let largest = owners.iter().rev().max_by_key(|(_, count)| **count).map(|(owner, _)| owner);
@@ -139,9 +127,8 @@ impl ImportedNetwork {
                 self.locate(export.database_of.as_ref(), "wins")
             }
             _ => {
-                self.uncertainties
-                    .guesses
-                    .extend(likely.map(|it| format!("{} is the database of {it}", export.file)));
+                let guess = likely.map(|it| format!("{} is the database of {it}", export.file));
+                self.findings.guesses.extend(guess);
                 self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
             }
         };
@@ -174,9 +161,8 @@ impl ImportedNetwork {
                 || has_name && fact.name.is_some())
         };
         let likely = candidates.iter().copied().find(may_be).filter(|_| known.is_none());
-        self.uncertainties
-            .guesses
-            .extend(likely.map(|it| format!("{} is about the server {it}", fact.at.file)));
+        let guess = likely.map(|it| format!("{} is about the server {it}", fact.at.file));
+        self.findings.guesses.extend(guess);
         let address = self.locate(known.or(likely).map(MachineRef::Address).as_ref(), "wins");
         fact.name.iter().for_each(|name| self.set_computer_name(address, name));
         address
@@ -194,11 +180,8 @@ impl ImportedNetwork {
             let (by, taken) =
                 self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
             if taken != *value {
-                self.uncertainties.add_contradiction(
-                    format!("{key} of {}", self.display_name(address)),
-                    (&taken, &by),
-                    (value, at),
-                );
+                let what = format!("{key} of {}", self.display_name(address));
+                self.findings.add_conflict(what, (&taken, &by), (value, at));
             }
         }
         fact.partners.iter().for_each(|partner| self.add_partner(address, partner));
@@ -220,7 +203,7 @@ impl ImportedNetwork {
             }
             for (key, (at, value)) in open {
                 server.settings.remove(key);
-                self.uncertainties.guesses.push(format!(
+                self.findings.guesses.push(format!(
                     "{at}: {key} = {value} is beyond the limits of Windows: the default is used"
                 ));
             }
@@ -248,7 +231,7 @@ impl fmt::Display for SettingValue {
         match self {
             SettingValue::Flag(on) => write!(f, "{on}"),
             SettingValue::Number(number) => write!(f, "{number}"),
-            SettingValue::Time(time) => write!(f, "\"{}\"", time.to_exact_string()),
+            SettingValue::Time(time) => f.write_str(&quoted(&time.to_exact_string())),
         }
     }
 }

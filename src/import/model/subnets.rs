@@ -5,7 +5,7 @@ use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
 use crate::facts::{Citation, Export, OptionFacts, ScopeFact};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::Prefix;
+use winstorm_base::{Prefix, sorted_by_key};
 
 /// Sorted, non-adjacent address ranges, each given by its first and last address.
 pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
@@ -23,31 +23,28 @@ impl ImportedNetwork {
                 if !self.add_subnet(scope.subnet, &scope.at) {
                     continue;
                 }
-                let (options, ranges) = (
-                    scope.options.or(&fact.options),
-                    subtract_ranges(&scope.ranges, &scope.excluded),
-                );
+                let options = scope.options.or(&fact.options);
+                let ranges = subtract_ranges(&scope.ranges, &scope.excluded);
                 let scope = ScopeFact { options, ranges, excluded: Vec::new(), ..scope.clone() };
                 // A second export of the same server may repeat a scope. Two files that name no
                 // server may come from different, identically configured servers.
-                let whose = fact.server.clone().ok_or(&fact.at.file);
-                let text = (whose, ScopeFact { at: Citation::default(), ..scope.clone() });
-                if known.contains(&text) {
+                let file = fact.server.is_none().then_some(&fact.at.file);
+                let key =
+                    (&fact.server, file, ScopeFact { at: Citation::default(), ..scope.clone() });
+                if known.contains(&key) {
                     continue;
                 }
-                known.push(text);
+                known.push(key);
                 if !self.merge_scope(&scope) {
                     let server =
                         *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
-                    self.subnets
-                        .entry(scope.subnet.network())
-                        .and_modify(|it| it.dhcp = Some((server, scope)));
+                    let subnet = self.subnets.get_mut(&scope.subnet.network());
+                    subnet.expect("the subnet was just added").dhcp = Some((server, scope));
                 }
             }
         }
-        for scope in
-            exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.scopes).filter(|it| !it.active)
-        {
+        let scopes = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.scopes);
+        for scope in scopes.filter(|it| !it.active) {
             self.add_subnet(scope.subnet, &scope.at);
         }
         self.add_masks(exports);
@@ -62,11 +59,8 @@ impl ImportedNetwork {
     /// never reach further than real ones.
     fn add_masks(&mut self, exports: &[Export]) {
         let clients = exports.iter().flat_map(|it| &it.clients);
-        let mut all =
-            Vec::from_iter(clients.flat_map(|client| {
-                client.addresses.iter().filter_map(|it| Some((it.1?, &client.at)))
-            }));
-        all.sort_by_key(|(prefix, _)| (prefix.broadcast(), prefix.bits()));
+        let all = clients.flat_map(|it| it.addresses.iter().filter_map(|on| Some((on.1?, &it.at))));
+        let mut all = sorted_by_key(all, |(prefix, _)| (prefix.broadcast(), prefix.bits()));
         all.dedup_by_key(|(prefix, _)| prefix.broadcast());
         for (prefix, at) in all {
             if !self.overlapping(prefix).any(|it| it.prefix.broadcast() == prefix.broadcast()) {
@@ -78,20 +72,13 @@ impl ImportedNetwork {
     /// Adds the subnet `prefix`, unless its addresses are unusable or it overlaps a different
     /// subnet. Returns `true` if the subnet was added or was already present.
     fn add_subnet(&mut self, prefix: Prefix, at: &Citation) -> bool {
-        let known = self
-            .overlapping(prefix)
-            .next()
-            .map(|it| (it.prefix, it.at.clone().unwrap_or_default()));
-        match known {
+        let known = self.overlapping(prefix).next();
+        match known.map(|it| (it.prefix, it.at.clone().unwrap_or_default())) {
             None if !is_usable(next_address(prefix.network())) => return false,
             None => self.put_subnet(prefix, Some(at.clone())),
             Some((other, _)) if other == prefix => {}
             Some((other, by)) => {
-                self.uncertainties.add_contradiction(
-                    OVERLAPPING_SITES_HINT,
-                    (&other, &by),
-                    (&prefix, at),
-                );
+                self.findings.add_conflict(OVERLAPPING_SITES_HINT, (&other, &by), (&prefix, at));
                 return false;
             }
         }
@@ -99,10 +86,8 @@ impl ImportedNetwork {
     }
 
     fn put_subnet(&mut self, prefix: Prefix, at: Option<Citation>) {
-        self.subnets.insert(
-            prefix.network(),
-            ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp: None },
-        );
+        let subnet = ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp: None };
+        self.subnets.insert(prefix.network(), subnet);
     }
 
     fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {
@@ -117,32 +102,25 @@ impl ImportedNetwork {
     /// them.
     fn merge_scope(&mut self, scope: &ScopeFact) -> bool {
         let subnet = scope.subnet;
-        let Some((_, known)) =
-            self.subnets.get_mut(&subnet.network()).and_then(|it| it.dhcp.as_mut())
-        else {
-            return false;
-        };
-        for ((what, taken), (_, other)) in
-            describe_options(&known.options).into_iter().zip(describe_options(&scope.options))
-        {
+        let known = self.subnets.get_mut(&subnet.network()).and_then(|it| it.dhcp.as_mut());
+        let Some((_, known)) = known else { return false };
+        let [taken, other] = [&known.options, &scope.options].map(describe_options);
+        for ((what, taken), (_, other)) in taken.into_iter().zip(other) {
             if let Some((taken, other)) = taken.zip(other).filter(|(a, b)| a != b) {
-                self.uncertainties.add_contradiction(
-                    format_args!("{what} of {subnet}"),
-                    (&taken, &known.at),
-                    (&other, &scope.at),
-                );
+                let what = format_args!("{what} of {subnet}");
+                self.findings.add_conflict(what, (&taken, &known.at), (&other, &scope.at));
             }
         }
         let is_shared = subtract_ranges(&scope.ranges, &known.ranges) != scope.ranges;
         let has_other_router =
             known.options.router.zip(scope.options.router).is_some_and(|(a, b)| a != b);
         if is_shared || has_other_router {
-            self.uncertainties.contradictions.insert(format!(
+            self.findings.conflicts.insert(format!(
                 "{subnet} is given out by {} and by {}: {OVERLAPPING_SITES_HINT}",
                 known.at, scope.at
             ));
         } else if !scope.ranges.is_empty() {
-            self.uncertainties.guesses.push(format!(
+            self.findings.guesses.push(format!(
                 "{} and {} split one subnet, {subnet}: one server has both ranges here",
                 known.at, scope.at
             ));
@@ -180,8 +158,8 @@ impl ImportedNetwork {
             }
         }
         for subnet in self.subnets.values_mut() {
-            let reported = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
-            subnet.router = reported
+            let configured = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.options.router);
+            subnet.router = configured
                 .filter(|it| subnet.prefix.has_host(*it) && !taken.contains(it))
                 .or_else(|| free(subnet.prefix));
         }
@@ -201,11 +179,10 @@ impl ImportedNetwork {
     /// Adds `prefix` as a guessed subnet for the host at `address`. Existing subnets that lie
     /// within `prefix` are removed.
     fn widen(&mut self, prefix: Prefix, address: Ipv4Addr) {
-        for (old, at) in
-            Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))
-        {
+        let within = self.overlapping(prefix).map(|it| (it.prefix, it.at.clone()));
+        for (old, at) in Vec::from_iter(within) {
             self.subnets.remove(&old.network());
-            self.uncertainties.contradictions.extend(at.map(|at| {
+            self.findings.conflicts.extend(at.map(|at| {
                 format!(
                     "{old} by {at} leaves no place for the machine at {address}: {prefix} is \
                      taken, without DHCP"
@@ -250,10 +227,8 @@ pub(crate) fn subtract_ranges(
 ) -> AddressRanges {
     let (holes, mut left) = (merge_ranges(holes.iter().copied()), AddressRanges::new());
     for (mut first, last) in merge_ranges(ranges.iter().copied()) {
-        let within = holes[holes.partition_point(|hole| hole.1 < first)..]
-            .iter()
-            .take_while(|hole| hole.0 <= last);
-        for &(from, to) in within {
+        let later = &holes[holes.partition_point(|hole| hole.1 < first)..];
+        for &(from, to) in later.iter().take_while(|hole| hole.0 <= last) {
             left.extend((first < from).then(|| (first, Ipv4Addr::from_bits(from.to_bits() - 1))));
             first = next_address(to);
         }

@@ -33,7 +33,7 @@ impl ImportedNetwork {
             if let Some((taken, other)) = zone.wins.as_ref().zip(fact.wins.as_ref())
                 && taken.servers != other.servers
             {
-                self.uncertainties.add_contradiction(
+                self.findings.add_conflict(
                     format_args!("WINS record of {}", fact.name),
                     (&comma_list(&taken.servers), &taken.at),
                     (&comma_list(&other.servers), &other.at),
@@ -47,25 +47,20 @@ impl ImportedNetwork {
         };
         // Active Directory keeps the controller's SRV record in a separate `_msdcs` zone.
         let domain = fact.name.trim_start_matches("_msdcs.");
-        if let Some(controller) = fact
-            .controller
-            .clone()
-            .filter(|it| is_data(it) && is_dns_name(domain) && domain != GLOBAL_NAMES)
-        {
+        let is_domain = is_dns_name(domain) && domain != GLOBAL_NAMES;
+        if let Some(controller) = fact.controller.clone().filter(|it| is_domain && is_data(it)) {
             let records = &mut self.zones.entry(domain.into()).or_default().records;
             records.insert(CONTROLLERS.into(), (fact.at.clone(), [controller].into()));
         }
         for (name, (at, data)) in own {
             let full = format!("{name}.{}", fact.name);
-            let is_within = if is_global {
-                !name.contains('.')
-            } else {
-                !name.ends_with(&format!(".{}", fact.name))
+            let is_within = match is_global {
+                true => !name.contains('.'),
+                false => !name.ends_with(&format!(".{}", fact.name)),
             };
             if !(is_dns_name(&full) && is_within && data.iter().all(is_data)) {
-                self.uncertainties
-                    .guesses
-                    .push(format!("{at}: nobody needs {full}, which a scenario cannot hold"));
+                let guess = format!("{at}: nobody needs {full}, which a scenario cannot hold");
+                self.findings.guesses.push(guess);
                 continue;
             }
             let records =
@@ -74,11 +69,8 @@ impl ImportedNetwork {
             // A capture shows the address that an alias resolves to, not the alias itself.
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
             if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
-                self.uncertainties.add_contradiction(
-                    full,
-                    (&comma_list(&*taken), by),
-                    (&comma_list(&data), &at),
-                );
+                let (taken, other) = (comma_list(&*taken), comma_list(&data));
+                self.findings.add_conflict(full, (&taken, by), (&other, &at));
             }
         }
     }
@@ -93,17 +85,14 @@ impl ImportedNetwork {
             let address =
                 comma_list(data).parse().ok().filter(|it| is_usable(*it) && !label.contains('.'));
             let is_named = |it: &Ipv4Addr| {
-                self.machines
-                    .get(&self.primary_address(*it))
-                    .is_some_and(|it| it.computer.is_some())
+                let host = self.machines.get(&self.primary_address(*it));
+                host.is_some_and(|it| it.computer.is_some())
             };
             if let Some(address) = address.filter(|it| !is_named(it)) {
-                hosts.entry(address).or_insert_with(|| ClientFact {
-                    at: at.clone(),
-                    name: Some(label.to_uppercase()),
-                    addresses: vec![(address, None)],
-                    ..ClientFact::default()
-                });
+                let name = Some(label.to_uppercase());
+                hosts
+                    .entry(address)
+                    .or_insert(ClientFact { name, ..ClientFact::new(at.clone(), address) });
             }
         }
         hosts.into_values().collect()
@@ -119,18 +108,14 @@ impl ImportedNetwork {
     }
 
     pub(super) fn add_dns_servers(&mut self, exports: &[Export]) {
-        let own = BTreeSet::from_iter(
-            self.machines.keys().chain(self.subnets.keys()).map(|it| it.octets()[0]),
-        );
+        let addresses = self.machines.keys().chain(self.subnets.keys());
+        let own = BTreeSet::from_iter(addresses.map(|it| it.octets()[0]));
         // An ISP's DNS server knows none of the network's names.
         let is_own =
             |it: &Ipv4Addr| is_usable(*it) && (it.is_private() || own.contains(&it.octets()[0]));
-        let passing_on = exports
-            .iter()
-            .flat_map(|it| &it.lookups)
-            .filter(|it| it.is_for_dns)
-            .map(|it| it.client);
-        let mut named = Vec::from_iter(passing_on.filter(is_own));
+        let lookups = exports.iter().flat_map(|it| &it.lookups);
+        let wins_clients = lookups.filter(|it| it.is_for_dns).map(|it| it.client);
+        let mut named = Vec::from_iter(wins_clients.filter(is_own));
         let asks_wins = named.first().copied();
         let scopes =
             self.subnets.values_mut().filter_map(|it| Some(&mut it.dhcp.as_mut()?.1.options));
@@ -140,23 +125,20 @@ impl ImportedNetwork {
             dns.iter_mut().for_each(|all| all.retain(is_own));
             domain.take_if(|it| !is_dns_name(it) || it == GLOBAL_NAMES);
             named.extend(dns.iter().flatten());
-            domain
-                .iter()
-                .filter(|_| dns.is_some())
-                .for_each(|it| _ = self.zones.entry(it.clone()).or_default());
+            if let Some(domain) = domain.as_ref().filter(|_| dns.is_some()) {
+                self.zones.entry(domain.clone()).or_default();
+            }
         }
         let facts = || exports.iter().flat_map(|it| &it.zones);
         if named.is_empty() && facts().next().is_some() {
             let primary = facts().flat_map(|it| &it.servers).find_map(|it| MachineRef::of(it));
             named.push(self.locate(primary.as_ref(), "dns"));
         }
-        let mut seen = BTreeSet::new();
-        for address in named {
-            let address = self.locate(Some(&MachineRef::Address(address)), "dns");
-            self.dns_servers.extend(seen.insert(address).then_some(address));
-        }
+        let located =
+            named.into_iter().map(|it| self.locate(Some(&MachineRef::Address(it)), "dns"));
+        self.dns_servers = winstorm_base::unique_in_order(located);
         asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
-        self.uncertainties.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
+        self.findings.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
             _ if self.dns_servers.is_empty() => {
                 "nobody has DNS, for no source shows it: the worst case. Add a zone file"
             }
@@ -173,13 +155,8 @@ impl ImportedNetwork {
         if self.zones.values().all(|it| it.wins.is_none())
             && let Some((name, zone)) = self.zones.iter_mut().next()
         {
-            zone.wins = Some(WinsLookupFact {
-                at: Citation::default(),
-                servers,
-                timeout: None,
-                cache: None,
-            });
-            self.uncertainties.guesses.push(format!("{server} asks WINS for the zone {name}"));
+            zone.wins = Some(WinsLookupFact::new(Citation::default(), servers));
+            self.findings.guesses.push(format!("{server} asks WINS for the zone {name}"));
         }
     }
 }

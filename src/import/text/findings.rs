@@ -2,8 +2,9 @@
 
 use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
-use crate::facts::{Export, ExportWarning, ExportWarningKind};
-use crate::model::{ImportedNetwork, comma_list};
+use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use crate::facts::{Export, ExportWarning};
+use crate::model::{Findings, ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,45 +30,18 @@ impl ImportedNetwork {
             items,
             is_urgent,
         };
-        let differences = &self.uncertainties.differences;
+        let Findings { conflicts, guesses, differences, .. } = &self.findings;
+        let differing =
+            differences.iter().map(|(why, names)| format!("{why}: {}", names.join(" ")));
+        let count = differences.values().map(Vec::len).sum();
         let mut all = vec![
-            list(
-                "Contradictions",
-                true,
-                self.uncertainties.contradictions.iter().cloned().collect(),
-            ),
-            list(
-                "Not understood",
-                true,
-                warnings(ExportWarningKind::NotUnderstood).map(one_line).collect(),
-            ),
-            list(
-                "Warnings",
-                true,
-                [notes.to_vec(), by_reason(warnings(ExportWarningKind::Warning))].concat(),
-            ),
-            list(
-                "Guessed",
-                true,
-                [
-                    self.uncertainties.guesses.clone(),
-                    by_reason(warnings(ExportWarningKind::Guessed)),
-                ]
-                .concat(),
-            ),
+            list("Contradictions", true, conflicts.iter().cloned().collect()),
+            list("Not understood", true, warnings(NotUnderstood).map(one_line).collect()),
+            list("Warnings", true, [notes.to_vec(), by_reason(warnings(Warning))].concat()),
+            list("Guessed", true, [guesses.clone(), by_reason(warnings(Guessed))].concat()),
             list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
-            FindingList {
-                count: differences.values().map(Vec::len).sum(),
-                ..list(
-                    "Records that differ",
-                    false,
-                    differences
-                        .iter()
-                        .map(|(why, names)| format!("{why}: {}", names.join(" ")))
-                        .collect(),
-                )
-            },
-            list("Left out", false, by_reason(warnings(ExportWarningKind::LeftOut))),
+            FindingList { count, ..list("Records that differ", false, differing.collect()) },
+            list("Left out", false, by_reason(warnings(LeftOut))),
         ];
         all.retain(|it| it.count > 0);
         all
@@ -83,25 +57,19 @@ impl ImportedNetwork {
             it.records.keys().for_each(|label| zones.entry(label).or_default().push(zone));
         }
         for name in held {
-            if !fits_dns(name.base()) && fits_microsoft_dns(name.base()) {
-                all.insert(format!(
-                    "{}: the plans move it, but not every DNS server takes underscores",
-                    name.text_in(self.code_page)
-                ));
-            } else if !fits_dns(name.base()) {
-                all.insert(format!(
-                    "{}: a host name has letters, digits and hyphens, and not digits alone",
-                    name.text_in(self.code_page)
-                ));
-            } else if let Some(zones) =
-                zones.get(&*name.text_in(self.code_page).to_lowercase()).filter(|it| it.len() > 1)
-            {
-                all.insert(format!(
-                    "{}: it is in several zones, {}",
-                    name.text_in(self.code_page),
-                    comma_list(zones)
-                ));
-            }
+            let why = match zones.get(&*self.dns_label(&name)) {
+                _ if !fits_microsoft_dns(name.base()) => {
+                    "a host name has letters, digits and hyphens, and not digits alone"
+                }
+                _ if !fits_dns(name.base()) => {
+                    "the plans move it, but not every DNS server takes underscores"
+                }
+                Some(zones) if zones.len() > 1 => {
+                    &format!("it is in several zones, {}", comma_list(zones))
+                }
+                _ => continue,
+            };
+            all.insert(format!("{}: {why}", name.text_in(self.code_page)));
         }
         let asked = self.demands.iter().flat_map(|it| &it.names).filter(|it| !is_host_name(it));
         all.extend(asked.map(|name| {

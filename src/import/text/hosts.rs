@@ -40,9 +40,8 @@ impl ImportedNetwork {
     /// Returns a quoted reference to the host at `address`: its identifier, or the address itself
     /// if no host has it.
     pub(super) fn reference(&self, address: &Ipv4Addr) -> String {
-        self.machines
-            .get(&self.primary_address(*address))
-            .map_or(toml_string(address), |it| toml_string(&it.id))
+        let host = self.machines.get(&self.primary_address(*address));
+        host.map_or(toml_string(address), |it| toml_string(&it.id))
     }
 
     pub(super) fn references<'a>(&self, all: impl IntoIterator<Item = &'a Ipv4Addr>) -> String {
@@ -58,12 +57,8 @@ impl ImportedNetwork {
             let text = name.text_in(self.code_page);
             (name, if fits_dns(text.as_bytes()) { text.to_lowercase() } else { text })
         };
-        self.machines
-            .values()
-            .filter(|it| it.has_netbios())
-            .filter_map(ImportedHost::controlled_domain)
-            .map(id)
-            .collect()
+        let hosts = self.machines.values().filter(|it| it.has_netbios());
+        hosts.filter_map(ImportedHost::controlled_domain).map(id).collect()
     }
 
     pub(super) fn entries(&self, domains: &DomainIds) -> Vec<HostEntry> {
@@ -71,26 +66,23 @@ impl ImportedNetwork {
         let mut alike: BTreeMap<_, Vec<Ipv4Addr>> = BTreeMap::new();
         for (&address, machine) in &self.machines {
             let oddities = machine.oddities();
-            let chapter = match servers.contains(&address) || machine.controlled_domain().is_some()
+            let section = match servers.contains(&address) || machine.controlled_domain().is_some()
             {
                 true => HostSection::Servers,
                 false if oddities.is_empty() => HostSection::Others,
                 false => HostSection::Unusual,
             };
-            let apart = (chapter == HostSection::Servers)
+            let apart = (section == HostSection::Servers)
                 .then(|| (!self.servers.contains_key(&address), address));
-            let place = (chapter, apart, self.subnet_of(address).map(|it| it.prefix));
+            let place = (section, apart, self.subnet_of(address).map(|it| it.prefix));
             alike.entry((place, oddities, self.body(machine, domains))).or_default().push(address);
         }
         let mut entries = Vec::new();
-        for (((chapter, ..), oddities, body), hosts) in alike {
-            let entry = |template| HostEntry {
-                section: chapter,
-                template,
-                oddities: oddities.clone(),
-                body: body.clone(),
-            };
-            entries.extend(templates(self, hosts).into_iter().map(entry));
+        for (((section, ..), oddities, body), hosts) in alike {
+            for template in templates(self, hosts) {
+                let (oddities, body) = (oddities.clone(), body.clone());
+                entries.push(HostEntry { section, template, oddities, body });
+            }
         }
         entries
     }
@@ -103,19 +95,18 @@ impl ImportedNetwork {
             page.comment(&entry.oddities.join("; "));
         }
         page.line(format_args!("[host.{key}]"));
-        page.set("on", toml_string(self.subnet_id(hosts[0])));
+        page.string("on", self.subnet_id(hosts[0]));
         page.mark_guessed(first.guess("on"));
         match hosts[..] {
             _ if first.is_leased() => {}
-            [one] => page.set("address", toml_string(one)),
+            [one] => page.string("address", one),
             _ => page.list("address", address_texts(hosts)),
         }
         page.mark_guessed(first.guess("address"));
         page.text += &entry.body;
         for machine in hosts.iter().map(|it| &self.machines[it]).filter(|it| it.has_netbios()) {
-            machine.user().into_iter().for_each(|user| {
-                page.set(&format!("user.{}", machine.id), toml_string(user.text_in(self.code_page)))
-            });
+            let user = machine.user().map(|user| user.text_in(self.code_page));
+            page.optional(&format!("user.{}", machine.id), user);
         }
     }
 
@@ -126,17 +117,12 @@ impl ImportedNetwork {
             page.mark_guessed(machine.guess("dhcp"));
         }
         for &address in &machine.extra_addresses {
-            page.set(&format!("also_on.{}", self.subnet_id(address)), toml_string(address));
+            page.string(&format!("also_on.{}", self.subnet_id(address)), address);
         }
-        page.set("profile", toml_string(machine.profile.unwrap_or_default()));
+        page.string("profile", machine.profile.expect("every host has been given a profile"));
         page.mark_guessed(machine.guess("profile"));
-        if let Some(name) = machine
-            .computer
-            .map(|it| it.text_in(self.code_page))
-            .filter(|it| *it != machine.id.to_uppercase())
-        {
-            page.set("computer", toml_string(name));
-        }
+        let computer = machine.computer.map(|it| it.text_in(self.code_page));
+        page.optional("computer", computer.filter(|it| *it != machine.id.to_uppercase()));
         if machine.has_netbios() {
             self.write_netbios(machine, &mut page);
             write_names(machine, domains, &mut page);
@@ -156,12 +142,9 @@ impl ImportedNetwork {
                 page.set("nbt.servers_max", servers.len());
             }
         }
-        options
-            .node_type
-            .iter()
-            .for_each(|it| page.set("nbt.node_type", toml_string(format_args!("{it:?}"))));
+        page.optional("nbt.node_type", options.node_type.map(|it| format!("{it:?}")));
         if let Some(scope) = options.netbios_scope.as_ref().map(|it| it.text()) {
-            page.set("nbt.scope", toml_string(if scope.is_empty() { "*" } else { &scope }));
+            page.string("nbt.scope", if scope.is_empty() { "*" } else { &scope });
             if scope.contains(char::is_lowercase) {
                 page.set("nbt.capitalizes_scope", false);
             }
@@ -183,12 +166,11 @@ impl ImportedNetwork {
             }),
         ];
         let keys = Vec::from_iter(keys.into_iter().flatten());
-        let is_of_use = if machine.is_leased() {
-            !keys.is_empty()
-        } else {
-            servers.is_some() && keys.len() > 1
+        let is_needed = match machine.is_leased() {
+            true => !keys.is_empty(),
+            false => servers.is_some() && keys.len() > 1,
         };
-        if is_of_use {
+        if is_needed {
             page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
             page.mark_guessed(machine.guess("dns"));
         } else if !self.dns_servers.is_empty() {
@@ -205,13 +187,14 @@ fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlWrite
         let primary = domain.with_suffix(Suffix::DOMAIN_MASTER);
         let is_primary = left.get(&primary) == Some(&false);
         left.retain(|&name, _| name != domain && !(is_primary && name == primary));
-        page.set("nbt.domain", toml_string(&domains[&domain]));
-        page.set("nbt.role", toml_string(if is_primary { "pdc" } else { "bdc" }));
+        page.string("nbt.domain", &domains[&domain]);
+        page.string("nbt.role", if is_primary { "pdc" } else { "bdc" });
     }
     let of_kind = |is_group| left.iter().filter(move |it| *it.1 == is_group).map(|it| it.0);
     let (own, others): (Vec<&NetbiosName>, Vec<_>) =
         of_kind(false).partition(|name| machine.has_computer_name(name));
-    page.set("nbt.suffixes", toml_array(own.iter().map(|it| format!("\"{:02X}\"", it.suffix().0))));
+    let suffixes = own.iter().map(|it| toml_string(format_args!("{:02X}", it.suffix().0)));
+    page.set("nbt.suffixes", toml_array(suffixes));
     page.list("names", others.into_iter().map(|it| name_text(it, code_page)));
     page.list("group_names", of_kind(true).map(|it| name_text(it, code_page)));
     page.mark_guessed(machine.guess("group_names"));
@@ -238,14 +221,9 @@ impl ImportedHost {
         self.computer == Some(name.with_suffix(Suffix::WORKSTATION))
     }
 
-    fn unique_names(&self) -> impl Iterator<Item = &NetbiosName> {
-        self.names.iter().filter(|(_, is_group)| !**is_group).map(|(name, _)| name)
-    }
-
     fn user(&self) -> Option<NetbiosName> {
-        self.unique_names()
-            .find(|it| it.suffix() == Suffix::MESSENGER && !self.has_computer_name(it))
-            .copied()
+        let mut unique = self.names_of_kind(false).copied();
+        unique.find(|it| it.suffix() == Suffix::MESSENGER && !self.has_computer_name(it))
     }
 
     /// Returns the reasons why this host needs review before WINS is retired.
@@ -255,23 +233,19 @@ impl ImportedHost {
                 || it.suffix().is_domain_suffix()
                 || self.has_computer_name(it) && Suffix::OF_COMPUTER.contains(&it.suffix())
         };
-        let shown = |it: &NetbiosName| {
-            if self.has_computer_name(it) {
-                format!("<{:02X}>", it.suffix().0)
-            } else {
-                it.to_string()
-            }
+        let shown = |it: &NetbiosName| match self.has_computer_name(it) {
+            true => format!("<{:02X}>", it.suffix().0),
+            false => it.to_string(),
         };
-        let more = abbreviate_list(self.unique_names().filter(|it| !is_usual(it)).map(shown));
+        let more = abbreviate_list(self.names_of_kind(false).filter(|it| !is_usual(it)).map(shown));
+        let old_profile = self.profile.filter(|_| self.is_before_2000());
+        let is_p_node = self.options.node_type == Some(NodeType::P);
         let all = [
-            self.profile
-                .filter(|_| self.is_before_2000())
-                .map(|it| format!("{it}, older than Windows 2000")),
+            old_profile.map(|it| format!("{it}, older than Windows 2000")),
             self.computer
                 .filter(|it| !fits_dns(it.base()))
                 .map(|_| "not a valid host name in DNS".into()),
-            (self.options.node_type == Some(NodeType::P))
-                .then(|| "P-node: never broadcasts".into()),
+            is_p_node.then(|| "P-node: never broadcasts".into()),
             (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),
             self.is_proxy.then(|| "WINS proxy".into()),
             (!self.extra_addresses.is_empty()).then(|| "several adapters".into()),

@@ -14,7 +14,6 @@ use findings::FindingList;
 use hosts::{DomainIds, HostEntry, HostSection};
 use page::{TomlWriter, toml_string};
 use plans::PlanTimes;
-use std::collections::BTreeSet;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::CodePage;
@@ -36,8 +35,7 @@ impl ImportedScenario {
     /// Builds the scenario that `exports` describe. If sources contradict each other, the earlier
     /// one wins.
     ///
-    /// `notes` are additional warnings of one sentence each. Names are written in the current code
-    /// page.
+    /// `notes` are additional warnings of one sentence each. Names are written in `code_page`.
     pub fn from_exports(
         exports: &[Export],
         notes: &[String],
@@ -45,39 +43,33 @@ impl ImportedScenario {
     ) -> ImportedScenario {
         let network = ImportedNetwork::from_exports(exports, code_page);
         let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
-        let (entries, doubts) = (network.entries(&domains), network.finding_lists(exports, notes));
+        let (entries, lists) = (network.entries(&domains), network.finding_lists(exports, notes));
         let sources =
             Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
-        let mut seen = BTreeSet::new();
-        let files = exports.iter().map(|it| &it.file).filter(|file| seen.insert(*file));
+        let files = winstorm_base::unique_in_order(exports.iter().map(|it| &it.file));
         let mut page = TomlWriter::new(code_page);
         let counts = [
             (network.machines.len(), "machine"),
             (network.subnets.len(), "subnet"),
             (network.records.len(), "WINS record"),
         ];
-        page.comment(&format!(
-            "{}; from {}.",
-            comma_list(counts.map(|(n, what)| pluralize(n as u64, what))),
-            abbreviate_list(files)
-        ));
+        let counts = comma_list(counts.map(|(n, what)| pluralize(n as u64, what)));
+        page.comment(&format!("{counts}; from {}.", abbreviate_list(files)));
         network.write_overview(&entries, &mut page);
         page.comment("");
-        let lists = doubts.iter().map(|it| format!("{} ({})", it.title, it.count));
+        let titles = comma_list(lists.iter().map(|it| format!("{} ({})", it.title, it.count)));
         page.comment(&format!(
-            "Lines that no source proves say \"guessed\". At the end of the file: {}.",
-            comma_list(lists)
+            "Lines that no source proves say \"guessed\". At the end of the file: {titles}."
         ));
-        let summary = summary(&page, &doubts);
+        let summary = summary(&page, &lists);
         network.write_preamble(times, &domains, &mut page);
         network.write_hosts(&entries, &mut page);
         network.write_scopes(&mut page);
         network.write_zones(&mut page);
         network.write_demands(times, &mut page);
         network.write_plans(times, &mut page);
-        for (title, items) in
-            doubts.iter().map(|it| (it.title, &it.items)).chain([("Sources", &sources)])
-        {
+        let sections = lists.iter().map(|it| (it.title, &it.items));
+        for (title, items) in sections.chain([("Sources", &sources)]) {
             page.heading(title);
             items.iter().for_each(|item| page.hanging_comment("- ", item));
         }
@@ -85,15 +77,14 @@ impl ImportedScenario {
     }
 }
 
-fn summary(overview: &TomlWriter, doubts: &[FindingList]) -> String {
+fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
     let mut page = TomlWriter::new(overview.code_page);
     overview.text.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
-    for list in doubts.iter().filter(|it| it.is_urgent) {
+    for list in lists.iter().filter(|it| it.is_urgent) {
         page.line(format_args!("\n{}", list.title));
-        list.items
-            .iter()
-            .take(SUMMARY_ITEMS_MAX)
-            .for_each(|item| page.line(format_args!("  {item}")));
+        for item in list.items.iter().take(SUMMARY_ITEMS_MAX) {
+            page.line(format_args!("  {item}"));
+        }
         if list.count > SUMMARY_ITEMS_MAX {
             page.line(format_args!("  and {} more", list.count - SUMMARY_ITEMS_MAX));
         }
@@ -104,22 +95,19 @@ fn summary(overview: &TomlWriter, doubts: &[FindingList]) -> String {
 
 impl ImportedNetwork {
     fn write_preamble(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlWriter) {
-        page.set("\ntitle", toml_string("what breaks when WINS goes"));
-        page.set("duration", toml_string(times.end.to_exact_string()));
-        page.set("impact.since", toml_string(times.change.to_exact_string()));
-        page.list("impact.caveats", self.uncertainties.caveats.iter().map(toml_string));
+        page.string("\ntitle", "what breaks when WINS goes");
+        page.duration("duration", times.end);
+        page.duration("impact.since", times.change);
+        page.list("impact.caveats", self.findings.caveats.iter().map(toml_string));
         if self.code_page != CodePage::DEFAULT {
             page.set("code_page", self.code_page.number());
         }
         for (name, id) in domains {
-            page.set(
-                &format!("domain.{}", quoted_key(id)),
-                toml_string(name.text_in(self.code_page)),
-            );
+            page.string(&format!("domain.{}", quoted_key(id)), name.text_in(self.code_page));
         }
         page.line("\n[subnet]");
         for subnet in self.subnets.values() {
-            page.set(&subnet.id, toml_string(subnet.prefix));
+            page.string(&subnet.id, subnet.prefix);
             page.mark_guessed(subnet.at.is_none().then_some("the mask"));
         }
         if self.subnets.len() > 1 {
@@ -128,22 +116,19 @@ impl ImportedNetwork {
             page.list("on", self.subnets.values().map(|it| toml_string(&it.id)));
             page.list("dhcp_relay", self.dhcp_servers().iter().map(|it| self.reference(it)));
             for (subnet, ..) in self.scopes() {
-                subnet
-                    .router
-                    .iter()
-                    .for_each(|it| page.set(&format!("addresses.{}", subnet.id), toml_string(it)));
+                page.optional(&format!("addresses.{}", subnet.id), subnet.router);
             }
         }
     }
 
     fn write_hosts(&self, entries: &[HostEntry], page: &mut TomlWriter) {
-        for chapter in entries.chunk_by(|a, b| a.section == b.section) {
-            page.heading(match chapter[0].section {
+        for section in entries.chunk_by(|a, b| a.section == b.section) {
+            page.heading(match section[0].section {
                 HostSection::Servers => "Servers",
                 HostSection::Unusual => "Odd machines",
                 HostSection::Others => "Other machines, site by site",
             });
-            for entry in chapter {
+            for entry in section {
                 self.write_entry(entry, page);
                 self.write_wins(entry.template.hosts[0], page);
             }

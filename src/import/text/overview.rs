@@ -7,6 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::sorted_by_key;
+use winstorm_base::text::{Column, column_widths, table_row};
 use winstorm_wire::Suffix;
 
 /// The maximum number of rows in each table of the overview (sites, servers and odd machines).
@@ -14,27 +16,24 @@ const ROWS_MAX: usize = 7;
 
 impl ImportedNetwork {
     pub(super) fn write_overview(&self, entries: &[HostEntry], page: &mut TomlWriter) {
-        let mut sites = Vec::from_iter(self.subnets.values());
-        sites.sort_by_cached_key(|it| Reverse(self.machines_on(it.prefix).count()));
+        let sites =
+            sorted_by_key(self.subnets.values(), |it| Reverse(self.machines_on(it.prefix).count()));
         table(page, "Sites", sites.into_iter().map(|it| self.site_row(it)).collect());
         let servers = entries.iter().filter(|it| it.section == HostSection::Servers);
         let dhcp = self.dhcp_servers();
-        table(
-            page,
-            "Servers",
-            servers.map(|it| self.server_row(it.template.hosts[0], &dhcp)).collect(),
-        );
+        let servers = servers.map(|it| self.server_row(it.template.hosts[0], &dhcp));
+        table(page, "Servers", servers.collect());
         table(page, "Odd machines", self.odd_rows(entries));
     }
 
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
         let mut odd: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for entry in entries {
-            let is_typed = entry.section != HostSection::Servers
+            let is_manual = entry.section != HostSection::Servers
                 && self.machines[&entry.template.hosts[0]].has_manual_wins_servers();
-            let typed = (is_typed && self.scopes().next().is_some())
+            let manual = (is_manual && self.scopes().next().is_some())
                 .then_some("WINS is set by hand, not by DHCP");
-            for why in entry.oddities.iter().map(String::as_str).chain(typed) {
+            for why in entry.oddities.iter().map(String::as_str).chain(manual) {
                 odd.entry(why).or_default().push(entry.template.text.clone());
             }
         }
@@ -42,9 +41,8 @@ impl ImportedNetwork {
         for name in BTreeSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
             odd.entry("static in WINS").or_default().push(name);
         }
-        let mut odd = Vec::from_iter(odd);
         // List additional registered names last, because there are many and each takes a row.
-        odd.sort_by_key(|(why, _)| why.contains('<'));
+        let odd = sorted_by_key(odd, |(why, _)| why.contains('<'));
         odd.into_iter().map(|(why, who)| [format!("{}: {why}", abbreviate_list(who))]).collect()
     }
 
@@ -54,9 +52,8 @@ impl ImportedNetwork {
 
     fn site_row(&self, subnet: &ImportedSubnet) -> [String; 3] {
         let machines = || self.machines_on(subnet.prefix);
-        let servers = BTreeSet::from_iter(
-            machines().flat_map(|(address, _)| self.options_at(*address).wins).flatten(),
-        );
+        let servers = machines().flat_map(|(address, _)| self.options_at(*address).wins);
+        let servers = BTreeSet::from_iter(servers.flatten());
         let mut description = pluralize(machines().count() as u64, "machine");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
         description.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
@@ -80,13 +77,9 @@ impl ImportedNetwork {
                 .contains(&address)
                 .then(|| if asks_wins { "DNS, which asks WINS" } else { "DNS" }.into()),
             machine.controlled_domain().map(|domain| {
-                let is_primary =
-                    machine.names.contains_key(&domain.with_suffix(Suffix::DOMAIN_MASTER));
-                format!(
-                    "{}controller of {}",
-                    if is_primary { "primary " } else { "" },
-                    domain.text_in(self.code_page)
-                )
+                let master = domain.with_suffix(Suffix::DOMAIN_MASTER);
+                let rank = if machine.names.contains_key(&master) { "primary " } else { "" };
+                format!("{rank}controller of {}", domain.text_in(self.code_page))
             }),
         ];
         let address = machine.guess("address").map_or(address.to_string(), |_| "unknown".into());
@@ -102,11 +95,11 @@ fn table<const N: usize>(page: &mut TomlWriter, title: &str, rows: Vec<[String; 
         1..=ROWS_MAX => title.into(),
         all => format!("{title} ({ROWS_MAX} of {all} rows)"),
     });
-    let width = |column: usize| shown.iter().map(|row| row[column].len()).max().unwrap_or(0);
+    let layout = Vec::from_iter(column_widths(shown).into_iter().take(N - 1).map(Column::Left));
     for row in shown {
-        let lead = String::from_iter(
-            (0..N - 1).map(|column| format!("{:1$}  ", row[column], width(column))),
-        );
-        page.hanging_comment(&format!("  {lead}"), &row[N - 1]);
+        // The last cell is wrapped, so the others form the lead of a hanging comment.
+        let mut cells = row.clone();
+        let last = std::mem::take(&mut cells[N - 1]);
+        page.hanging_comment(&format!("  {}", table_row(&layout, &cells)), &last);
     }
 }

@@ -2,7 +2,8 @@
 
 use std::fmt::Display;
 use std::net::Ipv4Addr;
-use winstorm_base::escape_controls;
+use winstorm_base::text::{columns, wrap};
+use winstorm_base::{SimDuration, escape_controls};
 use winstorm_scenario::document::quoted;
 use winstorm_wire::{CodePage, NetbiosName};
 
@@ -29,11 +30,7 @@ impl TomlWriter {
     pub(crate) fn hanging_comment(&mut self, lead: &str, text: &str) {
         let mut text = text.replace(['\n', '\r', '\t'], " ");
         self.code_page.decode_escapes(&mut text);
-        self.write_wrapped(
-            &format!("# {lead}"),
-            &format!("# {:1$}", "", lead.len()),
-            escape_controls(&text).split(' '),
-        );
+        self.write_wrapped("# ", lead, &mut escape_controls(&text).split(' '));
     }
 
     pub(super) fn comment(&mut self, text: &str) {
@@ -46,6 +43,21 @@ impl TomlWriter {
 
     pub(super) fn set(&mut self, key: &str, value: impl Display) {
         self.line(format_args!("{key} = {value}"));
+    }
+
+    /// Writes `value` as a TOML string.
+    pub(super) fn string(&mut self, key: &str, value: impl Display) {
+        self.set(key, toml_string(value));
+    }
+
+    /// Writes `value` as a TOML string, unless it is `None`.
+    pub(super) fn optional(&mut self, key: &str, value: Option<impl Display>) {
+        value.into_iter().for_each(|value| self.string(key, value));
+    }
+
+    /// Writes a duration in the syntax of scenarios.
+    pub(super) fn duration(&mut self, key: &str, value: SimDuration) {
+        self.string(key, value.to_exact_string());
     }
 
     /// Appends a `# guessed` comment with the reason `why` to the last line written. The reason may
@@ -68,26 +80,20 @@ impl TomlWriter {
         }
         self.set(key, "[");
         for row in items.chunks(if has_tables { 1 } else { items.len() }) {
-            self.write_wrapped("    ", "    ", row.iter().map(|item| format!("{item},")));
+            let items = Vec::from_iter(row.iter().map(|item| format!("{item},")));
+            self.write_wrapped("    ", "", &mut items.iter().map(String::as_str));
         }
         self.line("]");
     }
 
-    fn write_wrapped(
-        &mut self,
-        first: &str,
-        further: &str,
-        words: impl Iterator<Item = impl AsRef<str>>,
-    ) {
-        let mut line = first.to_string();
-        for word in words {
-            if line.len() + word.as_ref().len() > COLUMNS && line.len() > further.len() {
-                self.line(std::mem::replace(&mut line, further.into()));
-            }
-            line += word.as_ref();
-            line.push(' ');
+    /// Writes `words` in lines that start with `prefix`. The first line continues with `lead`, and
+    /// the others with as many spaces.
+    fn write_wrapped(&mut self, prefix: &str, lead: &str, words: &mut dyn Iterator<Item = &str>) {
+        let indent = columns(lead);
+        let lines = wrap(words, " ", COLUMNS.saturating_sub(prefix.len() + indent));
+        for (n, line) in lines.iter().enumerate() {
+            self.line(format_args!("{prefix}{:indent$}{line}", if n == 0 { lead } else { "" }));
         }
-        self.line(line);
     }
 }
 

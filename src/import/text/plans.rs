@@ -33,12 +33,9 @@ pub(super) struct PlanTimes {
 
 impl PlanTimes {
     pub(super) fn of(network: &ImportedNetwork) -> PlanTimes {
-        let work = network.convergence_time();
-        PlanTimes {
-            workload_start: work,
-            change: work + HOUR,
-            end: work + HOUR * 2 + TIME_AFTER_LAST_STEP,
-        }
+        let workload_start = network.convergence_time();
+        let change = workload_start + HOUR;
+        PlanTimes { workload_start, change, end: change + HOUR + TIME_AFTER_LAST_STEP }
     }
 }
 
@@ -52,9 +49,9 @@ fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
     format!("{{ at = {}, {what} }}", toml_string(at.to_exact_string()))
 }
 
-fn plan(page: &mut TomlWriter, name: &str, story: &str, steps: &[&[String]]) {
+fn plan(page: &mut TomlWriter, name: &str, about: &str, steps: &[&[String]]) {
     page.line("");
-    page.comment(story);
+    page.comment(about);
     page.line(format_args!("[vary.plan.{name}]"));
     page.list("step", steps.concat());
 }
@@ -66,38 +63,35 @@ impl ImportedNetwork {
                 page.heading("Who asks for what");
             }
             page.line("");
-            page.comment(&match demand.observed_intervals.map(|(a, b)| {
-                [a, b].map(|it| SimDuration::from_secs(it.secs().max(1)).to_exact_string())
-            }) {
-                Some([least, most]) if least == most => format!("seen: each name once in {least}"),
-                Some([least, most]) => format!("seen: each name once in {least} to {most}"),
-                None => "guessed, all of it: put in the names that people and programs need".into(),
-            });
-            page.line(format_args!(
-                "[workload.{}-{n}.lookups]",
-                if demand.observed_intervals.is_some() { "seen" } else { "guessed" }
-            ));
+            let seconds = |it: SimDuration| SimDuration::from_secs(it.secs().max(1));
+            let observed = demand.observed_intervals.map(|(least, most)| [least, most]);
+            page.comment(
+                &match observed.map(|ends| ends.map(|it| seconds(it).to_exact_string())) {
+                    Some([least, most]) if least == most => {
+                        format!("seen: each name once in {least}")
+                    }
+                    Some([least, most]) => format!("seen: each name once in {least} to {most}"),
+                    None => {
+                        "guessed, all of it: put in the names that people and programs need".into()
+                    }
+                },
+            );
+            let origin = if observed.is_some() { "seen" } else { "guessed" };
+            page.line(format_args!("[workload.{origin}-{n}.lookups]"));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
             page.list("names", demand.names.iter().map(|it| name_text(it, self.code_page)));
             let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
-            let gap = SimDuration::from_millis(if millis > 10_000 {
-                millis - millis % 1000
-            } else {
-                millis
-            });
-            page.set("every", toml_string(gap.to_exact_string()));
-            page.set("law", toml_string("fixed"));
+            let rounded = if millis > 10_000 { millis - millis % 1000 } else { millis };
+            page.duration("every", SimDuration::from_millis(rounded));
+            page.string("law", "fixed");
             if demand.names.len() > 1 {
                 page.set("in_turn", true);
             }
-            page.set("from", toml_string(times.workload_start.to_exact_string()));
+            page.duration("from", times.workload_start);
             if let Some(by) = demand.application {
-                page.set("by", toml_string(by));
-                page.mark_guessed(
-                    demand
-                        .observed_intervals
-                        .map(|_| "they did not ask DNS, or it denied what it has here"),
-                );
+                page.string("by", by);
+                let why = "they did not ask DNS, or it denied what it has here";
+                page.mark_guessed(observed.map(|_| why));
             }
         }
     }
@@ -111,33 +105,17 @@ impl ImportedNetwork {
         plan(page, "as-it-is", "Nothing changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
         if live.is_empty() {
-            let hosts = self
-                .machines
-                .iter()
-                .filter(|(address, it)| it.has_netbios() && !self.servers.contains_key(address));
-            let off = self
-                .host_texts(hosts.map(|it| *it.0))
-                .map(|it| step(change, format_args!("netbios_off = {it}")));
-            return plan(
-                page,
-                "netbios-off",
-                "No WINS server is left to retire: NetBIOS itself goes.",
-                &[&Vec::from_iter(off)],
-            );
+            let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
+            let clients = self.host_texts(hosts.filter(|it| !self.servers.contains_key(it)));
+            let off = clients.map(|it| step(change, format_args!("netbios_off = {it}")));
+            let about = "No WINS server is left to retire: NetBIOS itself goes.";
+            return plan(page, "netbios-off", about, &[&Vec::from_iter(off)]);
         }
-        plan(
-            page,
-            "switch-off",
-            "WINS stops everywhere at once; clients still ask it.",
-            &[&self.stop(change, &live)],
-        );
+        let about = "WINS stops everywhere at once; clients still ask it.";
+        plan(page, "switch-off", about, &[&self.stop(change, &live)]);
         for server in live.iter().take(SINGLE_SERVER_PLANS_MAX).filter(|_| live.len() > 1) {
-            plan(
-                page,
-                &format!("without-{}", self.machines[server].id),
-                "One server less.",
-                &[&self.stop(change, &[*server])],
-            );
+            let name = format!("without-{}", self.machines[server].id);
+            plan(page, &name, "One server less.", &[&self.stop(change, &[*server])]);
         }
         self.write_prepared_plans(change, &live, page);
         self.write_plans_that_keep_wins(change, &live, page);
@@ -148,41 +126,21 @@ impl ImportedNetwork {
     }
 
     fn write_prepared_plans(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
-        let (by_dhcp, into_dns, later) = (
-            self.option_44_steps(change, "[]"),
-            self.dns_steps(change),
-            self.stop(change + HOUR, live),
-        );
+        let (by_dhcp, into_dns) = (self.option_44_steps(change, "[]"), self.dns_steps(change));
+        let later = self.stop(change + HOUR, live);
         if !by_dhcp.is_empty() {
-            plan(
-                page,
-                "option-44-first",
-                "DHCP stops naming WINS; when all have renewed, the servers stop.",
-                &[&by_dhcp, &later],
-            );
+            let about = "DHCP stops naming WINS; when all have renewed, the servers stop.";
+            plan(page, "option-44-first", about, &[&by_dhcp, &later]);
             self.write_short_leases(page);
         }
         if !into_dns.is_empty() {
-            plan(
-                page,
-                "dns-first",
-                "What is asked for goes into DNS; then the servers stop.",
-                &[&into_dns, &later],
-            );
+            let about = "What is asked for goes into DNS; then the servers stop.";
+            plan(page, "dns-first", about, &[&into_dns, &later]);
         }
-        let reported = change + REPLACEMENT_TIME;
-        let story = "WINS is taken out wherever it is named; then it stops.";
-        plan(
-            page,
-            "step-by-step",
-            story,
-            &[
-                &into_dns,
-                &self.option_44_steps(reported, "[]"),
-                &self.manual_steps(reported, "[]"),
-                &later,
-            ],
-        );
+        let at = change + REPLACEMENT_TIME;
+        let (by_dhcp, by_hand) = (self.option_44_steps(at, "[]"), self.manual_steps(at, "[]"));
+        let about = "WINS is taken out wherever it is named; then it stops.";
+        plan(page, "step-by-step", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
         self.write_short_leases(page);
     }
 
@@ -196,18 +154,11 @@ impl ImportedNetwork {
             && !others.is_empty()
         {
             let kept = self.references([kept]);
-            let reported = [
-                self.dns_steps(change),
-                self.option_44_steps(change, &kept),
-                self.manual_steps(change, &kept),
-            ];
-            let story = "One server stays for those who need it, and all are told so.";
-            plan(
-                page,
-                "one-stays",
-                story,
-                &[&reported.concat(), &self.stop(change + HOUR, others)],
-            );
+            let (into_dns, by_dhcp) = (self.dns_steps(change), self.option_44_steps(change, &kept));
+            let (by_hand, later) =
+                (self.manual_steps(change, &kept), self.stop(change + HOUR, others));
+            let about = "One server stays for those who need it, and all are told so.";
+            plan(page, "one-stays", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
             self.write_short_leases(page);
         }
         let exchanges = (0..).zip(live).flat_map(|(n, server)| {
@@ -215,23 +166,18 @@ impl ImportedNetwork {
             [(at, "stop_wins"), (at + REPLACEMENT_TIME, "start_wins")]
                 .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
         });
-        let story = "Other servers take over addresses and databases (`winstorm serve wins`): to \
+        let about = "Other servers take over addresses and databases (`winstorm serve wins`): to \
                      clients, a restart.";
-        plan(page, "replacement", story, &[&Vec::from_iter(exchanges)]);
+        plan(page, "replacement", about, &[&Vec::from_iter(exchanges)]);
     }
 
     fn option_44_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
         let naming =
             self.scopes().filter(|(.., scope)| scope.options.wins.iter().any(|it| !it.is_empty()));
         let take_out = |(subnet, server, _): (&ImportedSubnet, Ipv4Addr, _)| {
-            step(
-                at,
-                format_args!(
-                    "set_dhcp_options = {{ server = {}, subnet = {}, wins = {servers} }}",
-                    self.reference(&server),
-                    toml_string(&subnet.id)
-                ),
-            )
+            let (server, subnet) = (self.reference(&server), toml_string(&subnet.id));
+            let options = format!("server = {server}, subnet = {subnet}, wins = {servers}");
+            step(at, format_args!("set_dhcp_options = {{ {options} }}"))
         };
         naming.map(take_out).collect()
     }
@@ -243,37 +189,24 @@ impl ImportedNetwork {
                 page.comment("Leases are shortened beforehand; else wait for half of the longest.");
             }
             let n = counts.entry(server).and_modify(|n| *n += 1).or_insert(1);
-            page.set(
-                &toml_string(format_args!(
-                    "host.{}.dhcp_server.scopes.{n}.lease",
-                    self.machines[&server].id
-                )),
-                toml_string(HOUR.to_exact_string()),
-            );
+            let path = format!("host.{}.dhcp_server.scopes.{n}.lease", self.machines[&server].id);
+            page.duration(&toml_string(path), HOUR);
         }
     }
 
     fn manual_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
-        let typed = self.machines.iter().filter(|(_, it)| it.has_manual_wins_servers());
-        let hosts = self.host_texts(typed.map(|it| *it.0)).map(|it| {
+        let manual = self.machines.iter().filter(|(_, it)| it.has_manual_wins_servers());
+        let hosts = self.host_texts(manual.map(|it| *it.0)).map(|it| {
             step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = {servers} }}"))
         });
         let zones = self.zones.iter().filter(|(_, it)| it.wins.is_some());
-        zones
-            .filter_map(|(name, _)| self.zone_step(at, name, &format!("wins = {servers}")))
-            .chain(hosts)
-            .collect()
+        let change = format!("wins = {servers}");
+        zones.filter_map(|(name, _)| self.zone_step(at, name, &change)).chain(hosts).collect()
     }
 
     fn zone_step(&self, at: SimDuration, zone: &str, change: &str) -> Option<String> {
-        let server = self.reference(self.dns_servers.first()?);
-        Some(step(
-            at,
-            format_args!(
-                "set_zone = {{ server = {server}, zone = {}, {change} }}",
-                toml_string(zone)
-            ),
-        ))
+        let (server, zone) = (self.reference(self.dns_servers.first()?), toml_string(zone));
+        Some(step(at, format_args!("set_zone = {{ server = {server}, zone = {zone}, {change} }}")))
     }
 
     /// Returns plan steps that add DNS records for the names that clients look up.
@@ -282,27 +215,16 @@ impl ImportedNetwork {
     /// supports it. Otherwise it is added to each zone that lacks it.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = BTreeMap::new();
-        for name in self
-            .demands
-            .iter()
-            .flat_map(|it| &it.names)
-            .filter(|it| is_host_name(it) && fits_microsoft_dns(it.base()))
-        {
-            let address = self.holder_of(*name);
-            wanted.extend(
-                address.map(|it| (String::from_utf8_lossy(name.base()).to_lowercase(), it)),
-            );
+        let names = self.demands.iter().flat_map(|it| &it.names);
+        for name in names.filter(|it| is_host_name(it) && fits_microsoft_dns(it.base())) {
+            let label = String::from_utf8_lossy(name.base()).to_lowercase();
+            wanted.extend(self.holder_of(*name).map(|address| (label, address)));
         }
         let mut steps = Vec::new();
-        for (label, address) in
-            wanted.iter().filter(|(label, _)| !self.global_names.contains_key(*label))
-        {
-            let mut lacking = Vec::from_iter(
-                self.zones
-                    .iter()
-                    .filter(|(_, it)| !it.records.contains_key(label))
-                    .map(|it| it.0.as_str()),
-            );
+        wanted.retain(|label, _| !self.global_names.contains_key(label));
+        for (label, address) in &wanted {
+            let lacking = self.zones.iter().filter(|(_, it)| !it.records.contains_key(label));
+            let mut lacking = Vec::from_iter(lacking.map(|(name, _)| name.as_str()));
             if !lacking.is_empty() && self.can_have_global_names() {
                 lacking = vec!["GlobalNames"];
             }

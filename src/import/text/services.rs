@@ -21,39 +21,31 @@ const PARTNER_ONLY_SETTINGS: [&str; 2] = ["pull_retries", "persistent_associatio
 
 impl ImportedNetwork {
     pub(super) fn write_wins(&self, address: Ipv4Addr, page: &mut TomlWriter) {
-        let (Some(server), machine) = (self.servers.get(&address), &self.machines[&address]) else {
-            return;
-        };
+        let Some(server) = self.servers.get(&address) else { return };
+        let machine = &self.machines[&address];
         page.line(format_args!("[host.{}.wins]", machine.id));
         page.mark_guessed(machine.guess("wins"));
         if server.is_silent {
-            page.set("starts_after", toml_string(FOREVER.to_exact_string()));
+            page.duration("starts_after", FOREVER);
             page.mark_guessed(Some("it is dead, for it was asked and never answered"));
         }
         let is_plain = |other: &Ipv4Addr| {
-            [&server.pull_from, &server.push_to]
-                .iter()
-                .all(|it| it.get(other).is_some_and(BTreeMap::is_empty))
+            let both = [&server.pull_from, &server.push_to];
+            both.iter().all(|it| it.get(other).is_some_and(BTreeMap::is_empty))
         };
-        page.list(
-            "partners",
-            server.pull_from.keys().filter(|it| is_plain(it)).map(|it| self.reference(it)),
-        );
+        let plain = server.pull_from.keys().filter(|it| is_plain(it));
+        page.list("partners", plain.map(|it| self.reference(it)));
         for (key, all) in [("pull_from", &server.pull_from), ("push_to", &server.push_to)] {
-            page.list(
-                key,
-                all.iter().filter(|(it, _)| !is_plain(it)).map(|(it, how)| self.partner(it, how)),
-            );
+            let special = all.iter().filter(|(it, _)| !is_plain(it));
+            page.list(key, special.map(|(it, how)| self.partner(it, how)));
         }
         page.mark_guessed(machine.guess("partners"));
         let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
         page.list("persona_non_grata", server.persona_non_grata.iter().map(toml_string));
-        for (key, (_, value)) in server
-            .settings
-            .iter()
-            .filter(|(key, _)| !(is_alone && PARTNER_ONLY_SETTINGS.contains(key)))
-        {
-            page.set(key, value);
+        for (key, (_, value)) in &server.settings {
+            if !(is_alone && PARTNER_ONLY_SETTINGS.contains(key)) {
+                page.set(key, value);
+            }
         }
         if server.settings.is_empty() {
             page.comment("guessed: the usual timers");
@@ -64,21 +56,13 @@ impl ImportedNetwork {
     fn partner(&self, address: &Ipv4Addr, how: &PartnerSettings) -> String {
         let setting = |(key, value): (&&str, &SettingValue)| match (*key, value) {
             ("at", SettingValue::Time(time)) => {
-                let seconds = time.secs();
-                format!(
-                    ", at = \"{:02}:{:02}:{:02}\"",
-                    seconds / 3600 % 24,
-                    seconds / 60 % 60,
-                    seconds % 60
-                )
+                let (minutes, seconds) = (time.secs() / 60, time.secs() % 60);
+                format!(", at = \"{:02}:{:02}:{seconds:02}\"", minutes / 60 % 24, minutes % 60)
             }
             _ => format!(", {key} = {value}"),
         };
-        format!(
-            "{{ host = {}{} }}",
-            self.reference(address),
-            String::from_iter(how.iter().map(setting))
-        )
+        let settings = String::from_iter(how.iter().map(setting));
+        format!("{{ host = {}{settings} }}", self.reference(address))
     }
 
     pub(super) fn write_scopes(&self, page: &mut TomlWriter) {
@@ -92,47 +76,29 @@ impl ImportedNetwork {
     }
 
     fn write_scope(&self, subnet: &ImportedSubnet, scope: &ScopeFact, page: &mut TomlWriter) {
-        let leased = Vec::from_iter(
-            self.machines_on(subnet.prefix)
-                .filter(|(_, it)| it.is_leased())
-                .map(|(address, _)| *address),
-        );
+        let leased = self.machines_on(subnet.prefix).filter(|(_, it)| it.is_leased());
+        let leased = Vec::from_iter(leased.map(|(address, _)| *address));
         let ends = [subnet.prefix.network(), subnet.prefix.broadcast()].map(|it| (it, it));
-        let mut pool = merge_ranges(
-            subtract_ranges(&scope.ranges, &ends)
-                .into_iter()
-                .chain(leased.iter().map(|&it| (it, it))),
-        );
+        let ranges = subtract_ranges(&scope.ranges, &ends).into_iter();
+        let mut pool = merge_ranges(ranges.chain(leased.iter().map(|&it| (it, it))));
         if pool.is_empty() {
             pool = subtract_ranges(&[(ends[0].0, ends[1].0)], &ends);
         }
         let (whole, options) = ((pool[0].0, pool[pool.len() - 1].1), &scope.options);
-        page.set("subnet", toml_string(&subnet.id));
+        page.string("subnet", &subnet.id);
         page.set("range", range_text(whole));
         page.mark_guessed(scope.ranges.is_empty().then_some(""));
         page.list("exclude", subtract_ranges(&[whole], &pool).into_iter().map(range_text));
-        options
-            .lease
-            .iter()
-            .filter(|it| !it.is_zero())
-            .for_each(|it| page.set("lease", toml_string(FOREVER.min(*it).to_exact_string())));
+        page.optional("lease", options.lease.filter(|it| !it.is_zero()).map(bounded));
         page.list("wins", options.wins.iter().flatten().map(|it| self.reference(it)));
-        options
-            .node_type
-            .iter()
-            .for_each(|it| page.set("node_type", toml_string(format_args!("{it:?}"))));
-        options
-            .netbios_scope
-            .iter()
-            .for_each(|it| page.set("netbios_scope", toml_string(it.text())));
+        page.optional("node_type", options.node_type.map(|it| format!("{it:?}")));
+        page.optional("netbios_scope", options.netbios_scope.as_ref().map(|it| it.text()));
         options.netbios.iter().for_each(|it| page.set("netbios", it));
         page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
-        options.domain.iter().for_each(|it| page.set("domain", toml_string(it)));
+        page.optional("domain", options.domain.as_ref());
         for template in templates(self, leased) {
-            page.list(
-                &format!("reserve.{}", quoted_key(&template.text)),
-                address_texts(&template.hosts),
-            );
+            let key = format!("reserve.{}", quoted_key(&template.text));
+            page.list(&key, address_texts(&template.hosts));
         }
     }
 
@@ -149,32 +115,30 @@ impl ImportedNetwork {
         write_records("global_names", &self.global_names, page);
         for (name, zone) in &self.zones {
             page.line(format_args!("\n[[{}.zones]]", path(home)));
-            page.set("name", toml_string(name));
-            page.set(
-                "dynamic_update",
-                "false  # true, if hosts that are missing below do register",
+            page.string("name", name);
+            page.line(
+                "dynamic_update = false  # true, if hosts that are missing below do register",
             );
             if let Some(wins) = &zone.wins {
                 page.set("wins", self.references(&wins.servers));
-                for (key, time) in [
-                    ("wins_timeout", wins.timeout.filter(|it| !it.is_zero())),
-                    ("wins_cache", wins.cache),
-                ] {
-                    time.iter().for_each(|it| {
-                        page.set(key, toml_string(FOREVER.min(*it).to_exact_string()))
-                    });
-                }
+                page.optional("wins_timeout", wins.timeout.filter(|it| !it.is_zero()).map(bounded));
+                page.optional("wins_cache", wins.cache.map(bounded));
             }
             write_records("records", &zone.records, page);
         }
     }
 }
 
+/// Formats `time`, limited to [`FOREVER`].
+fn bounded(time: SimDuration) -> String {
+    FOREVER.min(time).to_exact_string()
+}
+
 fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut TomlWriter) {
     for (name, (_, data)) in records {
         let key = format!("{key}.{}", quoted_key(name));
         match data.first().filter(|_| data.len() == 1) {
-            Some(one) => page.set(&key, toml_string(one)),
+            Some(one) => page.string(&key, one),
             None => page.list(&key, data.iter().map(toml_string)),
         }
     }
@@ -198,17 +162,14 @@ fn statics(records: &[RecordFact], page: CodePage) -> Vec<String> {
             NameKind::Multihomed => ", kind = \"multihomed\"",
         });
         rest.extend((!scope.is_none()).then(|| format!(", scope = {}", toml_string(scope.text()))));
-        rest.extend(
-            (*kind != NameKind::Group).then(|| {
-                format!(", addresses = {}", toml_array(addresses.iter().map(toml_string)))
-            }),
-        );
+        if *kind != NameKind::Group {
+            rest += &format!(", addresses = {}", toml_array(addresses.iter().map(toml_string)));
+        }
         let is_whole = *kind != NameKind::Group
             && same.iter().map(|it| it.name.suffix()).eq(Suffix::OF_COMPUTER);
-        let names = if is_whole {
-            vec![toml_string(name.text_in(page))]
-        } else {
-            same.iter().map(|it| name_text(&it.name, page)).collect()
+        let names = match is_whole {
+            true => vec![toml_string(name.text_in(page))],
+            false => same.iter().map(|it| name_text(&it.name, page)).collect(),
         };
         all.extend(names.iter().map(|name| format!("{{ name = {name}{rest} }}")));
     }

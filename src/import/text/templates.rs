@@ -29,11 +29,8 @@ pub(super) fn templates(
             id.split_at(id.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1));
         let (stem, digits) =
             head.split_at(head.trim_end_matches(|c: char| c.is_ascii_digit()).len());
-        by_stem.entry((stem, tail, digits.is_empty())).or_default().push((
-            digits.len(),
-            digits,
-            address,
-        ));
+        let members = by_stem.entry((stem, tail, digits.is_empty())).or_default();
+        members.push((digits.len(), digits, address));
     }
     let (mut all, mut singles) = (Vec::new(), Vec::new());
     for ((stem, tail, _), mut members) in by_stem {
@@ -44,20 +41,18 @@ pub(super) fn templates(
         }
         members.sort_unstable();
         let runs = members.chunk_by(|a, b| follows(a.1, b.1)).map(|run| HostTemplate {
-            text: if let [first, .., last] = run {
-                format!("{}..{}", first.1, last.1)
-            } else {
-                run[0].1.into()
+            text: match run {
+                [first, .., last] => format!("{}..{}", first.1, last.1),
+                _ => run[0].1.into(),
             },
             hosts: run.iter().map(|it| it.2).collect(),
         });
         all.extend(braced(stem, runs, tail));
     }
-    all.extend(if singles.len() > SINGLES_MAX {
-        braced("", singles.into_iter(), "")
-    } else {
-        singles
-    });
+    if singles.len() > SINGLES_MAX {
+        singles = braced("", singles.into_iter(), "");
+    }
+    all.extend(singles);
     all
 }
 
@@ -78,11 +73,8 @@ fn braced(stem: &str, parts: impl Iterator<Item = HostTemplate>, tail: &str) -> 
         }
     }
     for HostTemplate { text, hosts } in &mut all {
-        *text = if hosts.len() == 1 {
-            format!("{stem}{text}{tail}")
-        } else {
-            format!("{stem}{{{text}}}{tail}")
-        };
+        let (open, close) = if hosts.len() == 1 { ("", "") } else { ("{", "}") };
+        *text = format!("{stem}{open}{text}{close}{tail}");
     }
     all
 }

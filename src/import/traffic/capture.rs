@@ -15,8 +15,7 @@ use pcap_file::pcapng::blocks::{
 };
 use pcap_file::{DataLink, Endianness, PcapError, TsResolution};
 use std::collections::BTreeMap;
-use std::io;
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use thiserror::Error;
 use winstorm_base::WallTime;
 use winstorm_wire::SniffedPacket;
@@ -67,10 +66,8 @@ pub struct CaptureSummary {
 
 /// Returns `true` if `start` is the beginning of a pcap or pcapng file.
 pub fn has_capture_magic(start: &[u8]) -> bool {
-    let is_it = |magic: &u32| {
-        start.starts_with(&magic.to_le_bytes()) || start.starts_with(&magic.to_be_bytes())
-    };
-    start.starts_with(PCAPNG_MAGIC) || PCAP_MAGICS.iter().any(is_it)
+    let mut magics = PCAP_MAGICS.iter().flat_map(|it| [it.to_le_bytes(), it.to_be_bytes()]);
+    start.starts_with(PCAPNG_MAGIC) || magics.any(|magic| start.starts_with(&magic))
 }
 
 /// Calls `each` for every UDP datagram and TCP segment of a capture, in file order.
@@ -181,18 +178,18 @@ struct SniffedInterface {
 
 impl SniffedInterface {
     fn new(block: &InterfaceDescriptionBlock<'_>) -> SniffedInterface {
-        let (mut ticks_a_second, mut offset_s) = (1_000_000, 0);
+        let (mut ticks_per_second, mut offset_s) = (1_000_000, 0);
         for option in &block.options {
             match *option {
                 InterfaceDescriptionOption::IfTsResol(power) => {
                     let base: u128 = if power & 0x80 == 0 { 10 } else { 2 };
-                    ticks_a_second = base.saturating_pow((power & 0x7F).into());
+                    ticks_per_second = base.saturating_pow((power & 0x7F).into());
                 }
                 InterfaceDescriptionOption::IfTsOffset(offset) => offset_s = offset.cast_signed(),
                 _ => {}
             }
         }
-        SniffedInterface { link: block.linktype, ticks_per_second: ticks_a_second, offset_s }
+        SniffedInterface { link: block.linktype, ticks_per_second, offset_s }
     }
 
     fn time(&self, ticks: u64) -> WallTime {

@@ -10,13 +10,12 @@ use super::seen::{SeenFile, SeenTraffic};
 use super::tables::{SeenTables, TableBound};
 use super::{dns_evidence, leases, noise};
 use std::io::Read;
-use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, WallTime};
 use winstorm_browser::wire::datagram;
 use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
 use winstorm_netbios::wire::replication;
-use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, name_service};
+use winstorm_wire::{SniffedPacket, Suffix, name_service};
 
 /// The UDP ports that are analyzed. A packet is classified by the first port in the list that it
 /// uses.
@@ -120,9 +119,8 @@ impl TrafficDigest {
             reached = reached.max(last);
         }
         if self.replication.has_lost {
-            seen.notes.push(
-                "parts of replication (TCP 42) are missing or damaged: so may records be".into(),
-            );
+            let note = "parts of replication (TCP 42) are missing or damaged: so may records be";
+            seen.notes.push(note.into());
         }
         seen.notes.extend(self.tables.full.0.iter().map(|TableBound(what, most)| {
             let most = grouped(*most as u64);
@@ -136,11 +134,8 @@ impl TrafficDigest {
     }
 
     fn advance_time(&mut self, time: WallTime) {
-        if self
-            .reading
-            .stretch
-            .is_some_and(|(first, last)| apart(time.clamp(first, last), time) > JUMP_MIN)
-        {
+        let is_jump = |(first, last)| apart(time.clamp(first, last), time) > JUMP_MIN;
+        if self.reading.stretch.is_some_and(is_jump) {
             self.reading.jumps += 1;
             self.end_stretch();
         }
@@ -158,38 +153,29 @@ impl CurrentFile {
     fn notes(&self, end: &CaptureSummary) -> Vec<String> {
         let mut notes = Vec::new();
         let mut unread = |count, why: &str| {
-            notes.extend(
-                (count > 0).then(|| format!("{} not read: {why}", pluralize(count, "packet"))),
-            )
+            if count > 0 {
+                notes.push(format!("{} not read: {why}", pluralize(count, "packet")));
+            }
         };
         unread(self.cut, "cut short; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
-        unread(
-            self.damaged,
-            &format!("malformed; the first is number {}", self.first_damaged.unwrap_or(0)),
-        );
-        for (why, &count) in &end.skipped {
-            match why {
-                FrameSkipReason::Link(kind) => {
-                    unread(count, &format!("link type {kind}; capture on Ethernet"))
-                }
-                FrameSkipReason::Headless => unread(count, "headers cut short or damaged"),
-                FrameSkipReason::Fragment => unread(count, "IP fragments"),
-                FrameSkipReason::OtherDns => {
-                    unread(count, "DNS over IPv6 or TCP, which may know more names")
-                }
-            }
+        let first = self.first_damaged.unwrap_or(0);
+        unread(self.damaged, &format!("malformed; the first is number {first}"));
+        for (reason, &count) in &end.skipped {
+            let why = match reason {
+                FrameSkipReason::Link(kind) => &format!("link type {kind}; capture on Ethernet"),
+                FrameSkipReason::Headless => "headers cut short or damaged",
+                FrameSkipReason::Fragment => "IP fragments",
+                FrameSkipReason::OtherDns => "DNS over IPv6 or TCP, which may know more names",
+            };
+            unread(count, why);
         }
         if end.is_broken {
-            notes.push(format!(
-                "cut off or damaged after {}; what stands before counts",
-                pluralize(end.packets, "packet")
-            ));
+            let packets = pluralize(end.packets, "packet");
+            notes.push(format!("cut off or damaged after {packets}; what stands before counts"));
         }
         if self.jumps > 0 {
-            notes.push(format!(
-                "{} of the clock by more than a week, not counted as time",
-                pluralize(self.jumps, "jump")
-            ));
+            let jumps = pluralize(self.jumps, "jump");
+            notes.push(format!("{jumps} of the clock by more than a week, not counted as time"));
         }
         if self.file.name_packets == 0 {
             notes.push("no packet of UDP port 137 was read: it does not show who asks WINS".into());
@@ -198,35 +184,23 @@ impl CurrentFile {
     }
 }
 
-impl SeenTraffic {
-    /// Returns each IP address that was used by two different computers, with the names of both.
-    /// The computers count as different only if they were seen in different capture files, on
-    /// different VLANs, or with different network cards.
-    pub(crate) fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
-        let shared = self.hosts.iter().filter_map(|(&address, host)| {
-            let mut computers = host.names.iter().filter(|(name, seen)| {
-                name.suffix() == Suffix::WORKSTATION
-                    && !seen.is_group
-                    && !seen.is_given_up
-                    && seen.address == address
-            });
-            let (one, first) = computers.next()?;
-            let (other, _) = computers.find(|(_, seen)| seen.origin != first.origin)?;
-            Some((address, [*one, *other]))
-        });
-        shared.collect()
-    }
-}
-
+/// Returns a note on the IP addresses that two different computers used, if there are any.
+///
+/// The computers count as different only if they were seen in different capture files, on different
+/// VLANs, or with different network cards.
 fn shared_note(seen: &SeenTraffic) -> Option<String> {
-    let shared = seen.shared_addresses();
-    let each =
-        shared.iter().map(|(address, [a, b])| format!("{address} ({} and {})", a.text(), b.text()));
-    (!shared.is_empty()).then(|| {
-        format!(
-            "two machines with one address count as one: {}; a lease changed hands, or two \
-             subnets have the same addresses: then take their captures one by one",
-            abbreviate_list(each)
-        )
-    })
+    let shared = seen.hosts.iter().filter_map(|(&address, host)| {
+        let mut computers = host.names.iter().filter(|(name, it)| {
+            let is_held = !it.is_group && !it.is_given_up && it.address == address;
+            is_held && name.suffix() == Suffix::WORKSTATION
+        });
+        let (one, first) = computers.next()?;
+        let (other, _) = computers.find(|(_, it)| it.origin != first.origin)?;
+        Some(format!("{address} ({} and {})", one.text(), other.text()))
+    });
+    let shared = Some(abbreviate_list(shared)).filter(|list| !list.is_empty())?;
+    Some(format!(
+        "two machines with one address count as one: {shared}; a lease changed hands, or two \
+         subnets have the same addresses: then take their captures one by one"
+    ))
 }

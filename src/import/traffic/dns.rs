@@ -77,11 +77,10 @@ impl DnsListener {
     ) -> Option<()> {
         let message = Message::from_vec(&packet.payload).ok()?;
         let (head, from) = (message.metadata, *packet.from.ip());
-        let mut asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
+        let asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
         match (head.op_code, head.message_type) {
-            (OpCode::Update, MessageType::Query) => {
-                tables.host(from).into_iter().for_each(|host| host.updates_dns = true)
-            }
+            // The sender of a dynamic update is a host of the network.
+            (OpCode::Update, MessageType::Query) => _ = tables.host(from),
             (OpCode::Query, MessageType::Query) => {
                 if packet.to.port() == DNS_PORT && head.recursion_desired {
                     tables.list(from, |host| &mut host.dns_servers, *packet.to.ip());
@@ -96,10 +95,9 @@ impl DnsListener {
                     }
                 }
             }
-            (OpCode::Query, _) => asked
-                .next()
-                .into_iter()
-                .for_each(|query| self.answer(packet, &query.name, &message, tables)),
+            (OpCode::Query, _) => {
+                asked.take(1).for_each(|it| self.answer(packet, &it.name, &message, tables))
+            }
             _ => {}
         }
         Some(())
@@ -174,7 +172,7 @@ impl DnsListener {
         tables: &mut SeenTables,
     ) -> Option<&mut FullQuestion> {
         let (name, time) = (text_of(name), packet.time);
-        let way = if packet.has_port(DNS_PORT) {
+        let protocol = if packet.has_port(DNS_PORT) {
             QueryProtocol::Dns(hash_bytes(name.as_bytes()) as u32)
         } else if packet.has_port(LLMNR_PORT) {
             QueryProtocol::Llmnr
@@ -186,7 +184,7 @@ impl DnsListener {
         let new =
             || FullQuestion { name: name.as_str().into(), first: time, ..FullQuestion::default() };
         let question =
-            tables.full.row(DNS_QUESTIONS, &mut self.questions, (client, short, way), new)?;
+            tables.full.row(DNS_QUESTIONS, &mut self.questions, (client, short, protocol), new)?;
         (question.first, question.last) = (question.first.min(time), question.last.max(time));
         question.is_near_short = question.is_near_short
             || self.short_names.has(name_key(client, short), time, TOGETHER_WITHIN);
@@ -216,10 +214,8 @@ impl FullQuestion {
     /// Returns `true` if an address in the answer appears to be in the client's own network: the
     /// address is private or has the same first octet as `client`.
     pub(super) fn is_local(&self, client: Ipv4Addr) -> bool {
-        self.answers
-            .addresses
-            .iter()
-            .any(|address| address.is_private() || address.octets()[0] == client.octets()[0])
+        let mut addresses = self.answers.addresses.iter();
+        addresses.any(|it| it.is_private() || it.octets()[0] == client.octets()[0])
     }
 }
 

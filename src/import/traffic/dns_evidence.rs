@@ -16,15 +16,15 @@ const SEARCHED: [&[u8]; 2] = [b"WPAD", b"ISATAP"];
 
 pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
     let mut of_dns = Vec::new();
-    for (&(client, short, way), full) in questions {
-        match way {
+    for (&(client, short, protocol), full) in questions {
+        match protocol {
             QueryProtocol::Dns(_) => of_dns.push((client, short, full)),
             QueryProtocol::Llmnr => {
                 each_short(tables, client, short, |it| it.llmnr = full.answers.clone())
             }
             QueryProtocol::Mdns => each_short(tables, client, short, |it| {
-                let reported = questions.get(&(ANY_CLIENT, short, way)).unwrap_or(full);
-                it.mdns = SeenAnswers { asked: full.answers.asked, ..reported.answers.clone() };
+                let multicast = questions.get(&(ANY_CLIENT, short, protocol)).unwrap_or(full);
+                it.mdns = SeenAnswers { asked: full.answers.asked, ..multicast.answers.clone() };
             }),
         }
     }
@@ -32,10 +32,8 @@ pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &
     of_dns.retain(|&(client, short, full)| {
         let mut is_ours = !full.answers.is_found() || full.is_local(client);
         each_short(tables, client, short, |it| is_ours |= agrees(it, full));
-        if is_ours
-            && (full.is_near_short || SEARCHED.contains(&short.base()))
-            && !full.suffix().is_empty()
-        {
+        let is_searched = full.is_near_short || SEARCHED.contains(&short.base());
+        if is_ours && is_searched && !full.suffix().is_empty() {
             tables.list(client, |host| &mut host.dns_suffixes, full.suffix().into());
         }
         is_ours || appends(tables, client, full) == Some(true)
@@ -95,11 +93,8 @@ fn each_short(
     mut change: impl FnMut(&mut SeenQuestion),
 ) {
     for name in [short, short.with_suffix(Suffix::SERVER)] {
-        tables
-            .seen
-            .questions
-            .get_mut(&(client, name))
-            .into_iter()
-            .for_each(|question| change(question));
+        if let Some(question) = tables.seen.questions.get_mut(&(client, name)) {
+            change(question);
+        }
     }
 }

@@ -24,10 +24,8 @@ pub(super) fn receive(packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Op
 }
 
 fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
-    let address = [message.yours, message.client]
-        .into_iter()
-        .chain(message.requested())
-        .find(|it| is_host_address(*it))?;
+    let mut addresses = [message.yours, message.client].into_iter().chain(message.requested());
+    let address = addresses.find(|it| is_host_address(*it))?;
     match message.kind {
         MessageType::Request | MessageType::Inform => {
             let host = tables.host(address)?;
@@ -36,16 +34,14 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
                 text(&message.options, OptionCode::ClassIdentifier).or(host.dhcp_vendor.take());
         }
         MessageType::Ack => {
-            let (kept, reported) = (&mut tables.host(address)?.lease, lease(message));
-            let domain = reported.domain.clone();
+            let (kept, new) = (&mut tables.host(address)?.lease, lease(message));
+            let domain = new.domain.clone();
             match kept {
                 // A reply to DHCPINFORM holds only the requested options, so it supplements the
                 // lease.
-                Some(_) if reported.lease_time.is_none() && reported.wins_servers.is_empty() => {}
-                Some(kept) if reported.lease_time.is_none() => {
-                    kept.wins_servers = reported.wins_servers
-                }
-                _ => *kept = Some(Box::new(reported)),
+                Some(_) if new.lease_time.is_none() && new.wins_servers.is_empty() => {}
+                Some(kept) if new.lease_time.is_none() => kept.wins_servers = new.wins_servers,
+                _ => *kept = Some(Box::new(new)),
             }
             tables.list(address, |host| &mut host.dns_suffixes, domain?);
         }
@@ -60,20 +56,18 @@ fn lease(message: &DhcpMessage) -> SeenLease {
         options.addresses(code).filter(|it| is_host_address(*it)).take(SERVERS_MAX).collect()
     };
     let vendor = options.get(OptionCode::VendorExtensions).unwrap_or_default();
+    let seconds = options.number(OptionCode::AddressLeaseTime);
+    let domain = text(options, OptionCode::DomainName);
+    let node_type = options.byte(OptionCode::NetBiosNodeType);
     SeenLease {
         server: message.server(),
         mask: options.address(OptionCode::SubnetMask),
         router: options.addresses(OptionCode::Router).next(),
-        lease_time: options
-            .number(OptionCode::AddressLeaseTime)
-            .map(|s| SimDuration::from_secs(s.into())),
+        lease_time: seconds.map(|s| SimDuration::from_secs(s.into())),
         dns_servers: servers(OptionCode::DomainNameServer),
-        domain: text(options, OptionCode::DomainName)
-            .map(|name| name.trim_end_matches('.').to_lowercase()),
+        domain: domain.map(|name| name.trim_end_matches('.').to_lowercase()),
         wins_servers: servers(OptionCode::NetBiosNameServers),
-        node_type: options
-            .byte(OptionCode::NetBiosNodeType)
-            .and_then(|it| NodeType::from_number(it.into())),
+        node_type: node_type.and_then(|it| NodeType::from_number(it.into())),
         netbios_off: vendor.windows(NETBIOS_OFF.len()).any(|part| part == NETBIOS_OFF),
     }
 }

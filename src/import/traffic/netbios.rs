@@ -52,15 +52,10 @@ impl NameListener {
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let text = NamePacket::decode(&packet.payload).ok()?;
-        let Some((&name, _)) = text.name() else { return Some(()) };
-        let message = NameMessage {
-            packet,
-            decoded: text,
-            name,
-            from: *packet.from.ip(),
-            to: *packet.to.ip(),
-        };
+        let decoded = NamePacket::decode(&packet.payload).ok()?;
+        let Some((&name, _)) = decoded.name() else { return Some(()) };
+        let (from, to) = (*packet.from.ip(), *packet.to.ip());
+        let message = NameMessage { packet, decoded, name, from, to };
         match (message.decoded.flags.is_response(), message.decoded.opcode()) {
             (_, Opcode::Unknown(_)) => return None,
             (false, Opcode::Query) => self.query(&message, dns, tables),
@@ -77,18 +72,19 @@ impl NameListener {
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let NameMessage { packet, decoded: ref text, name, from, to } = *message;
+        let NameMessage { packet, ref decoded, name, from, to } = *message;
         let is_broadcast = message.is_broadcast();
         let is_for_dns = !is_broadcast
             && (packet.from.port() == DNS_PORT || dns.has_pending_query(from, name, packet.time));
         let asks = is_broadcast
             || is_for_dns
-            || (text.flags.recursion_desired() && !message.is_to_client(tables));
-        if text.question.as_ref()?.rr_type != TYPE_NB || !asks {
+            || (decoded.flags.recursion_desired() && !message.is_to_client(tables));
+        if decoded.question.as_ref()?.rr_type != TYPE_NB || !asks {
             return None;
         }
         count_request(message, tables);
-        let key = query_key(packet.from, if is_broadcast { BROADCAST } else { to }, text.id, name);
+        let key =
+            query_key(packet.from, if is_broadcast { BROADCAST } else { to }, decoded.id, name);
         let is_repeated = self.queries.has(key, packet.time, SAME_LOOKUP_WITHIN);
         self.queries.mark(key, packet.time);
         if !is_repeated {
@@ -107,14 +103,14 @@ impl NameListener {
             self.queries.mark(beginning, packet.time);
         }
         question.is_for_dns |= is_for_dns;
-        let way = if is_broadcast { &mut question.broadcast } else { &mut question.wins };
-        way.asked = way.asked.saturating_add(1);
+        let answers = if is_broadcast { &mut question.broadcast } else { &mut question.wins };
+        answers.asked = answers.asked.saturating_add(1);
         Some(())
     }
 
     fn answer(&self, message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-        let NameMessage { packet, decoded: ref text, name, from, to } = *message;
-        let record = text.answer.as_ref()?;
+        let NameMessage { packet, ref decoded, name, from, to } = *message;
+        let record = decoded.answer.as_ref()?;
         if record.rr_type == TYPE_NBSTAT {
             for listed in record.node_status()?.names() {
                 tables.name(packet, listed.name, listed.flags.is_group())?;
@@ -122,13 +118,17 @@ impl NameListener {
             }
             return Some(());
         }
-        let is_positive = text.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
+        let is_positive = decoded.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
         let addresses = record.entries().filter(|_| is_positive).map(|entry| entry.address);
         let is_own = addresses.clone().any(|address| address == from);
         let was_asked = |whom| {
-            self.queries.has(query_key(packet.to, whom, text.id, name), packet.time, ANSWER_WITHIN)
+            self.queries.has(
+                query_key(packet.to, whom, decoded.id, name),
+                packet.time,
+                ANSWER_WITHIN,
+            )
         };
-        let as_server = text.flags == text.flags.with_recursion_available(true);
+        let as_server = decoded.flags == decoded.flags.with_recursion_available(true);
         let is_of_wins = match (was_asked(from), was_asked(BROADCAST)) {
             (true, true) => as_server,
             (true, false) => true,
@@ -153,9 +153,10 @@ impl NameListener {
         let question = tables.question(bound, (to, name), packet.time)?;
         question.times = question.times.max(1);
         question.is_for_dns |= packet.to.port() == DNS_PORT;
-        let way = if is_of_wins { &mut question.wins } else { &mut question.broadcast };
-        way.asked = way.asked.max(1);
-        (is_positive || text.flags.rcode() == Rcode::NameError).then(|| way.answer(from, addresses))
+        let answers = if is_of_wins { &mut question.wins } else { &mut question.broadcast };
+        answers.asked = answers.asked.max(1);
+        (is_positive || decoded.flags.rcode() == Rcode::NameError)
+            .then(|| answers.answer(from, addresses))
     }
 }
 
@@ -222,20 +223,16 @@ fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
 
 fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.decoded.flags.rcode());
-    if let (Rcode::Active | Rcode::Conflict, Some(name)) =
-        (rcode, client.names.get_mut(&message.name))
-    {
-        name.is_given_up = true;
+    if let Some(name) = client.names.get_mut(&message.name) {
+        name.is_given_up |= matches!(rcode, Rcode::Active | Rcode::Conflict);
     }
     if !client.wins_servers.contains(&message.from) {
         return None;
     }
     let (server, ttl) = (tables.server(message.from)?, message.decoded.answer.as_ref()?.ttl);
     server.answers += 1;
-    if rcode == Rcode::Ok
-        && ttl > 0
-        && !matches!(message.decoded.opcode(), Opcode::Wack | Opcode::Release)
-    {
+    let grants_ttl = !matches!(message.decoded.opcode(), Opcode::Wack | Opcode::Release);
+    if rcode == Rcode::Ok && ttl > 0 && grants_ttl {
         // Keep the maximum, because burst handling grants shorter lifetimes.
         server.renewal_interval =
             server.renewal_interval.max(Some(SimDuration::from_secs(ttl.into())));
@@ -256,15 +253,13 @@ pub(super) fn receive_datagram(packet: &SniffedPacket<'_>, tables: &mut SeenTabl
     if packet.is_link_broadcast && is_host_address(*packet.to.ip()) {
         host.broadcast_address = Some(*packet.to.ip());
     }
-    if let Some((
-        group,
-        BrowseFrame::HostAnnouncement(text) | BrowseFrame::LocalMasterAnnouncement(text),
-    )) = peek_frame(&packet.payload)
-        && text.server_type.0 != 0
+    if let Some((group, frame)) = peek_frame(&packet.payload)
+        && let BrowseFrame::HostAnnouncement(it) | BrowseFrame::LocalMasterAnnouncement(it) = frame
+        && it.server_type.0 != 0
     {
         host.announced =
-            Some(SeenAnnouncement { os_version: text.os_version, server_type: text.server_type });
-        tables.name(packet, text.name.name(Suffix::SERVER), false);
+            Some(SeenAnnouncement { os_version: it.os_version, server_type: it.server_type });
+        tables.name(packet, it.name.name(Suffix::SERVER), false);
         tables.name(packet, group.with_suffix(Suffix::WORKSTATION), true);
     }
     Some(())

@@ -69,9 +69,8 @@ pub(super) fn mark(seen: &mut SeenTraffic) {
         question.noise = kinds.rule(name, question).or(is_own.then_some(NoiseRule::OwnName));
     }
     for key in probes(seen, &kinds) {
-        seen.questions
-            .entry(key)
-            .and_modify(|question| question.noise = Some(NoiseRule::RandomLetters));
+        let question = seen.questions.get_mut(&key).expect("every probe is a recorded query");
+        question.noise = Some(NoiseRule::RandomLetters);
     }
 }
 
@@ -81,10 +80,8 @@ impl NameKinds {
         for host in seen.hosts.values() {
             host.names.iter().for_each(|(name, seen)| kinds.add(*name, seen.is_group));
             kinds.computers.extend(host.dhcp_name.as_deref().map(short_name));
-            if host
-                .announced
-                .is_some_and(|it| it.server_type.intersects(ServerType::PDC | ServerType::BDC))
-            {
+            let controller = ServerType::PDC | ServerType::BDC;
+            if host.announced.is_some_and(|it| it.server_type.intersects(controller)) {
                 kinds.domains.extend(host.workgroup());
             }
         }
@@ -110,6 +107,7 @@ impl NameKinds {
         let plain = name.with_suffix(Suffix::WORKSTATION);
         let is_of_no_domain =
             name.suffix() == Suffix::DOMAIN_CONTROLLERS && !self.domains.contains(&plain);
+        let is_dotted = name.base().contains(&b'.') && is_host_name(&name);
         // A server that did not answer may still have known the domain.
         let is_open = question.wins.asked > 0 && !question.wins.denied;
         Some(match (name.base(), name.suffix()) {
@@ -130,13 +128,7 @@ impl NameKinds {
             (_, Suffix::DOMAIN_MASTER) if !is_open && !self.domains.contains(&plain) => {
                 NoiseRule::Browsing
             }
-            (base, _)
-                if base.contains(&b'.')
-                    && is_host_name(&name)
-                    && !self.computers.contains(&plain) =>
-            {
-                NoiseRule::Dotted
-            }
+            _ if is_dotted && !self.computers.contains(&plain) => NoiseRule::Dotted,
             _ if !is_of_no_domain => return None,
             (base, _) if self.computers.contains(&plain) || is_default_computer_name(base) => {
                 NoiseRule::ComputerAsDomain
@@ -166,26 +158,23 @@ fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)>
     let has_shape =
         |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);
     let (mut askers, mut maybe) = (BTreeMap::<_, u32>::new(), Vec::new());
-    for (&(client, name), question) in
-        seen.questions.iter().filter(|((_, name), _)| has_shape(name.base()))
-    {
+    for (&(client, name), question) in seen.questions.iter().filter(|it| has_shape(it.0.1.base())) {
         *askers.entry(name.with_suffix(Suffix::WORKSTATION)).or_default() +=
             u32::from(!question.is_for_dns);
         let is_brief = apart(question.first, question.last) <= PROBE_LASTS_MAX;
-        if name.suffix() == Suffix::WORKSTATION
-            && question.noise.is_none()
-            && !question.is_found()
-            && is_brief
-        {
+        let is_unexplained = question.noise.is_none() && !question.is_found();
+        if name.suffix() == Suffix::WORKSTATION && is_unexplained && is_brief {
             maybe.push((client, question.first, name));
         }
     }
     maybe.retain(|(.., name)| askers[name] <= 1 && !kinds.computers.contains(name));
     maybe.sort_unstable();
     let mut found = Vec::new();
-    for together in maybe.chunk_by_mut(|a, b| a.0 == b.0 && apart(a.1, b.1) <= PROBES_WITHIN) {
+    for together in maybe.chunk_by(|a, b| a.0 == b.0 && apart(a.1, b.1) <= PROBES_WITHIN) {
         // A real name queried at the same moment sorts last and is left out.
-        together.sort_by_key(|(.., name)| likeness_to_words(name));
+        let together = winstorm_base::sorted_by_key(together.iter().copied(), |(.., name)| {
+            likeness_to_words(name)
+        });
         let probes = &together[..together.len() / PROBES * PROBES];
         if probes.iter().map(|(.., name)| likeness_to_words(name)).sum::<i32>() < 0 {
             found.extend(probes.iter().map(|&(client, _, name)| (client, name)));

@@ -52,9 +52,8 @@ impl RecentKeys {
     }
 
     pub(super) fn has(&self, key: u64, time: WallTime, within: SimDuration) -> bool {
-        self.0[key as usize % self.0.len()]
-            .iter()
-            .any(|way| way.0 == key && apart(way.1, time) <= within)
+        let ways = &self.0[key as usize % self.0.len()];
+        ways.iter().any(|way| way.0 == key && apart(way.1, time) <= within)
     }
 }
 

@@ -165,11 +165,11 @@ impl ReplicationListener {
         match body {
             ReplicationBody::MapRequest => {
                 let partner = partner(tables, from, to)?;
-                partner.pulls += 1;
                 partner.pull_interval =
                     partner.last_pull.replace(stream.last).map(|last| apart(last, stream.last));
             }
-            ReplicationBody::Notification(_) => partner(tables, to, from)?.notifications += 1,
+            // A notification shows that its receiver pulls from its sender.
+            ReplicationBody::Notification(_) => _ = partner(tables, to, from),
             ReplicationBody::RecordsRequest(wanted) => {
                 let back = self.streams.entry((ends.1, ends.0)).or_default();
                 back.last = stream.last;
@@ -181,10 +181,8 @@ impl ReplicationListener {
                 partner(tables, to, from)?.records += records.len() as u64;
                 for record in records {
                     let owner = asked.or((!record.replica).then_some(from));
-                    self.keep(
-                        SeenRecord { file: stream.file, server: from, owner, record },
-                        tables,
-                    );
+                    let seen = SeenRecord { file: stream.file, server: from, owner, record };
+                    self.keep(seen, tables);
                 }
             }
             _ => {}

@@ -80,8 +80,6 @@ pub struct SeenHost {
     pub dns_servers: Vec<Ipv4Addr>,
     /// The DNS suffixes that the host appends to short names, in lower case.
     pub dns_suffixes: Vec<String>,
-    /// Whether the host sent a dynamic DNS update.
-    pub updates_dns: bool,
     /// Whether the host sent an LLMNR query.
     pub asks_llmnr: bool,
     /// The destination of the host's broadcasts, unless it is 255.255.255.255.
@@ -228,14 +226,10 @@ pub enum NoiseRule {
 /// The observations about replication in one direction.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct SeenPartner {
-    /// The number of owner-version map requests, one per scheduled pull.
-    pub pulls: u64,
     /// The time between the last two pulls.
     pub pull_interval: Option<SimDuration>,
     /// The time of the last pull.
     pub last_pull: Option<WallTime>,
-    /// The number of update notifications sent to the pulling server.
-    pub notifications: u64,
     /// The number of records sent to the pulling server.
     pub records: u64,
 }
@@ -252,6 +246,17 @@ pub struct SeenRecord {
     pub owner: Option<Ipv4Addr>,
     /// The record as it was sent.
     pub record: ReplicaRecord,
+}
+
+impl SeenTraffic {
+    /// Returns the queries of one client, in order of name.
+    pub(crate) fn questions_of(
+        &self,
+        client: Ipv4Addr,
+    ) -> impl Iterator<Item = (NetbiosName, &SeenQuestion)> {
+        let [first, last] = [0, u8::MAX].map(|byte| (client, NetbiosName::from_bytes([byte; 16])));
+        self.questions.range(first..=last).map(|(&(_, name), question)| (name, &**question))
+    }
 }
 
 impl SeenHost {
@@ -288,9 +293,8 @@ impl SeenQuestion {
 
     /// Returns `true` if any resolution method returned an address.
     pub(crate) fn is_found(&self) -> bool {
-        [&self.wins, &self.broadcast, &self.dns, &self.llmnr, &self.mdns]
-            .iter()
-            .any(|way| way.is_found())
+        let methods = [&self.wins, &self.broadcast, &self.dns, &self.llmnr, &self.mdns];
+        methods.into_iter().any(SeenAnswers::is_found)
     }
 }
 

@@ -19,6 +19,7 @@ pub struct SeenSystem {
     pub sign: &'static str,
 }
 
+/// A system's display name and, if the version is known, its scenario profile.
 type SystemGuess = Option<(&'static str, Option<&'static str>)>;
 
 impl SeenHost {
@@ -26,23 +27,16 @@ impl SeenHost {
     pub fn system(&self) -> Option<SeenSystem> {
         let is_windows =
             self.ttl == Some(300_000) || self.dhcp_vendor.as_deref() == Some("MSFT 5.0");
+        let printer = self.computer().filter(|name| is_of_printer(name.base()));
+        let vista = self.asks_llmnr.then_some(("Windows Vista or later", None));
         let signs = [
             // Check the name first, because printers announce themselves as Windows 95.
-            (
-                "name",
-                self.computer()
-                    .filter(|name| is_of_printer(name.base()))
-                    .map(|_| ("printer", None)),
-            ),
+            ("name", printer.map(|_| ("printer", None))),
             ("announcement", self.announced.and_then(by_announcement)),
-            ("LLMNR", (self.asks_llmnr && is_windows).then_some(("Windows Vista or later", None))),
+            ("LLMNR", vista.filter(|_| is_windows)),
             ("DHCP vendor class", self.dhcp_vendor.as_deref().and_then(by_vendor)),
             ("lifetime of names", self.ttl.and_then(by_ttl)),
-            (
-                "LLMNR",
-                (self.asks_llmnr && self.broadcasts > 0)
-                    .then_some(("Windows Vista or later", None)),
-            ),
+            ("LLMNR", vista.filter(|_| self.broadcasts > 0)),
         ];
         signs.into_iter().find_map(|(sign, guess)| {
             guess.map(|(text, profile)| SeenSystem { text, profile, sign })
@@ -55,10 +49,10 @@ fn is_of_printer(name: &[u8]) -> bool {
     rest.is_some_and(|rest| matches!(rest.len(), 6 | 12) && rest.iter().all(u8::is_ascii_hexdigit))
 }
 
-fn by_announcement(description: SeenAnnouncement) -> SystemGuess {
-    let has = |bits| description.server_type.intersects(bits);
+fn by_announcement(announcement: SeenAnnouncement) -> SystemGuess {
+    let has = |bits| announcement.server_type.intersects(bits);
     let is_server = has(ServerType::NT_SERVER | ServerType::PDC | ServerType::BDC);
-    let (text, profile) = match (description.os_version, is_server) {
+    let (text, profile) = match (announcement.os_version, is_server) {
         _ if has(ServerType::UNIX) && has(ServerType::NT) => ("Samba", "samba"),
         _ if has(ServerType::UNIX) => return Some(("Unix file server", None)),
         _ if has(ServerType::WINDOWS_95) => ("Windows 95, 98 or Me", "w98"),

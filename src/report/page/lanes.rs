@@ -42,11 +42,8 @@ pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
     result.lanes.iter().for_each(|one| page.markup(&lane(one, end, BARS_MAX / result.lanes.len())));
     page.markup("</div></div>");
     let drawn = result.lanes.iter().filter(|lane| lane.host.is_some()).count();
-    page.more(
-        hosts,
-        drawn,
-        "hosts: servers, victims of faults and the first few of each kind are drawn",
-    );
+    let rest = "hosts: servers, victims of faults and the first few of each kind are drawn";
+    page.more(hosts, drawn, rest);
     page.more(result.faults.len(), MARKS_MAX, "faults");
 }
 
@@ -71,11 +68,8 @@ fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
         match rows.iter_mut().find(|(free_from, _)| *free_from <= fault.from) {
             Some((free_from, row)) => {
                 *free_from = fault.until;
-                *row += &format!(
-                    "<a href=\"#messages\" {}><span>{}</span></a>",
-                    placed("hit", span, end, &title),
-                    escape(&title)
-                );
+                let (place, title) = (placed("hit", span, end, &title), escape(&title));
+                *row += &format!("<a href=\"#messages\" {place}><span>{title}</span></a>");
             }
             None => rows[FAULT_ROWS - 1].1 += &mark("hit", (fault.from, fault.from), &title),
         }
@@ -89,39 +83,28 @@ fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
     });
     let faults =
         rows.into_iter().enumerate().map(|(n, (_, row))| (if n == 0 { "faults" } else { "" }, row));
-    [("failures", failures.collect()), ("steps", steps.collect())]
-        .into_iter()
-        .chain(faults)
-        .collect()
+    let others = [("failures", failures.collect()), ("steps", steps.collect())];
+    others.into_iter().chain(faults).collect()
 }
 
 fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
     let ends = lane.spans.iter().skip(1).map(|span| span.0.as_secs_f64()).chain([end]);
-    let bar = |class, span, description: &str| {
-        format!(
-            "<i {}><span>{}</span></i>",
-            placed(class, span, end, description),
-            escape(description)
-        )
+    let bar = |class, span, text: &str| {
+        format!("<i {}><span>{}</span></i>", placed(class, span, end, text), escape(text))
     };
     let mut bars = String::new();
     for ((from, tone, description), until) in lane.spans.iter().zip(ends).take(bars_max) {
-        let class = TONES.iter().find(|known| known.0 == *tone).map_or("", |known| known.1);
+        let (_, class) = *TONES.iter().find(|it| it.0 == *tone).expect("every tone has a class");
         bars += &bar(class, (from.as_secs_f64(), until), description);
     }
     if let Some((from, ..)) = lane.spans.get(bars_max) {
         let more = grouped((lane.spans.len() - bars_max) as u64);
-        bars += &bar(
-            "",
-            (from.as_secs_f64(), end),
-            &format!("{more} more changes, which are not drawn"),
-        );
+        let text = format!("{more} more changes, which are not drawn");
+        bars += &bar("", (from.as_secs_f64(), end), &text);
     }
-    let reported =
-        lane.spans.iter().take(DESCRIBED_MAX).map(|(from, _, description)| {
-            format!("from {} {description}", clock(from.as_secs_f64()))
-        });
-    let (name, reported) = (escape(&lane.name), escape(&Vec::from_iter(reported).join("; ")));
+    let spans = lane.spans.iter().take(DESCRIBED_MAX);
+    let summary = spans.map(|(from, _, text)| format!("from {} {text}", clock(from.as_secs_f64())));
+    let (name, summary) = (escape(&lane.name), escape(&Vec::from_iter(summary).join("; ")));
     let (host, label) = match lane.host {
         Some(host) => {
             (format!(" data-host=\"{}\"", host.0), format!("<a href=\"#messages\">{name}</a>"))
@@ -130,6 +113,6 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
     };
     format!(
         "<div class=\"lane\"{host}><b title=\"{name}\">{label}</b><div role=\"img\" \
-         aria-label=\"{name}: {reported}\">{bars}</div></div>"
+         aria-label=\"{name}: {summary}\">{bars}</div></div>"
     )
 }

@@ -1,7 +1,7 @@
 //! Serializes the rows of the message diagram, of which `page.js` draws the visible ones.
 
 use crate::command::replay_command;
-use crate::format::{clock, escape};
+use crate::format::{clock, escape, sorted_by_key};
 use crate::html::Html;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -10,6 +10,7 @@ use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDeliver
 use winstorm_scenario::{HostRef, Plan};
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
+#[derive(Default)]
 struct Interner<T>(BTreeMap<T, usize>);
 
 impl<T: Ord> Interner<T> {
@@ -32,20 +33,13 @@ struct DiagramData<'a> {
 }
 
 pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
-    let mut excerpts: Vec<&Excerpt> =
-        result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts)).collect();
-    excerpts.sort_by_key(|excerpt| excerpt.from);
+    let excerpts = result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts));
+    let excerpts = sorted_by_key(excerpts, |excerpt| excerpt.from);
+    let (texts, transactions, hosts, rows) = Default::default();
+    let mut data = DiagramData { plan, texts, transactions, hosts, rows, micros: 0 };
     // Number 0 stands for no text and for no transaction.
-    let (texts, transactions) =
-        (Interner([(String::new(), 0)].into()), Interner([(None, 0)].into()));
-    let mut data = DiagramData {
-        plan,
-        texts,
-        transactions,
-        hosts: BTreeMap::new(),
-        rows: Vec::new(),
-        micros: 0,
-    };
+    data.texts.intern(String::new());
+    data.transactions.intern(None);
     let (end, mut covered, mut first_gap) =
         (SimTime::ZERO + result.sim_time, None::<SimTime>, None);
     for excerpt in
@@ -59,7 +53,7 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
             data.rows.push(row);
         }
         let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
-        new.for_each(|(incident, letter)| data.add(incident, letter.as_ref()));
+        new.for_each(|(incident, delivery)| data.add(incident, delivery.as_ref()));
         covered = covered.max(Some(excerpt.until));
     }
     page.heading("Messages");
@@ -73,10 +67,10 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
             escape(&replay_command(result))
         ));
     }
-    let texts = BTreeMap::from_iter(data.texts.0.into_iter().map(|(text, number)| (number, text)));
-    let all = json!({
-        "end": result.sim_time.as_secs_f64(), "hosts": data.hosts, "texts": Vec::from_iter(texts.into_values()), "rows": data.rows,
-    });
+    let texts = sorted_by_key(data.texts.0, |(_, number)| *number);
+    let texts = Vec::from_iter(texts.into_iter().map(|(text, _)| text));
+    let end = result.sim_time.as_secs_f64();
+    let all = json!({ "end": end, "hosts": data.hosts, "texts": texts, "rows": data.rows });
     // Escape `<`, so that no text can close the script element.
     let all = all.to_string().replace('<', "\\u003c");
     page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));
@@ -92,11 +86,8 @@ impl DiagramData<'_> {
     /// Adds the actor's host to the diagram and returns its index. Returns -1 if `actor` is `None`
     /// or is not a host, such as a fault or the operator.
     fn host(&mut self, actor: Option<ActorId>) -> i64 {
-        let Some(host) =
-            actor.map(|actor| HostRef(actor.0)).filter(|host| host.index() < self.plan.hosts.len())
-        else {
-            return -1;
-        };
+        let host = actor.map(|actor| HostRef(actor.0));
+        let Some(host) = host.filter(|it| it.index() < self.plan.hosts.len()) else { return -1 };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {
             (plan.name_of(host), texts.intern(plan.group_of(host).template.clone()))
@@ -110,39 +101,25 @@ impl DiagramData<'_> {
     /// The row of a message has five more items: its label, its transaction, its destination, a
     /// list of `[receiver, delay in microseconds]`, and a list of
     /// `[cause of loss, host that missed it]`.
-    fn add(&mut self, incident: &Incident, letter: Option<&MessageDelivery>) {
+    fn add(&mut self, incident: &Incident, delivery: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
-        let [description, about] = [incident.description.clone(), about.unwrap_or_default()]
+        let [text, about] = [incident.description.clone(), about.unwrap_or_default()]
             .map(|text| self.texts.intern(text));
-        let Some(letter) = letter else {
-            return self.rows.push(json!([step, host, incident.kind, description, about]));
-        };
-        let taken = Vec::from_iter(
-            letter
-                .taken
-                .iter()
-                .map(|&(by, at)| (self.host(Some(by)), at.since(incident.at).0 / 1000)),
-        );
-        let lost = Vec::from_iter(
-            letter
-                .lost
-                .iter()
-                .map(|&(cause, by)| (self.texts.intern(cause.to_string()), self.host(by))),
-        );
-        let (label, to) = (self.texts.intern(letter.label.clone()), self.host(letter.to));
-        let transaction = self.transactions.intern(letter.transaction);
-        self.rows.push(json!([
-            step,
-            host,
-            incident.kind,
-            description,
-            about,
-            label,
-            transaction,
-            to,
-            taken,
-            lost
-        ]));
+        let mut row =
+            vec![json!(step), json!(host), json!(incident.kind), json!(text), json!(about)];
+        if let Some(delivery) = delivery {
+            let receiver =
+                |&(by, at): &(_, SimTime)| (self.host(Some(by)), at.since(incident.at).0 / 1000);
+            let taken = Vec::from_iter(delivery.taken.iter().map(receiver));
+            let lost = delivery.lost.iter();
+            let lost =
+                lost.map(|&(cause, by)| (self.texts.intern(cause.to_string()), self.host(by)));
+            let lost = Vec::from_iter(lost);
+            let (label, to) = (self.texts.intern(delivery.label.clone()), self.host(delivery.to));
+            let transaction = self.transactions.intern(delivery.transaction);
+            row.extend([json!(label), json!(transaction), json!(to), json!(taken), json!(lost)]);
+        }
+        self.rows.push(row.into());
     }
 }

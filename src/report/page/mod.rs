@@ -38,12 +38,8 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     let facts = format!(
         "{scenario} · seed {seed} · {time} simulated{begins} · {events} · digest {digest:016x}"
     );
-    let mut page = Html::begin(
-        Some(result.verdict()).filter(|_| !result.is_impact_only()),
-        title_of(result),
-        &facts,
-        missing(result),
-    );
+    let verdict = Some(result.verdict()).filter(|_| !result.is_impact_only());
+    let mut page = Html::begin(verdict, title_of(result), &facts, missing(result));
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.describe()));
     result.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     result.why.iter().for_each(|why| cause(&mut page, why));
@@ -71,11 +67,8 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
             "",
             "All causes, the nearest run that passes, the point of no return, a smaller scenario:",
         );
-        page.lines(
-            &["why", "diff", "when", "shrink"]
-                .map(|verb| failure_command(verb, result, &why.failure))
-                .join("\n"),
-        );
+        let verbs = ["why", "diff", "when", "shrink"];
+        page.lines(&verbs.map(|verb| failure_command(verb, result, &why.failure)).join("\n"));
     }
     if let Some(plan) = plan {
         page.heading("The scenario");
@@ -98,11 +91,8 @@ fn time_cell(seconds: f64, more: &str, text: &str) -> Markup {
 
 fn cause(page: &mut Html, why: &Explanation) {
     let row = |it: &Reason| {
-        [
-            time_cell(it.at.as_secs_f64(), "", &it.at.to_string()),
-            td("t", &it.who),
-            td("", &it.description),
-        ]
+        let time = time_cell(it.at.as_secs_f64(), "", &it.at.to_string());
+        time + td("t", &it.who) + td("", &it.description)
     };
     let (title, detail) = (escape(&why.failure.title()), escape(&why.failure.detail));
     page.markup(&format!(
@@ -125,20 +115,16 @@ fn about(page: &mut Html, plan: &Plan) {
          chance.",
     );
     for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
-        match lines.iter().any(|line| line.starts_with([' ', '-'])) {
-            true => page.lines(&lines.join("\n")),
-            false => {
-                let text = escape(&lines.join(" "));
-                let parts = text.split('`').zip([false, true].into_iter().cycle());
-                let marked =
-                    parts.map(
-                        |(part, is_code)| {
-                            if is_code { format!("<code>{part}</code>") } else { part.into() }
-                        },
-                    );
-                page.markup(&format!("<p>{}</p>", marked.collect::<String>()));
-            }
+        if lines.iter().any(|line| line.starts_with([' ', '-'])) {
+            page.lines(&lines.join("\n"));
+            continue;
         }
+        // Text between backticks is code.
+        let mark = |(n, it): (usize, &str)| {
+            if n % 2 == 1 { format!("<code>{it}</code>") } else { it.into() }
+        };
+        let text: String = escape(&lines.join(" ")).split('`').enumerate().map(mark).collect();
+        page.markup(&format!("<p>{text}</p>"));
     }
 }
 
@@ -151,11 +137,8 @@ fn expectations(page: &mut Html, result: &RunResult) {
         let class = format!("t verdict {}", verdict_key(e.verdict));
         let there =
             e.violation.iter().map(|it| format!(" {}", link(it.at.as_secs_f64(), "", "messages")));
-        [
-            td(&class, verdict_word(e.verdict)),
-            td("", e.title()),
-            Markup(format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>())),
-        ]
+        let detail = Markup(format!("<td>{}{}</td>", escape(&e.detail), there.collect::<String>()));
+        td(&class, verdict_word(e.verdict)) + td("", e.title()) + detail
     });
     page.table(&[], rows);
 }
@@ -174,15 +157,9 @@ fn faults(page: &mut Html, result: &RunResult) {
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
         let figures = [outages(result, fault), fault_figures(result, i)].concat().join(" · ");
-        [
-            time_cell(
-                fault.from,
-                &format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit)),
-                &fault_time(fault, result),
-            ),
-            td("", fault.title()),
-            td("", figures),
-        ]
+        let data = format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit));
+        let time = time_cell(fault.from, &data, &fault_time(fault, result));
+        time + td("", fault.title()) + td("", figures)
     });
     page.long_list(rows);
     page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
@@ -210,10 +187,7 @@ fn metrics_section(page: &mut Html, result: &RunResult) {
     }
     page.heading("Measures");
     let row = |m: &Metric| {
-        [
-            td("", metric_label_in(result, &m.name)),
-            Markup::join(&cells(m).map(|cell| td("n", cell))),
-        ]
+        td("", metric_label_in(result, &m.name)) + Markup::from_iter(cells(m).map(|it| td("n", it)))
     };
     let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
     page.table(&head, result.metrics.iter().map(row));
@@ -222,7 +196,7 @@ fn metrics_section(page: &mut Html, result: &RunResult) {
 fn cells(m: &Metric) -> [String; 6] {
     let figure = |v: f64| if m.n == 0 { "-".to_string() } else { value(v, &m.unit) };
     let [min, p50, p90, p99] = if m.n == 1 {
-        [const { String::new() }; 4] // one value has no distribution
+        [const { String::new() }; 4] // A single value has no distribution.
     } else {
         [m.min, m.p50, m.p90, m.p99].map(figure)
     };
@@ -241,7 +215,7 @@ fn timeline_section(page: &mut Html, result: &RunResult) {
             (_, true) => "t open",
             _ => "t",
         };
-        [time_cell(e.at, "", &clock(e.at)), td(class, &e.who), td("", &e.what)]
+        time_cell(e.at, "", &clock(e.at)) + td(class, &e.who) + td("", &e.what)
     });
     page.long_list(rows);
     page.more(entries.len(), ENTRIES_MAX, "in timeline.txt");

@@ -1,7 +1,7 @@
 //! Draws the network diagram: a card for each subnet and router, with a rail beside them for each
 //! connection. The browser lays it out, so it fits any width and no texts overlap.
 
-use crate::format::{escape, grouped, pluralize};
+use crate::format::{escape, grouped, pluralize, sorted_by_key};
 use crate::html::Html;
 use petgraph::graph::{NodeIndex, UnGraph};
 use petgraph::visit::{Dfs, EdgeRef};
@@ -10,10 +10,13 @@ use winstorm_scenario::{Plan, amounts};
 /// The maximum number of subnets and routers drawn in the network diagram, where each is shown as a
 /// card. `winstorm explain` lists those that are omitted.
 const CARDS_MAX: usize = 60;
+/// The maximum number of host entries, and of links, on one card.
 const ENTRIES_MAX: usize = 24;
+/// The maximum number of hosts of one group that are listed individually.
+const HOSTS_LISTED_MAX: usize = 4;
 
 /// The card of a subnet or router: its name, a short description, and its hosts as markup.
-struct NetworkCard {
+struct Card {
     name: String,
     facts: String,
     hosts: String,
@@ -34,8 +37,7 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         let (a, b) = (row_of(edge.source())?, row_of(edge.target())?);
         Some((a.min(b), a.max(b), edge.weight().is_some()))
     });
-    let mut rails: Vec<_> = rails.collect();
-    rails.sort_by_key(|&(top, bottom, _)| bottom - top);
+    let rails = sorted_by_key(rails, |&(top, bottom, _)| bottom - top);
     let (mut columns, mut markup): (Vec<Vec<(usize, usize)>>, _) = (Vec::new(), String::new());
     for (top, bottom, is_link) in rails {
         let free =
@@ -44,13 +46,12 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         columns.resize(columns.len().max(column + 1), Vec::new());
         columns[column].push((top, bottom));
         let class = if is_link { "rail link" } else { "rail" };
-        markup += &format!(
-            "<i class=\"{class}\" style=\"grid-area:{top}/-{}/{bottom}/-2\"></i>",
-            column + 3
-        );
+        let line = column + 3;
+        markup +=
+            &format!("<i class=\"{class}\" style=\"grid-area:{top}/-{line}/{bottom}/-2\"></i>");
     }
     for (row, &node) in (1..).zip(&order) {
-        let NetworkCard { name, facts, hosts } = &graph[node];
+        let Card { name, facts, hosts } = &graph[node];
         let ways = graph.edges(node).take(ENTRIES_MAX).filter_map(|edge| {
             let way = format!("to {} by {}", graph[edge.target()].name, edge.weight().as_ref()?);
             Some(format!("<div class=\"soft\">{}</div>", escape(&way)))
@@ -64,25 +65,20 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         "soft",
         "Servers and nodes are green, other hosts blue. Choose one for its messages.",
     );
-    page.markup(&format!(
-        "<div class=\"network\" style=\"--rails:{}\">{markup}</div>",
-        columns.len().max(1)
-    ));
+    let rails = columns.len().max(1);
+    page.markup(&format!("<div class=\"network\" style=\"--rails:{rails}\">{markup}</div>"));
     page.more(graph.node_count(), CARDS_MAX, "subnets and routers, which `winstorm explain` lists");
 }
 
 /// Builds the graph whose nodes are the subnets and routers. An edge that represents a link holds a
 /// description of that link. A router that exists only because a link implies it shares the node of
 /// its subnet.
-fn graph(plan: &Plan) -> UnGraph<NetworkCard, Option<String>> {
+fn graph(plan: &Plan) -> UnGraph<Card, Option<String>> {
     let mut graph = UnGraph::default();
     for (place, subnet) in plan.subnets.iter().enumerate() {
         let hosts = if place < CARDS_MAX { hosts_on(plan, place) } else { String::new() };
-        graph.add_node(NetworkCard {
-            name: subnet.name.clone(),
-            facts: format!("subnet {}", subnet.prefix),
-            hosts,
-        });
+        let facts = format!("subnet {}", subnet.prefix);
+        graph.add_node(Card { name: subnet.name.clone(), facts, hosts });
     }
     let mut routers = Vec::new();
     for router in &plan.routers {
@@ -92,22 +88,16 @@ fn graph(plan: &Plan) -> UnGraph<NetworkCard, Option<String>> {
             routers.push(*subnet);
             continue;
         }
-        let facts = format!(
-            "router on {}",
-            Vec::from_iter(on.iter().map(|&it| &*graph[it].name)).join(", ")
-        );
-        let node =
-            graph.add_node(NetworkCard { name: router.name.clone(), facts, hosts: String::new() });
+        let subnets = Vec::from_iter(on.iter().map(|&it| &*graph[it].name)).join(", ");
+        let facts = format!("router on {subnets}");
+        let node = graph.add_node(Card { name: router.name.clone(), facts, hosts: String::new() });
         on.into_iter().for_each(|subnet| _ = graph.add_edge(node, subnet, None));
         routers.push(node);
     }
     for link in &plan.links {
         let [a, b] = link.ends.map(|end| routers[end.0 as usize]);
-        graph.add_edge(
-            a,
-            b,
-            Some(format!("the link {}, {}", link.name, amounts::between(link.medium.delay))),
-        );
+        let delay = amounts::between(link.medium.delay);
+        graph.add_edge(a, b, Some(format!("the link {}, {delay}", link.name)));
     }
     graph
 }
@@ -128,17 +118,13 @@ fn hosts_on(plan: &Plan, subnet: usize) -> String {
                  <small>{fact}</small></a>"
             ));
         };
-        match here[..] {
-            [(n, ..), _, _, _, _, ..] => {
-                chip(n, &group.template, pluralize(here.len() as u64, "host"))
-            }
-            _ => here.iter().for_each(|&(n, host, address)| {
-                chip(
-                    n,
-                    &host.name,
-                    if address.is_unspecified() { "automatic".into() } else { address.to_string() },
-                );
-            }),
+        if here.len() > HOSTS_LISTED_MAX {
+            chip(here[0].0, &group.template, pluralize(here.len() as u64, "host"));
+            continue;
+        }
+        for (n, host, address) in here {
+            let fixed = (!address.is_unspecified()).then(|| address.to_string());
+            chip(n, &host.name, fixed.unwrap_or("automatic".into()));
         }
     }
     let more = entries.split_off(entries.len().min(ENTRIES_MAX)).len() as u64;

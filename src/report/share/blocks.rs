@@ -3,7 +3,7 @@
 
 use std::fmt;
 use std::ops::RangeInclusive;
-use winstorm_base::hash_bytes;
+use winstorm_base::{hash_bytes, sorted_by_key};
 
 /// A range of consecutive seeds of one combination.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -37,11 +37,8 @@ impl SeedBlock {
     fn parse(name: &str) -> Option<SeedBlock> {
         let (combination, seeds) = name.split_once('_')?;
         let (from, until) = range(seeds)?.into_inner();
-        Some(SeedBlock {
-            combination: combination.parse::<usize>().ok()?.checked_sub(1)?,
-            from,
-            until,
-        })
+        let combination = combination.parse::<usize>().ok()?.checked_sub(1)?;
+        Some(SeedBlock { combination, from, until })
     }
 
     fn overlaps(self, other: SeedBlock) -> bool {
@@ -90,7 +87,7 @@ impl BlockList {
                 _ => {}
             }
         }
-        list.done.sort();
+        list.done = sorted_by_key(list.done, Clone::clone);
         list
     }
 
@@ -173,8 +170,8 @@ impl BlockList {
 
     /// Returns the claims and temporary files of blocks that are now finished.
     pub(super) fn superseded(&self) -> impl Iterator<Item = &str> {
-        let outdone = self.begun.iter().filter(|(block, _)| self.gaps(*block).is_empty());
-        outdone.map(|(_, name)| name.as_str())
+        let finished = self.begun.iter().filter(|(block, _)| self.gaps(*block).is_empty());
+        finished.map(|(_, name)| name.as_str())
     }
 }
 

@@ -31,7 +31,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
-use winstorm_base::hash_bytes;
+use winstorm_base::{hash_bytes, sorted_by_key};
 use winstorm_scenario::metrics::Catalogue;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
@@ -106,39 +106,39 @@ impl SharedSweep {
         is_shared(dir).then(|| SharedSweep::read(catalogue, dir)).transpose()
     }
 
-    /// Joins the shared sweep in `dir`, or starts it there if there is none yet. `begun` is the
+    /// Joins the shared sweep in `dir`, or starts it there if there is none yet. `definition` is the
     /// definition of the sweep, without any runs.
     ///
     /// # Errors
     ///
     /// Returns an error if the folder is not writable, or contains files that winstorm did not
     /// write, other results or another sweep.
-    pub fn join(dir: &Path, begun: &Sweep) -> Result<SharedSweep, ShareError> {
+    pub fn join(dir: &Path, definition: &Sweep) -> Result<SharedSweep, ShareError> {
         // Ignore the error if another process has created the sweep first.
         if !is_shared(dir)
-            && let Err(error) = begin(dir, begun)
+            && let Err(error) = begin(dir, definition)
             && !is_shared(dir)
         {
             return Err(error.into());
         }
-        let share = SharedSweep::read(&begun.catalogue, dir)?;
-        let mut mine = begun.clone();
+        let share = SharedSweep::read(&definition.catalogue, dir)?;
+        let mut mine = definition.clone();
         mine.seeds = share.definition.seeds.clone();
         if Sweep::merge(vec![share.definition.clone(), mine]) == Err(MergeError::Plans) {
             let why = format!(
                 "holds a sweep of another scenario or other settings: {}; name another folder",
-                difference(&share.definition, begun)
+                difference(&share.definition, definition)
             );
             return Err(ShareError::Other { path: share.dir, why });
         }
         // Check the folder before running anything. Wait for a process that is writing the results
         // only if the quick check fails.
         if !is_replaceable(dir) {
-            let _turn = share.lock_for_merge()?;
+            let _guard = share.lock_for_merge()?;
             Folder::open_shared(dir)?;
         }
         for name in names(dir)?.iter().filter(|name| name.starts_with(BLOCKS_TEMP_PREFIX)) {
-            let _ = fs::remove_dir_all(dir.join(name)); // of one who lost, or was killed
+            let _ = fs::remove_dir_all(dir.join(name)); // Left by a slower or killed process.
         }
         Ok(share)
     }
@@ -179,7 +179,7 @@ impl SharedSweep {
         loop {
             let list = self.list()?;
             for name in list.superseded() {
-                let _ = fs::remove_file(self.blocks.join(name)); // gone already is as good
+                let _ = fs::remove_file(self.blocks.join(name)); // Another process may be faster.
             }
             let mut open = list.open(self.definition.combinations.len(), seeds);
             let left = open.iter().map(|block| block.runs()).sum();
@@ -187,8 +187,7 @@ impl SharedSweep {
             if open.is_empty() {
                 return Ok(None);
             }
-            open.sort_by_cached_key(|&block| list.claims(block));
-            for block in open {
+            for block in sorted_by_key(open, |&block| list.claims(block)) {
                 let path = self.blocks.join(list.free_claim(block));
                 if create_empty(&path)? {
                     held.push(block);
@@ -252,19 +251,17 @@ impl SharedSweep {
         let blocks = dir.join(BLOCKS);
         let path = blocks.join(BLOCKS_HEAD);
         let head = fs::read(&path).map_err(failed("read", &path))?;
-        let begun = serde_json::from_slice::<SweepHeader>(&head)
-            .ok()
-            .map(|header| header.sweep(catalogue.clone()))
-            .filter(|sweep| {
-                let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
-                let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
-                fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
-            });
-        let Some(begun) = begun else {
+        let is_valid = |sweep: &Sweep| {
+            let fits = sweep.combinations.iter().all(|c| c.values.len() == sweep.axes.len());
+            let is_whole = sweep.shard.is_none() && sweep.compared.is_none();
+            fits && is_whole && !sweep.combinations.is_empty() && !sweep.seeds.is_empty()
+        };
+        let header = serde_json::from_slice::<SweepHeader>(&head).ok();
+        let Some(definition) = header.map(|it| it.sweep(catalogue.clone())).filter(is_valid) else {
             let why = "is damaged, or of another version of winstorm; name another folder";
             return Err(ShareError::Other { path, why: why.to_string() });
         };
-        if let Some(other) = begun.combinations.iter().find(|c| c.version != VERSION) {
+        if let Some(other) = definition.combinations.iter().find(|c| c.version != VERSION) {
             let why = format!(
                 "holds a sweep of winstorm {}, and this is {VERSION}; use that version, or \
                  another folder",
@@ -272,12 +269,7 @@ impl SharedSweep {
             );
             return Err(ShareError::Other { path: dir.to_path_buf(), why });
         }
-        Ok(SharedSweep {
-            dir: dir.to_path_buf(),
-            blocks,
-            definition: begun,
-            held: Mutex::default(),
-        })
+        Ok(SharedSweep { dir: dir.to_path_buf(), blocks, definition, held: Mutex::default() })
     }
 
     /// Returns the first line of a block's row file. The line contains the winstorm version and the
@@ -306,15 +298,14 @@ impl BlockClaim<'_> {
         let text = self.share.first_line(block) + &rows.concat();
         let path = self.share.blocks.join(block.rows_name(text.as_bytes()));
         let part = self.share.blocks.join(format!("{block}.{}.part", unique_token()));
-        let written = RealDisk.write_new(&part, text.as_bytes()).and_then(|()| {
-            match fs::rename(&part, &path) {
-                // Another process has finished these runs too, and removed the temporary file.
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-                renamed => renamed,
-            }
-        });
+        let rename = |()| match fs::rename(&part, &path) {
+            // Another process has finished these runs too, and removed the temporary file.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            renamed => renamed,
+        };
+        let written = RealDisk.write_new(&part, text.as_bytes()).and_then(rename);
         written.map_err(|error| {
-            let _ = fs::remove_file(&part); // the first error is the one to tell
+            let _ = fs::remove_file(&part); // Only the first error is reported.
             failed("write", &path)(error)
         })
     }
@@ -370,7 +361,7 @@ impl MergeGuard<'_> {
 /// Creates the `blocks` folder of a shared sweep atomically, by preparing it under a temporary name
 /// and renaming it. If another process was faster, the rename fails, because no operating system
 /// renames a folder over a non-empty one.
-fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
+fn begin(dir: &Path, definition: &Sweep) -> Result<(), OutputError> {
     let ours = Folder::open_shared(dir)?;
     // A faster process writes its results only after its blocks. If these results are from one, the
     // caller finds the blocks and joins.
@@ -382,13 +373,12 @@ fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
     }
     let (part, blocks) =
         (dir.join(format!("{BLOCKS_TEMP_PREFIX}{}", unique_token())), dir.join(BLOCKS));
+    let header = RowWriter::header(definition);
     let made = fs::create_dir(&part)
-        .and_then(|()| {
-            RealDisk.write_new(&part.join(BLOCKS_HEAD), RowWriter::header(begun).as_bytes())
-        })
+        .and_then(|()| RealDisk.write_new(&part.join(BLOCKS_HEAD), header.as_bytes()))
         .and_then(|()| fs::rename(&part, &blocks));
     made.map_err(|error| {
-        let _ = fs::remove_dir_all(&part); // the first error is the one to tell
+        let _ = fs::remove_dir_all(&part); // Only the first error is reported.
         failed("write", &blocks)(error)
     })
 }

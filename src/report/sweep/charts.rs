@@ -7,9 +7,9 @@ use super::stats::{ComparedMetric, compared_metrics, is_detail};
 use crate::Chart;
 use crate::chart::{ChartLine, finish, with_unique_names};
 use crate::format::{
-    capitalize, duration, metric_label, pluralize, quantile, unique_in_order, value,
+    ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
+    unique_in_order, value,
 };
-use std::collections::BTreeMap;
 use winstorm_scenario::metrics::definition::{Better, slug};
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_scenario::metrics::sweep::{CommonFaults, Sweep};
@@ -24,8 +24,7 @@ const BANDS_MAX: usize = 4;
 
 /// Returns all charts of a sweep.
 pub(super) fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
-    let beside = losses::chart(sweep, subtitle(sweep));
-    let mut all: Vec<Chart> = beside.into_iter().collect();
+    let mut all = Vec::from_iter(losses::chart(sweep, subtitle(sweep)));
     all.extend(difference_charts(sweep));
     all.extend(strips(sweep, chosen));
     all.extend(over_time(sweep));
@@ -51,7 +50,7 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
             let beside = sweep.combinations.len() > 1 && losses::is_loss(&s.key);
             return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant(sweep) && !beside;
         }
-        chosen.iter().any(|wanted| is_meant(sweep, s, wanted))
+        chosen.iter().any(|wanted| is_selected(sweep, s, wanted))
     };
     let all = compared_metrics(sweep);
     let most = if chosen.is_empty() { METRICS_MAX } else { usize::MAX };
@@ -60,12 +59,12 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
 
 /// Returns whether any run has data for the `--measure` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
-    compared_metrics(sweep).iter().any(|subject| is_meant(sweep, subject, wanted))
+    compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
 }
 
-fn is_meant(sweep: &Sweep, subject: &ComparedMetric, wanted: &str) -> bool {
-    let names = subject.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
-    names.chain([&subject.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
+fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
+    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
+    names.chain([&metric.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 
 /// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or
@@ -86,30 +85,27 @@ pub fn printed_name(text: &str) -> &str {
     figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
 }
 
-fn strip(sweep: &Sweep, subject: &ComparedMetric) -> Chart {
-    let (title, what) = (capitalize(&subject.name), subject.name.clone());
-    let mut chart = Chart::strips(&subject.name, title, what, &subject.unit);
+fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
+    let (title, what) = (capitalize(&metric.name), metric.name.clone());
+    let mut chart = Chart::strips(&metric.name, title, what, &metric.unit);
     let dots = " · a dot: a run, or one per cent of them; bar: 10 % to 90 %; line: the median";
     chart.subtitle = subtitle(sweep) + dots;
     for (c, combination) in sweep.combinations.iter().enumerate() {
-        let values = subject.values(sweep, c);
-        let points = values.iter().map(|&v| (v, 0.0)).collect();
         let name = match sweep.axes.is_empty() {
             true => pluralize(sweep.rows_of(c).len() as u64, "run"),
             false => combination.label(&sweep.axes),
         };
-        let mut line = ChartLine::new(name, true, points);
-        line.note = match subject.spread(sweep, c) {
+        let note = match metric.spread(sweep, c) {
             None => "never measured".to_string(),
             Some(s) => {
-                let end = if subject.better == Better::More { "lowest" } else { "highest" };
-                let worst = s.worst.map(|v| format!(", {end} {}", value(v, &subject.unit)));
-                let runs = subject.partial_coverage(sweep, c).map(|runs| format!("{runs}: "));
+                let end = if metric.better == Better::More { "lowest" } else { "highest" };
+                let worst = s.worst.map(|v| format!(", {end} {}", value(v, &metric.unit)));
+                let runs = metric.partial_coverage(sweep, c).map(|runs| format!("{runs}: "));
                 let (runs, worst) = (runs.unwrap_or_default(), worst.unwrap_or_default());
-                format!("{runs}median {}{worst}", value(s.median, &subject.unit))
+                format!("{runs}median {}{worst}", value(s.median, &metric.unit))
             }
         };
-        chart.lines.push(line);
+        chart.add_strip(name, &metric.values(sweep, c), note);
     }
     chart
 }
@@ -131,24 +127,18 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     let mut all: Vec<(&str, Chart)> = Vec::new();
     for (chart, line, unit) in keys {
         let named = if compared { line } else { "" };
-        let place =
-            match all.iter().position(|(c, made)| !compared && *c == chart && made.unit == unit) {
-                Some(i) => i,
-                None => {
-                    let mut made = Chart::over_time(&sweep.catalogue, chart, named, unit, until);
-                    made.title.push_str(", median of the runs");
-                    made.subtitle = subtitle(sweep);
-                    made.faults = faults.clone();
-                    made.close_up_fault = Some(common_close_up_fault(sweep, chart, &faults));
-                    all.push((chart, made));
-                    all.len() - 1
-                }
-            };
+        let known = all.iter().position(|(c, made)| !compared && *c == chart && made.unit == unit);
+        let place = known.unwrap_or_else(|| {
+            let mut made = Chart::over_time(&sweep.catalogue, chart, named, unit, until);
+            made.title.push_str(", median of the runs");
+            made.subtitle = subtitle(sweep);
+            made.faults = faults.clone();
+            made.close_up_fault = Some(common_close_up_fault(sweep, chart, &faults));
+            all.push((chart, made));
+            all.len() - 1
+        });
         for c in 0..sweep.combinations.len() {
-            let name = match compared {
-                true => sweep.combinations[c].label(&sweep.axes),
-                false => line.to_string(),
-            };
+            let name = if compared { super::label(sweep, c) } else { line.to_string() };
             let drawn = |span| {
                 let line = median_line(sweep, c, (chart, line, unit), span)?;
                 Some(ChartLine { name: name.clone(), ..line })
@@ -166,15 +156,12 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     all.retain(|(_, chart)| !is_flat(chart));
     // Put overall charts before those of a single site or server.
     let first = catalogue::FIRST_CHARTS[0].id;
-    all.sort_by_key(|(chart, made)| (*chart != first, !made.title.contains("all sites")));
+    all = sorted_by_key(all, |(id, made)| (*id != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {
         if chart.lines.len() > BANDS_MAX {
-            chart
-                .lines
-                .iter_mut()
-                .chain(&mut chart.close_up_lines)
-                .for_each(|line| line.band.clear());
+            let lines = chart.lines.iter_mut().chain(&mut chart.close_up_lines);
+            lines.for_each(|line| line.band.clear());
         } else {
             chart.subtitle.push_str(" · shade: 10 % to 90 % of the runs");
         }
@@ -243,9 +230,8 @@ fn median_line(
     let mut line = ChartLine::new(String::new(), true, Vec::new());
     for cell in 0..CELLS {
         let at = first.at(cell);
-        let mut values: Vec<f64> =
-            runs.iter().map(|run| f64::from(run.values[cell])).filter(|v| v.is_finite()).collect();
-        values.sort_by(f64::total_cmp);
+        let values = runs.iter().map(|run| f64::from(run.values[cell]));
+        let values = ascending(values.filter(|v| v.is_finite()));
         // A median is not representative if fewer than half of the runs have a value.
         let [low, middle, high] = match values.len() * 2 >= runs.len() && !values.is_empty() {
             true => [100, 500, 900].map(|q| quantile(&values, q)),
@@ -261,54 +247,24 @@ fn median_line(
 
 /// Formats the duration of the runs, joining different durations with "or".
 pub(crate) fn run_length(sweep: &Sweep) -> String {
-    let mut lengths: BTreeMap<u64, String> = BTreeMap::new();
-    for c in &sweep.combinations {
-        lengths.insert(c.duration.nanos(), duration(c.duration.as_secs_f64()));
-    }
-    lengths.into_values().collect::<Vec<_>>().join(" or ")
+    let mut lengths = sorted_by_key(sweep.combinations.iter().map(|c| c.duration), |it| *it);
+    lengths.dedup();
+    Vec::from_iter(lengths.iter().map(|it| duration(it.as_secs_f64()))).join(" or ")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::sampled::sample;
-    use winstorm_scenario::metrics::sweep::{Combination, FinishedRun};
     use winstorm_scenario::metrics::{PacketsHit, RunResult, Series};
-
-    /// Returns a sweep of two runs with the same series.
-    fn swept(series: &[Series]) -> Sweep {
-        with_faults(series, &[vec![], vec![]], 240)
-    }
 
     /// Returns a sweep with the given series, and one run for each list of faults.
     fn with_faults(series: &[Series], runs: &[Vec<FaultSpan>], secs: u64) -> Sweep {
-        let duration = SimDuration::from_secs(secs);
-        let combination = Combination {
-            scenario: String::new(),
-            plan: None,
-            version: String::new(),
-            values: Vec::new(),
-            overrides: Vec::new(),
-            changes: Vec::new(),
-            duration,
-            faults: CommonFaults::Unknown,
-        };
-        let mut sweep = Sweep::new(
-            Default::default(),
-            String::new(),
-            1..=2,
-            Vec::new(),
-            vec![combination],
-            Vec::new(),
-        );
-        for (seed, faults) in (1..).zip(runs) {
-            let run = RunResult { faults: faults.clone(), ..RunResult::default() };
-            let lines = sample(series, faults, duration);
-            sweep.add(0, seed, FinishedRun::Result(Box::new(run), lines));
-        }
-        sweep.finish();
-        sweep
+        let run = |faults| RunResult { faults, series: series.to_vec(), ..RunResult::default() };
+        crate::sweep::sweep_of(
+            runs.iter().cloned().map(run).collect(),
+            SimDuration::from_secs(secs),
+        )
     }
 
     fn series(chart: &str, line: &str, unit: &str) -> Series {
@@ -355,7 +311,7 @@ mod tests {
         };
         let run = RunResult { series: series.clone(), ..RunResult::default() };
         let of_run = crate::charts(&run);
-        let of_sweep = over_time(&swept(&series));
+        let of_sweep = over_time(&with_faults(&series, &[vec![], vec![]], 240));
         assert_eq!(names(&of_run), [vec!["wins-b", "wins-a"], vec!["billing"]]);
         assert_eq!(names(&of_sweep), [["wins-b", "wins-a"]]);
     }

@@ -67,15 +67,15 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
         let own = c.values.iter().take(folders(&sweep)).map(String::as_str);
         values[0] = [name].into_iter().chain(own).collect::<Vec<_>>().join("/");
         for (axis, value) in sweep.axes.iter().zip(&c.values).skip(folders(&sweep)) {
-            if let Some(i) = whole.axes.iter().position(|a| a == axis) {
-                values[i] = value.clone();
-            }
+            let index = whole.axes.iter().position(|a| a == axis);
+            values[index.expect("a comparison has the axes of all its sweeps")] = value.clone();
         }
         whole.combinations.push(Combination { values, ..c.clone() });
     }
     let place = |id: u32| {
         let name = &sweep.expectations[id as usize];
-        whole.expectations.iter().position(|n| n == name).map_or(0, |i| i as u32)
+        let index = whole.expectations.iter().position(|n| n == name);
+        index.expect("a comparison has the expectations of all its sweeps") as u32
     };
     let mut rows = sweep.rows.clone();
     for row in &mut rows {
@@ -94,7 +94,7 @@ mod tests {
     use std::ops::RangeInclusive;
     use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::Verdict;
-    use winstorm_scenario::metrics::sweep::{CommonFaults, FinishedRun};
+    use winstorm_scenario::metrics::sweep::FinishedRun;
 
     /// Creates a test sweep over the range `seeds`, with one axis named `folder`. Only the seeds
     /// listed in `run` have results.
@@ -102,22 +102,13 @@ mod tests {
         let combination = |value: &str| Combination {
             scenario: "a.toml".into(),
             plan: Some(*seeds.start()),
-            version: String::new(),
             values: vec![value.into()],
-            overrides: Vec::new(),
-            changes: Vec::new(),
-            duration: SimDuration::from_secs(60),
-            faults: CommonFaults::Unknown,
+            ..super::super::plain_combination(SimDuration::from_secs(60))
         };
         let combinations = ["one", "two"].map(combination).to_vec();
-        let mut sweep = Sweep::new(
-            Default::default(),
-            "t".into(),
-            seeds,
-            vec!["folder".into()],
-            combinations,
-            Vec::new(),
-        );
+        let axes = vec!["folder".into()];
+        let mut sweep =
+            Sweep::new(Default::default(), "t".into(), seeds, axes, combinations, vec![]);
         for (combination, &seed) in (0..2).flat_map(|c| run.iter().map(move |seed| (c, seed))) {
             sweep.add(combination, seed, FinishedRun::Result(Box::default(), Vec::new()));
         }
@@ -131,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_stays_missing_however_often_it_is_compared() {
+    fn missing_runs_stay_missing_in_nested_comparisons() {
         let part = swept(1..=4, &[1, 2]);
         assert_eq!((part.planned(), part.outcome()), (8, Verdict::Inconclusive), "whatever varies");
         let whole = swept(7..=7, &[7]);
@@ -158,11 +149,8 @@ mod tests {
         let (low, high) = (swept(0..=0, &[0]), swept(u64::MAX..=u64::MAX, &[u64::MAX]));
         let apart = compared(&[("low", &low), ("high", &high)]);
         assert_eq!(apart.seeds_run(), (2, false));
-        assert!(
-            facts(&apart).contains(" 2 seeds from 0 to 18446744073709551615 "),
-            "{}",
-            facts(&apart)
-        );
+        let facts = facts(&apart);
+        assert!(facts.contains(" 2 seeds from 0 to 18446744073709551615 "), "{facts}");
         assert_eq!(low.seeds_run(), (1, true));
         let page =
             |sweep| String::from_utf8(sweep_files(sweep, &[], &[]).remove(0).1).expect("text");

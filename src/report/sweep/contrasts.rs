@@ -4,8 +4,9 @@
 use super::json::tally;
 use super::stats::{ComparedMetric, informative_metrics};
 use crate::Chart;
-use crate::chart::ChartLine;
-use crate::format::{capitalize, escape, quantile, unique_in_order, value};
+use crate::format::{
+    ascending, capitalize, escape, quantile, sorted_by_key, unique_in_order, value,
+};
 use crate::html::{Html, Markup, td};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -22,17 +23,16 @@ const PAIRS_MAX: usize = 3;
 /// if it has several statistics. Metrics whose medians differ most between settings come first.
 fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
     let mut all = informative_metrics(sweep);
-    all.retain(|subject| subject.depends_on_setting(sweep));
+    all.retain(|metric| metric.depends_on_setting(sweep));
     all.dedup_by(|a, b| a.key == b.key);
-    all.sort_by_cached_key(|subject| {
+    sorted_by_key(all, |metric| {
         let medians =
-            (0..sweep.combinations.len()).filter_map(|c| Some(subject.spread(sweep, c)?.median));
+            (0..sweep.combinations.len()).filter_map(|c| Some(metric.spread(sweep, c)?.median));
         let (low, high) =
             medians.fold((f64::MAX, 0.0), |(low, high), it| (it.min(low), it.max(high)));
         let tenths = if high > 0.0 { (low / high * 10.0) as u8 } else { 10 };
-        (subject.better == Better::Neither, tenths)
-    });
-    all
+        (metric.better == Better::Neither, tenths)
+    })
 }
 
 /// Formats a difference with its sign, such as `+3 s` or `-12 %`.
@@ -44,25 +44,21 @@ pub(super) fn signed(difference: f64, unit: &str) -> String {
 /// Returns charts that compare each setting with the first setting, for the metrics that depend
 /// most on the setting. Each dot is the difference between the two runs with the same seed.
 pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
-    let chart = |subject: &ComparedMetric| {
+    let chart = |metric: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
         let (name, what) =
-            (format!("difference {}", subject.name), format!("less or more than with {first}"));
-        let title = format!("{}: difference on the same seed", capitalize(&subject.name));
-        let mut chart = Chart::strips(&name, title, what, &subject.unit);
+            (format!("difference {}", metric.name), format!("less or more than with {first}"));
+        let title = format!("{}: difference on the same seed", capitalize(&metric.name));
+        let mut chart = Chart::strips(&name, title, what, &metric.unit);
         chart.subtitle =
             format!("{} · against {first} · a dot: a seed; line: the median", sweep.title);
         for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
-            let differences = subject.differences(sweep, c);
-            let points = differences.iter().map(|&by| (by, 0.0)).collect();
+            let differences = metric.differences(sweep, c);
             let note = match differences.is_empty() {
                 true => "no seed has it with both".into(),
-                false => format!("median {}", signed(quantile(&differences, 500), &subject.unit)),
+                false => format!("median {}", signed(quantile(&differences, 500), &metric.unit)),
             };
-            chart.lines.push(ChartLine {
-                note,
-                ..ChartLine::new(combination.label(&sweep.axes), true, points)
-            });
+            chart.add_strip(combination.label(&sweep.axes), &differences, note);
         }
         let differs = chart.lines.iter().flat_map(|line| &line.points).any(|point| point.0 != 0.0);
         differs.then_some(chart)
@@ -72,7 +68,7 @@ pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
 
 /// A run whose value is far from those of the other runs with the same setting.
 pub(crate) struct Outlier {
-    pub subject: ComparedMetric,
+    pub metric: ComparedMetric,
     pub combination: usize,
     pub seed: u64,
     pub figure: f64,
@@ -82,26 +78,21 @@ pub(crate) struct Outlier {
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
 pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
-    let farthest = |subject: &ComparedMetric, combination| {
-        let values = subject.values(sweep, combination);
+    let farthest = |metric: &ComparedMetric, combination| {
+        let values = metric.values(sweep, combination);
         let [low, median, high] =
             (values.len() >= RUNS_MIN).then(|| [250, 500, 750].map(|q| quantile(&values, q)))?;
         // Enforce a minimum distance: if most runs are identical, not every other run is an
         // outlier.
         let reach = (3.0 * (high - low)).max(median.abs() / 100.0);
         let beyond = |figure: f64| (low - figure).max(figure - high) - reach;
-        let runs = subject.by_seed(sweep, combination).into_iter().rev();
+        let runs = metric.by_seed(sweep, combination).into_iter().rev();
         let (seed, figure) = runs.max_by(|a, b| beyond(a.1).total_cmp(&beyond(b.1)))?;
-        (beyond(figure) > 0.0).then(|| Outlier {
-            subject: subject.clone(),
-            combination,
-            seed,
-            figure,
-            median,
-        })
+        let metric = (beyond(figure) > 0.0).then(|| metric.clone())?;
+        Some(Outlier { metric, combination, seed, figure, median })
     };
-    let subjects = informative_metrics(sweep);
-    let all = subjects
+    let metrics = informative_metrics(sweep);
+    let all = metrics
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
     // List each run once, because an outlier in one metric is usually one in others too.
@@ -125,12 +116,10 @@ pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
             (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
         });
-        for subject in most_sensitive(sweep).iter().take(METRICS_MAX) {
-            let title = format!("{}: median of the runs", capitalize(&subject.name));
-            heat_map(page, sweep, pair, (&title, &subject.unit), |cell| {
-                let mut values: Vec<f64> =
-                    cell.iter().flat_map(|&c| subject.values(sweep, c)).collect();
-                values.sort_by(f64::total_cmp);
+        for metric in most_sensitive(sweep).iter().take(METRICS_MAX) {
+            let title = format!("{}: median of the runs", capitalize(&metric.name));
+            heat_map(page, sweep, pair, (&title, &metric.unit), |cell| {
+                let values = ascending(cell.iter().flat_map(|&c| metric.values(sweep, c)));
                 (!values.is_empty()).then(|| quantile(&values, 500))
             });
         }
@@ -175,14 +164,9 @@ fn heat_map(
     page.markup(&format!("<h3>{}</h3>", escape(title)));
     let [down, across] =
         [down, across].map(|axis| sweep.axes[axis].rsplit('.').next().unwrap_or_default());
-    let head = Vec::from_iter(
-        [format!("{down} ↓  {across} →")]
-            .into_iter()
-            .chain(columns.iter().map(|it| format!("#{it}"))),
-    );
-    let rows = rows
-        .iter()
-        .zip(&figures)
-        .map(|(name, row)| [td("", name), Markup::join(&Vec::from_iter(row.iter().map(cell)))]);
+    let mut head = vec![format!("{down} ↓  {across} →")];
+    head.extend(columns.iter().map(|it| format!("#{it}")));
+    let rows = rows.iter().zip(&figures);
+    let rows = rows.map(|(name, row)| td("", name) + row.iter().map(cell).collect());
     page.table(&head.iter().map(String::as_str).collect::<Vec<_>>(), rows);
 }

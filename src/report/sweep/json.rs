@@ -6,8 +6,7 @@
 use super::advice::replay_command;
 use super::reach::{CoverageItem, reached};
 use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
-use crate::impact;
-use crate::impact::ImpactLine;
+use crate::impact::{self, ImpactLine};
 use crate::json::{OrderedObject, compact, indented};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
@@ -35,7 +34,7 @@ struct SweepSummary<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
     /// The statistics of each metric by name, as a list with one item per combination.
-    measures: OrderedObject<SubjectJson>,
+    measures: OrderedObject<MetricJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
@@ -68,12 +67,12 @@ pub(crate) struct CombinationJson {
     overrides: Vec<String>,
     changes: Vec<String>,
     duration_ns: u64,
-    faults: CombinationFaultsJson,
+    faults: FaultsJson,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
-enum CombinationFaultsJson {
+enum FaultsJson {
     /// The faults, which were the same in all runs.
     Spans(Vec<StoredFault>),
     /// A keyword that explains why no faults are listed. `different` means that the faults differed
@@ -122,20 +121,20 @@ struct InconclusiveJson<'a> {
 }
 
 #[derive(Serialize)]
-struct SubjectJson {
+struct MetricJson {
     unit: String,
     better: Better,
     combinations: Vec<Option<Spread>>,
 }
 
-fn figures(sweep: &Sweep, subject: ComparedMetric) -> (String, SubjectJson) {
-    let which = match subject.statistic {
+fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
+    let which = match metric.statistic {
         Statistic::Value => "",
         Statistic::Median => ".median",
         Statistic::Worst => ".worst",
     };
-    let combinations = (0..sweep.combinations.len()).map(|c| subject.spread(sweep, c)).collect();
-    (subject.key + which, SubjectJson { unit: subject.unit, better: subject.better, combinations })
+    let combinations = (0..sweep.combinations.len()).map(|c| metric.spread(sweep, c)).collect();
+    (metric.key + which, MetricJson { unit: metric.unit, better: metric.better, combinations })
 }
 
 /// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
@@ -156,7 +155,7 @@ pub(crate) fn pretty(sweep: &Sweep) -> String {
 }
 
 fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
-    let label = |c: usize| sweep.combinations[c].label(&sweep.axes);
+    let label = |c: usize| super::label(sweep, c);
     let outcome = |c: usize| {
         let [passed, failed, not_judged] = tally(sweep, c);
         let runs = passed + failed + not_judged;
@@ -176,6 +175,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
     let open = sweep.always_inconclusive().into_iter();
     let open = open
         .map(|(id, why)| InconclusiveJson { expectation: &sweep.expectations[id as usize], why });
+    let metrics = compared_metrics(sweep).into_iter().map(|metric| figures(sweep, metric));
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
@@ -186,9 +186,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         failures: failures.collect(),
         never_judged: open.collect(),
         reached: reached(sweep),
-        measures: OrderedObject(
-            compared_metrics(sweep).into_iter().map(|s| figures(sweep, s)).collect(),
-        ),
+        measures: OrderedObject(metrics.collect()),
         impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
         wall_s,
     }
@@ -225,23 +223,13 @@ impl SweepHeader {
 impl StoredFault {
     pub(super) fn of(span: &FaultSpan) -> StoredFault {
         let ns = |seconds: f64| (seconds * 1e9).round() as u64;
-        StoredFault {
-            name: span.name.clone(),
-            from_ns: ns(span.from),
-            until_ns: ns(span.until),
-            hit: span.hit.clone(),
-        }
+        let (name, hit) = (span.name.clone(), span.hit.clone());
+        StoredFault { name, from_ns: ns(span.from), until_ns: ns(span.until), hit }
     }
 
     pub(super) fn span(self) -> FaultSpan {
-        FaultSpan {
-            name: self.name,
-            from: SimTime(self.from_ns).as_secs_f64(),
-            until: SimTime(self.until_ns).as_secs_f64(),
-            hit: self.hit,
-            had_no_effect: false,
-            packets: None,
-        }
+        let [from, until] = [self.from_ns, self.until_ns].map(|ns| SimTime(ns).as_secs_f64());
+        FaultSpan { name: self.name, from, until, hit: self.hit, ..FaultSpan::default() }
     }
 }
 
@@ -256,11 +244,11 @@ impl CombinationJson {
             changes: c.changes.clone(),
             duration_ns: c.duration.nanos(),
             faults: match &c.faults {
-                CommonFaults::Unknown => CombinationFaultsJson::Word("no run".into()),
+                CommonFaults::Unknown => FaultsJson::Word("no run".into()),
                 CommonFaults::Same(spans) => {
-                    CombinationFaultsJson::Spans(spans.iter().map(StoredFault::of).collect())
+                    FaultsJson::Spans(spans.iter().map(StoredFault::of).collect())
                 }
-                CommonFaults::Different => CombinationFaultsJson::Word("different".into()),
+                CommonFaults::Different => FaultsJson::Word("different".into()),
             },
         }
     }
@@ -275,9 +263,9 @@ impl CombinationJson {
             changes: self.changes,
             duration: SimDuration(self.duration_ns),
             faults: match self.faults {
-                CombinationFaultsJson::Word(word) if word == "no run" => CommonFaults::Unknown,
-                CombinationFaultsJson::Word(_) => CommonFaults::Different,
-                CombinationFaultsJson::Spans(faults) => {
+                FaultsJson::Word(word) if word == "no run" => CommonFaults::Unknown,
+                FaultsJson::Word(_) => CommonFaults::Different,
+                FaultsJson::Spans(faults) => {
                     CommonFaults::Same(faults.into_iter().map(StoredFault::span).collect())
                 }
             },

@@ -5,8 +5,8 @@
 //! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
 use super::tables::{describe_failures, verdict_of};
-use crate::parquet::ParquetCell::{Bins, Double, Float, Integer, Null, Text};
-use crate::parquet::{ParquetCell, ParquetTable};
+use crate::parquet::Cell::{Bins, Double, Float, Integer, Null, Text};
+use crate::parquet::{Cell, ParquetTable};
 use crate::summary::verdict_key;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
@@ -23,7 +23,7 @@ const RUN: &str = "
 
 /// A callback that appends a row to a table. The argument holds the row's cells, excluding the
 /// leading columns that all tables share.
-type AddRow<'a> = &'a mut dyn FnMut(&[ParquetCell<'_>]);
+type AddRow<'a> = &'a mut dyn FnMut(&[Cell<'_>]);
 
 /// The definition of one long-format table.
 struct LongTable {
@@ -108,15 +108,9 @@ pub(crate) fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
         for row in &sweep.rows {
             let combination = &sweep.combinations[row.combination as usize];
             let (number, setting) = (row.combination + 1, combination.overrides.join("; "));
-            let scenario = Text(&combination.scenario);
             let plan = combination.plan.map(|plan| format!("{plan:016x}")).unwrap_or_default();
-            let run = [
-                scenario,
-                Integer(number.into()),
-                Text(&setting),
-                text_or_null(&plan),
-                Integer(row.seed),
-            ];
+            let (scenario, number) = (Text(&combination.scenario), Integer(number.into()));
+            let run = [scenario, number, Text(&setting), text_or_null(&plan), Integer(row.seed)];
             (long.rows)(sweep, row, &mut |cells| table.row(run.iter().chain(cells).copied()));
         }
         (long.file.to_string(), table.finish())
@@ -150,15 +144,8 @@ fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         true => (Null, Null),
         false => (Text(&digest), Integer(row.events)),
     };
-    let (duration, version) = (combination.duration.as_secs_f64(), &combination.version);
-    add(&[
-        Text(verdict_of(row)),
-        text_or_null(&failed),
-        digest,
-        events,
-        Double(duration),
-        Text(version),
-    ]);
+    let (duration, version) = (Double(combination.duration.as_secs_f64()), &combination.version);
+    add(&[Text(verdict_of(row)), text_or_null(&failed), digest, events, duration, Text(version)]);
 }
 
 fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
@@ -192,6 +179,6 @@ fn series(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
     }
 }
 
-fn text_or_null(text: &str) -> ParquetCell<'_> {
+fn text_or_null(text: &str) -> Cell<'_> {
     if text.is_empty() { Null } else { Text(text) }
 }

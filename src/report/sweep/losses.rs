@@ -24,26 +24,16 @@ pub(crate) fn is_loss(name: &str) -> bool {
 
 /// Returns the loss metrics that the sweep recorded, each with its chart subtitle. Returns an empty
 /// list if the sweep has fewer than two combinations of settings to compare.
-fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
+fn loss_metrics(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
     }
     let measured = LOSSES.iter().filter_map(|(name, called, what)| {
-        let metric = sweep.metrics.iter().position(|(own, _)| own == name)?;
-        let unit = sweep.metrics[metric].1.clone();
-        let (key, name) = ((*name).to_string(), (*called).to_string());
-        let metrics = vec![metric as u32];
-        Some((
-            ComparedMetric {
-                metrics,
-                key,
-                statistic: Statistic::Value,
-                name,
-                unit,
-                better: Better::Less,
-            },
-            *what,
-        ))
+        let id = sweep.metrics.iter().position(|(own, _)| own == name)?;
+        let unit = sweep.metrics[id].1.clone();
+        let (key, name, metrics) = (name.to_string(), called.to_string(), vec![id as u32]);
+        let (statistic, better) = (Statistic::Value, Better::Less);
+        Some((ComparedMetric { metrics, key, statistic, name, unit, better }, *what))
     });
     measured.collect()
 }
@@ -54,26 +44,26 @@ fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
 ///
 /// Returns `None` if the sweep has only one setting or recorded no loss metric.
 pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
-    let subjects = subjects(sweep);
-    if subjects.is_empty() {
+    let metrics = loss_metrics(sweep);
+    if metrics.is_empty() {
         return None;
     }
     let first = match sweep.axes.as_slice() {
         [axis] => axis.rsplit('.').next().unwrap_or(axis).to_string(),
         _ => "setting".to_string(),
     };
-    let head = [first].into_iter().chain(subjects.iter().map(|(s, _)| s.name.clone()));
+    let head = [first].into_iter().chain(metrics.iter().map(|(s, _)| s.name.clone()));
     let row = |c: usize| {
-        let cells = subjects.iter().map(|(subject, _)| match subject.spread(sweep, c) {
+        let cells = metrics.iter().map(|(metric, _)| match metric.spread(sweep, c) {
             None => "-".to_string(),
             Some(s) => {
                 // The column heading already names what is counted.
-                let unit = if subject.unit == "s" { "s" } else { "1" };
+                let unit = if metric.unit == "s" { "s" } else { "1" };
                 let [low, middle, high] = [s.p10, s.median, s.p90].map(|v| value(v, unit));
                 format!("{middle} ({low} to {high})")
             }
         });
-        [sweep.combinations[c].label(&sweep.axes)].into_iter().chain(cells).collect()
+        [super::label(sweep, c)].into_iter().chain(cells).collect()
     };
     Some((head.collect(), (0..sweep.combinations.len()).map(row).collect()))
 }
@@ -81,24 +71,24 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
 /// Returns the chart that compares losses between settings, with a panel per loss metric. Returns
 /// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw.
 pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
-    let subjects = subjects(sweep);
+    let metrics = loss_metrics(sweep);
     let count = sweep.combinations.len();
-    if subjects.is_empty() || count > BARS_MAX {
+    if metrics.is_empty() || count > BARS_MAX {
         return None;
     }
-    let panel = |(subject, what): (ComparedMetric, &str)| {
+    let panel = |(metric, what): (ComparedMetric, &str)| {
         let line = |c: usize| {
-            let points = subject.by_seed(sweep, c).into_iter().map(|(_, v)| (v, 0.0)).collect();
-            ChartLine::new(sweep.combinations[c].label(&sweep.axes), true, points)
+            let values = Vec::from_iter(metric.by_seed(sweep, c).into_iter().map(|(_, v)| v));
+            ChartLine::of_values(super::label(sweep, c), &values)
         };
         Panel {
-            title: capitalize(&subject.name),
+            title: capitalize(&metric.name),
             subtitle: what.to_string(),
-            unit: subject.unit.clone(),
+            unit: metric.unit.clone(),
             lines: (0..count).map(line).collect(),
         }
     };
-    let panels = subjects.into_iter().map(panel).collect();
+    let panels = metrics.into_iter().map(panel).collect();
     let mut chart = Chart::panels("losses", "What the failure costs".into(), panels);
     chart.subtitle = subtitle + " · bar and figure: the median · a dot: a run";
     Some(chart)

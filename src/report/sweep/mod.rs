@@ -26,6 +26,7 @@ pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
 
 use super::Chart;
+use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
@@ -35,16 +36,16 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 /// Renders the files of a sweep as (relative name, contents).
 ///
 /// `chosen` selects the metrics to chart, by name or by a prefix followed by `*`; if it is empty,
-/// the most important ones are charted. `completing` lists the commands that execute the missing
+/// the most important ones are charted. `resume_commands` lists the commands that execute the missing
 /// runs.
 pub fn sweep_files(
     sweep: &Sweep,
     chosen: &[String],
-    completing: &[String],
+    resume_commands: &[String],
 ) -> Vec<(String, Vec<u8>)> {
     let charts = charts::charts(sweep, chosen);
     let mut files = vec![
-        ("report.html".to_string(), page::page(sweep, &charts, completing).into_bytes()),
+        ("report.html".to_string(), page::page(sweep, &charts, resume_commands).into_bytes()),
         ("summary.json".to_string(), json::pretty(sweep).into_bytes()),
         ("runs.csv".to_string(), tables::runs_csv(sweep).into_bytes()),
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
@@ -67,30 +68,40 @@ fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     files
 }
 
+/// Returns the name of the combination at `index`.
+fn label(sweep: &Sweep, index: usize) -> String {
+    sweep.combinations[index].label(&sweep.axes)
+}
+
+/// Returns a combination that varies and overrides nothing.
+fn plain_combination(duration: SimDuration) -> Combination {
+    let (scenario, values, overrides, changes) = Default::default();
+    let (version, faults) = (VERSION.to_string(), CommonFaults::Unknown);
+    Combination { scenario, plan: None, version, values, overrides, changes, duration, faults }
+}
+
+/// Returns a sweep of one plain combination with `runs`, whose seeds count from 1.
+#[cfg(test)]
+fn sweep_of(runs: Vec<RunResult>, duration: SimDuration) -> Sweep {
+    let only = vec![plain_combination(duration)];
+    let mut sweep = Sweep::new(Default::default(), String::new(), 1..=2, vec![], only, vec![]);
+    for (seed, run) in (1..).zip(runs) {
+        let lines = sample(&run.series, &run.faults, duration);
+        sweep.add(0, seed, FinishedRun::Result(Box::new(run), lines));
+    }
+    sweep.finish();
+    sweep
+}
+
 /// Converts a run to a sweep over its single seed.
 fn whole_run(result: &RunResult) -> Sweep {
-    let combination = Combination {
-        scenario: result.scenario.clone(),
-        plan: None,
-        version: VERSION.to_string(),
-        values: Vec::new(),
-        overrides: result.overrides.clone(),
-        changes: Vec::new(),
-        duration: result.sim_time,
-        faults: CommonFaults::Unknown,
-    };
+    let (scenario, overrides) = (result.scenario.clone(), result.overrides.clone());
+    let combination = Combination { scenario, overrides, ..plain_combination(result.sim_time) };
     let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
     let expectations = distinct(titles.iter().map(String::as_str));
     let seeds = result.seed..=result.seed;
-    let title = result.title.clone();
-    let mut sweep = Sweep::new(
-        result.catalogue.clone(),
-        title,
-        seeds,
-        Vec::new(),
-        vec![combination],
-        expectations,
-    );
+    let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
+    let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
     let lines = sample(&result.series, &result.faults, result.sim_time);
     sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
     sweep.finish();

@@ -19,24 +19,20 @@ use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;
 
-/// Renders the report page with `charts` embedded. `completing` lists the commands that execute the
+/// Renders the report page with `charts` embedded. `resume_commands` lists the commands that execute the
 /// missing runs.
-pub(super) fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
-    let mut page = Html::begin(
-        Some(sweep.outcome()).filter(|_| !sweep.is_impact_only()),
-        &sweep.title,
-        &facts(sweep),
-        missing(sweep),
-    );
-    if sweep.missing() > 0 && !completing.is_empty() {
-        page.lines(&completing.join("\n"));
+pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) -> String {
+    let verdict = Some(sweep.outcome()).filter(|_| !sweep.is_impact_only());
+    let mut page = Html::begin(verdict, &sweep.title, &facts(sweep), missing(sweep));
+    if sweep.missing() > 0 && !resume_commands.is_empty() {
+        page.lines(&resume_commands.join("\n"));
     }
     crate::impact::section(&mut page, &sweep.impacts());
     settings(&mut page, sweep);
     if !sweep.is_impact_only() {
         failures(&mut page, sweep);
     }
-    side_by_side(&mut page, sweep);
+    loss_table(&mut page, sweep);
     heat_maps(&mut page, sweep);
     outliers_section(&mut page, sweep);
     page.charts(charts);
@@ -54,13 +50,13 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> St
 }
 
 /// Appends the table of losses by setting.
-fn side_by_side(page: &mut Html, sweep: &Sweep) {
+fn loss_table(page: &mut Html, sweep: &Sweep) {
     let Some((titles, rows)) = losses::table(sweep) else { return };
     page.heading("What the failure costs");
     let columns: Vec<String> = titles.iter().skip(1).map(|title| format!("#{title}")).collect();
     let columns = titles.iter().take(1).chain(&columns).map(String::as_str);
     let cell = |(i, text)| td(if i == 0 { "" } else { "n" }, text);
-    let rows = rows.iter().map(|row| row.iter().enumerate().map(cell).collect::<Vec<_>>());
+    let rows = rows.iter().map(|row| row.iter().enumerate().map(cell).collect());
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
         "<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
@@ -92,16 +88,13 @@ pub(super) fn facts(sweep: &Sweep) -> String {
         1 => String::new(),
         n => format!(" · {n} settings"),
     };
-    format!(
-        "{} · {seeds}{settings} · {runs} of {}{each}{shard}",
-        scenarios.join(", "),
-        run_length(sweep),
-    )
+    let (scenarios, length) = (scenarios.join(", "), run_length(sweep));
+    format!("{scenarios} · {seeds}{settings} · {runs} of {length}{each}{shard}")
 }
 
 /// Returns the table cell that names a setting.
 fn setting(sweep: &Sweep, combination: usize) -> Markup {
-    td("", sweep.combinations[combination].label(&sweep.axes))
+    td("", super::label(sweep, combination))
 }
 
 /// Returns the table cell with the command that replays a run.
@@ -112,19 +105,15 @@ fn command(sweep: &Sweep, combination: usize, seed: u64) -> Markup {
 /// Returns the table cells for the numbers of passed, failed and inconclusive runs.
 fn verdicts([passed, failed, open]: [u64; 3]) -> Markup {
     let failed = td(if failed > 0 { "n fail" } else { "n" }, grouped(failed));
-    Markup::join(&[td("n", grouped(passed)), failed, td("n", grouped(open))])
+    td("n", grouped(passed)) + failed + td("n", grouped(open))
 }
 
 fn settings(page: &mut Html, sweep: &Sweep) {
     page.heading("Settings");
     let rows = sweep.combinations.iter().enumerate().map(|(c, combination)| {
         let runs = td("n", grouped(sweep.rows_of(c).len() as u64));
-        [
-            setting(sweep, c),
-            runs,
-            verdicts(tally(sweep, c)),
-            td("soft", describe_overrides(combination)),
-        ]
+        let overrides = td("soft", describe_overrides(combination));
+        setting(sweep, c) + runs + verdicts(tally(sweep, c)) + overrides
     });
     page.table(&["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"], rows);
     if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.inconclusive).next() {
@@ -158,16 +147,11 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     let rows = groups.iter().map(|g| {
         let (c, seed) = (g.combination as usize, g.first_seed);
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
-        let figures = Markup::join(&figures.map(|figure| td("n", figure)));
-        let what = Markup::join(&[td("fail", &g.expectation), td("", &g.detail)]);
+        let figures = Markup::from_iter(figures.map(|figure| td("n", figure)));
         let [again, why] =
             [replay_command(sweep, c, seed), why_command(sweep, g)].map(|command| escape(&command));
-        [
-            setting(sweep, c),
-            what,
-            figures,
-            Markup(format!("<td><code>{again}</code><code>{why}</code></td>")),
-        ]
+        let commands = Markup(format!("<td><code>{again}</code><code>{why}</code></td>"));
+        setting(sweep, c) + td("fail", &g.expectation) + td("", &g.detail) + figures + commands
     });
     page.table(&head, rows);
 }
@@ -196,18 +180,17 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     } else {
         columns.remove(1);
     }
-    let (constant, differing): (Vec<ComparedMetric>, Vec<ComparedMetric>) =
+    let (constant, differing): (Vec<_>, Vec<_>) =
         compared_metrics(sweep).into_iter().partition(|s| s.is_constant(sweep));
-    let is_swayed = |s: &&ComparedMetric| !compared || s.depends_on_setting(sweep);
-    let (swayed, unswayed): (Vec<&ComparedMetric>, Vec<&ComparedMetric>) =
-        differing.iter().partition(is_swayed);
-    let rows = |s| (0..sweep.combinations.len()).map(move |c| subject_row(sweep, s, c));
-    if !swayed.is_empty() {
-        page.table(&columns, swayed.into_iter().flat_map(rows));
+    let is_sensitive = |s: &&ComparedMetric| !compared || s.depends_on_setting(sweep);
+    let (sensitive, insensitive): (Vec<_>, Vec<_>) = differing.iter().partition(is_sensitive);
+    let rows = |s| (0..sweep.combinations.len()).map(move |c| metric_row(sweep, s, c));
+    if !sensitive.is_empty() {
+        page.table(&columns, sensitive.into_iter().flat_map(rows));
     }
-    if !unswayed.is_empty() {
+    if !insensitive.is_empty() {
         page.markup("<details><summary>What depends on the seed alone</summary>");
-        page.table(&columns, unswayed.into_iter().flat_map(rows));
+        page.table(&columns, insensitive.into_iter().flat_map(rows));
         page.markup("</details>");
     }
     let figure = |s: &ComparedMetric| {
@@ -220,36 +203,36 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-fn subject_row(sweep: &Sweep, subject: &ComparedMetric, c: usize) -> Vec<Markup> {
+fn metric_row(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> Markup {
     let count = sweep.combinations.len();
-    let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&subject.name)));
+    let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&metric.name)));
     let mut row = Vec::from_iter((c == 0).then(name));
     row.extend((count > 1).then(|| setting(sweep, c)));
-    let figure = |v: Option<f64>| td("n", v.map_or(String::new(), |v| value(v, &subject.unit)));
-    match subject.spread(sweep, c) {
-        None => row.extend([td("n", 0), Markup::join(&vec![td("", ""); 4])]),
+    let figure = |v: Option<f64>| td("n", v.map_or(String::new(), |v| value(v, &metric.unit)));
+    match metric.spread(sweep, c) {
+        None => row.extend([td("n", 0), (0..4).map(|_| td("", "")).collect()]),
         Some(s) => {
             row.push(td("n", grouped(s.n)));
             row.extend([Some(s.median), Some(s.p10), Some(s.p90), s.worst].map(figure));
         }
     }
     if count > 1 {
-        let by = subject.differences(sweep, c);
+        let by = metric.differences(sweep, c);
         let (less, more) =
             (by.partition_point(|by| *by < 0.0), by.iter().filter(|by| **by > 0.0).count());
         let text = match (c, (less, more, by.len())) {
             (0, _) | (_, (_, _, 0)) => String::new(),
             (_, (0, 0, both)) => format!("the same on {both}"),
-            (_, (less, more, both)) => match subject.better {
+            (_, (less, more, both)) => match metric.better {
                 Better::Less => format!("better on {less}, worse on {more} of {both}"),
                 Better::More => format!("better on {more}, worse on {less} of {both}"),
                 Better::Neither => format!("less on {less}, more on {more} of {both}"),
             },
         };
-        let median = (less + more > 0).then(|| signed(quantile(&by, 500), &subject.unit));
+        let median = (less + more > 0).then(|| signed(quantile(&by, 500), &metric.unit));
         row.extend([td("", text), td("n", median.unwrap_or_default())]);
     }
-    row
+    row.into_iter().collect()
 }
 
 fn expectations(page: &mut Html, sweep: &Sweep) {
@@ -266,11 +249,11 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
             };
             match [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count) {
                 [0, 0, 0] => {} // this setting has no such expectation
-                counts => rows.push([td("", name), setting(sweep, c), verdicts(counts)]),
+                counts => rows.push(td("", name) + setting(sweep, c) + verdicts(counts)),
             }
         }
     }
-    page.table(&["expectation", "setting", "#held", "#failed", "#not judged"], rows.iter());
+    page.table(&["expectation", "setting", "#held", "#failed", "#not judged"], rows.into_iter());
     for (id, why) in sweep.always_inconclusive() {
         let name = &sweep.expectations[id as usize];
         page.paragraph("not-judged", &format!("{name}: judged in no run: {why}"));
@@ -285,12 +268,8 @@ fn failed_runs(page: &mut Html, sweep: &Sweep) {
     page.heading("Failed runs");
     let rows = failed.iter().take(FAILED_MAX).map(|row| {
         let (c, seed) = (row.combination as usize, row.seed);
-        [
-            setting(sweep, c),
-            td("n", seed),
-            td("", describe_failures(sweep, row)),
-            command(sweep, c, seed),
-        ]
+        let what = td("", describe_failures(sweep, row));
+        setting(sweep, c) + td("n", seed) + what + command(sweep, c, seed)
     });
     page.table(&["setting", "#seed", "what failed", "again"], rows);
     page.more(failed.len(), FAILED_MAX, "in failures.csv");
@@ -307,13 +286,9 @@ fn outliers_section(page: &mut Html, sweep: &Sweep) {
         "Of each measure and setting the run that lies farthest out, if it lies far out.",
     );
     let rows = all.iter().map(|it| {
-        let figures = [it.figure, it.median].map(|figure| td("n", value(figure, &it.subject.unit)));
-        [
-            td("", &it.subject.name),
-            setting(sweep, it.combination),
-            Markup::join(&figures),
-            command(sweep, it.combination, it.seed),
-        ]
+        let figures = [it.figure, it.median].map(|figure| td("n", value(figure, &it.metric.unit)));
+        let (name, c) = (td("", &it.metric.name), it.combination);
+        name + setting(sweep, c) + Markup::from_iter(figures) + command(sweep, c, it.seed)
     });
     page.table(&["measure", "setting", "#this run", "#median", "again"], rows);
 }
@@ -333,7 +308,7 @@ fn reach(page: &mut Html, sweep: &Sweep) {
     }
     let some = all.iter().filter(|it| it.runs < sweep.rows.len() as u64).filter_map(|it| {
         let (c, seed) = it.first?;
-        Some([td("", &it.what), td("n", grouped(it.runs)), command(sweep, c, seed)])
+        Some(td("", &it.what) + td("n", grouped(it.runs)) + command(sweep, c, seed))
     });
     if some.clone().next().is_some() {
         page.table(&["in some runs", "#runs", "the first"], some);

@@ -1,7 +1,7 @@
 //! The coverage of a sweep: what its runs reached, and what none did. A passing sweep says little
 //! about situations that it never produced.
 
-use crate::format::{grouped, metric_label};
+use crate::format::{grouped, metric_label, sorted_by_key};
 use serde::Serialize;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -30,22 +30,17 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
             it.runs += 1;
             it.first.get_or_insert((row.combination as usize, row.seed));
         };
-        row.figures
-            .iter()
-            .filter(|it| it.1.max > 0.0)
-            .for_each(|it| add(&mut counted[it.0 as usize]));
-        row.verdicts
-            .iter()
-            .filter(|it| it.1 == Verdict::Pass)
-            .for_each(|it| add(&mut held[it.0 as usize]));
+        let nonzero = row.figures.iter().filter(|it| it.1.max > 0.0);
+        nonzero.for_each(|it| add(&mut counted[it.0 as usize]));
+        let passed = row.verdicts.iter().filter(|it| it.1 == Verdict::Pass);
+        passed.for_each(|it| add(&mut held[it.0 as usize]));
     }
     let counted = sweep.metrics.iter().zip(counted);
     let counted = counted.filter(|((name, unit), _)| unit == "1" && !name.starts_with("fault."));
     let counted =
         counted.map(|((name, _), it)| (if name.starts_with("swarm.") { 0 } else { 2 }, it));
-    let mut all: Vec<_> = counted.chain(held.into_iter().map(|it| (1, it))).collect();
-    all.sort_by_key(|(group, it)| (*group, it.runs));
-    all.into_iter().map(|(_, it)| it).collect()
+    let all = counted.chain(held.into_iter().map(|it| (1, it)));
+    sorted_by_key(all, |(group, it)| (*group, it.runs)).into_iter().map(|(_, it)| it).collect()
 }
 
 /// Describes the sweep's coverage as two lists. The first has the coverage items that some run

@@ -10,7 +10,6 @@ use super::json::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
 use crate::json::compact;
 use serde::{Deserialize, Serialize};
-use std::fmt::Write;
 use std::path::Path;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
@@ -72,8 +71,12 @@ impl RowWriter {
 
     /// Returns the line for the latest run of a sweep in progress. `faults` are the faults of that
     /// run.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the sweep has no run yet.
     pub fn row(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> String {
-        let Some(row) = sweep.rows.last() else { return String::new() };
+        let row = sweep.rows.last().expect("a row is written after its run was added");
         let metrics = sweep.metrics[self.metrics_written..].to_vec();
         self.metrics_written = sweep.metrics.len();
         encode_row(row, metrics, faults)
@@ -105,10 +108,8 @@ pub fn read_sweep(
         return Err(ReadError("not one value an axis".to_string()));
     }
     let row = |(number, line): (u64, &str)| {
-        let (row, ..) = read_row(line, &sweep, metrics.len())
-            .filter(|(_, named, _)| named.is_empty())
-            .ok_or_else(|| ReadError(format!("line {number} is no run")))?;
-        Ok(row)
+        let read = read_row(line, &sweep, metrics.len()).filter(|it| it.new_metrics.is_empty());
+        read.map(|it| it.row).ok_or_else(|| ReadError(format!("line {number} is no run")))
     };
     let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
     sweep.append(metrics, rows, 0);
@@ -125,17 +126,18 @@ pub fn read_sweep(
 /// `folder`, the folder that contains the file.
 pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
     let Some((first, lines)) = text.split_once('\n') else {
-        return Ok(()); // it was killed before it had written anything
+        return Ok(()); // The process was killed before it wrote the header.
     };
     if first != head.trim_end() {
         return Err(unfinished_sweep_message(first, folder));
     }
     let (mut metrics, mut rows) = (Vec::new(), Vec::new());
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
-        let Some((row, named, faults)) = read_row(line, sweep, metrics.len()) else { break };
-        metrics.extend(named);
-        sweep.combinations[row.combination as usize].faults.add(&faults);
-        rows.push(row);
+        // The runs from a damaged line onwards are executed again.
+        let Some(read) = read_row(line, sweep, metrics.len()) else { break };
+        metrics.extend(read.new_metrics);
+        sweep.combinations[read.row.combination as usize].faults.add(&read.faults);
+        rows.push(read.row);
     }
     sweep.append(metrics, rows, 0);
     Ok(())
@@ -165,8 +167,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         }
     }
     let series = |s: &SampledSeries| {
-        let named = (s.chart.clone(), s.line.clone(), s.unit.clone());
-        (named.0, named.1, named.2, s.from, s.until, pack_values(&s.values))
+        (s.chart.clone(), s.line.clone(), s.unit.clone(), s.from, s.until, pack_values(&s.values))
     };
     let line = RowJson {
         combination: row.combination,
@@ -187,7 +188,13 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
     compact(&line) + "\n"
 }
 
-type ReadRow = (Row, Vec<(String, String)>, Vec<FaultSpan>);
+/// A parsed line of a rows file.
+struct ReadRow {
+    row: Row,
+    /// The name and unit of each metric that no earlier line has declared.
+    new_metrics: Vec<(String, String)>,
+    faults: Vec<FaultSpan>,
+}
 
 /// Parses one row, or returns `None` if the line is malformed. `named` is the number of metric
 /// names that earlier lines have declared.
@@ -228,26 +235,18 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         figures,
         lines: series.collect::<Option<_>>()?,
     };
-    Some((row, line.measures, line.faults.into_iter().map(StoredFault::span).collect()))
+    let faults = line.faults.into_iter().map(StoredFault::span).collect();
+    Some(ReadRow { row, new_metrics: line.measures, faults })
 }
 
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and
 /// `-` for a missing value.
 fn pack_values(values: &[f32]) -> String {
-    let mut out = String::new();
-    for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {
-        if !out.is_empty() {
-            out.push(' ');
-        }
-        let _ = match same[0].is_finite() {
-            true => write!(out, "{}", same[0]),
-            false => write!(out, "-"),
-        };
-        if same.len() > 1 {
-            let _ = write!(out, "*{}", same.len());
-        }
-    }
-    out
+    let runs = values.chunk_by(|a, b| a.to_bits() == b.to_bits()).map(|same| {
+        let value = if same[0].is_finite() { same[0].to_string() } else { "-".into() };
+        if same.len() > 1 { format!("{value}*{}", same.len()) } else { value }
+    });
+    Vec::from_iter(runs).join(" ")
 }
 
 fn unpack_values(text: &str) -> Option<Vec<f32>> {

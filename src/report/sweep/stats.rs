@@ -1,6 +1,6 @@
 //! Statistics across the seeds of each combination of a sweep.
 
-use crate::format::{grouped, metric_label, pluralize, quantile};
+use crate::format::{ascending, grouped, metric_label, pluralize, quantile, sorted_by_key};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::definition::Better;
@@ -17,7 +17,7 @@ pub(super) struct ComparedMetric {
     pub key: String,
     /// The statistic that is taken from the metric in each run.
     pub statistic: Statistic,
-    /// The display name, such as `lookup time, worst in the run`.
+    /// The display name, such as `lookup time, worst of a run`.
     pub name: String,
     pub unit: String,
     /// Whether higher or lower values are better. This determines the worst value: the minimum if
@@ -65,13 +65,9 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         groups.entry(without_occurrence(name)).or_default().push(id);
     }
     // Metrics with a preferred direction are more informative, so they come first.
-    let mut order: Vec<(String, Vec<u32>)> = groups.into_iter().collect();
-    order.sort_by_key(|(key, ids)| {
-        (
-            is_detail(&sweep.catalogue, key),
-            better[ids[0] as usize] == Better::Neither,
-            sweep.catalogue.rank(key),
-        )
+    let order = sorted_by_key(groups, |(key, ids)| {
+        let is_neutral = better[ids[0] as usize] == Better::Neither;
+        (is_detail(&sweep.catalogue, key), is_neutral, sweep.catalogue.rank(key))
     });
     let mut all = Vec::new();
     for (key, metrics) in order {
@@ -95,10 +91,8 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
 /// Returns the metrics worth highlighting in a comparison. Excludes metrics that the catalogue
 /// ranks as details, and metrics that have the same value in every run.
 pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
-    compared_metrics(sweep)
-        .into_iter()
-        .filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep))
-        .collect()
+    let all = compared_metrics(sweep).into_iter();
+    all.filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep)).collect()
 }
 
 /// Removes the occurrence number from a fault's metric name: `fault.outage.2.recover_time` becomes
@@ -152,8 +146,7 @@ impl ComparedMetric {
                 let i = row.figures.binary_search_by_key(id, |(id, _)| *id).ok()?;
                 Some(self.value(&row.figures[i].1)).filter(|value| value.is_finite())
             };
-            let mut values: Vec<f64> = self.metrics.iter().filter_map(figure).collect();
-            values.sort_by(f64::total_cmp);
+            let values = ascending(self.metrics.iter().filter_map(figure));
             let value = match (self.statistic, self.better) {
                 (Statistic::Worst, Better::More) => values.first().copied(),
                 (Statistic::Worst, _) => values.last().copied(),
@@ -166,10 +159,7 @@ impl ComparedMetric {
 
     /// Returns the values of a combination's runs in ascending order.
     pub(super) fn values(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
-        let mut values: Vec<f64> =
-            self.by_seed(sweep, combination).into_iter().map(|(_, v)| v).collect();
-        values.sort_by(f64::total_cmp);
-        values
+        ascending(self.by_seed(sweep, combination).into_iter().map(|(_, value)| value))
     }
 
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
@@ -203,12 +193,9 @@ impl ComparedMetric {
     /// combination, for each seed that has a value under both. The differences are in ascending
     /// order.
     pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
-        let (first, own) =
-            (BTreeMap::from_iter(self.by_seed(sweep, 0)), self.by_seed(sweep, combination));
-        let mut all: Vec<f64> =
-            own.iter().filter_map(|(seed, new)| Some(new - first.get(seed)?)).collect();
-        all.sort_by(f64::total_cmp);
-        all
+        let first = BTreeMap::from_iter(self.by_seed(sweep, 0));
+        let own = self.by_seed(sweep, combination);
+        ascending(own.iter().filter_map(|(seed, new)| Some(new - first.get(seed)?)))
     }
 
     /// Returns whether all runs have the same value.
@@ -223,58 +210,27 @@ impl ComparedMetric {
 mod tests {
     use super::*;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, FinishedRun};
     use winstorm_scenario::metrics::{RunResult, faults};
 
     #[test]
     fn quantiles_are_values_that_occurred() {
         let values: Vec<f64> = (1..=10).map(f64::from).collect();
-        assert_eq!(
-            [quantile(&values, 100), quantile(&values, 500), quantile(&values, 900)],
-            [1.0, 5.0, 9.0]
-        );
+        assert_eq!([100, 500, 900].map(|per_mille| quantile(&values, per_mille)), [1.0, 5.0, 9.0]);
         assert_eq!(quantile(&[7.0], 100), 7.0);
         assert!(quantile(&[], 500).is_nan());
     }
 
     #[test]
-    fn a_fault_that_repeats_is_one_subject() {
+    fn occurrences_of_a_fault_are_one_metric() {
         assert_eq!(without_occurrence("fault.outage.12.recover_time"), "fault.outage.recover_time");
         assert_eq!(without_occurrence("fault.outage.recover_time"), "fault.outage.recover_time");
         assert_eq!(without_occurrence("cluster.2.x.downtime"), "cluster.2.x.downtime");
-        let combination = Combination {
-            scenario: String::new(),
-            plan: None,
-            version: String::new(),
-            values: Vec::new(),
-            overrides: Vec::new(),
-            changes: Vec::new(),
-            duration: SimDuration::ZERO,
-            faults: CommonFaults::Unknown,
-        };
-        let mut sweep = Sweep::new(
-            Default::default(),
-            String::new(),
-            1..=2,
-            Vec::new(),
-            vec![combination],
-            Vec::new(),
-        );
         let of =
             |time: &str, value| faults::RECOVER_TIME.count(&[&format!("outage.{time}")], value);
         let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
-        sweep.add(0, 1, FinishedRun::Result(Box::new(run), Vec::new()));
-        // The second occurrence never recovered.
-        sweep.add(
-            0,
-            2,
-            FinishedRun::Result(
-                Box::new(RunResult { seed: 2, ..RunResult::default() }),
-                Vec::new(),
-            ),
-        );
-        sweep.finish();
+        // In the second run, the fault never recovered.
+        let sweep = crate::sweep::sweep_of(vec![run, RunResult::default()], SimDuration::ZERO);
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1)).collect();

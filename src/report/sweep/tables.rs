@@ -5,11 +5,12 @@
 //! distribution). Numbers are written so that they round-trip exactly. `failures.csv` has a row for
 //! each expectation that failed in a run.
 
+use super::advice::replay_command;
 use crate::summary::verdict_key;
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::failures::failure_signature;
-use winstorm_scenario::metrics::sweep::{Row, Sweep};
+use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
@@ -35,17 +36,14 @@ fn metric_columns(sweep: &Sweep) -> Vec<String> {
 /// Returns a row's cells for the metric columns, with `None` where the run did not record the
 /// metric.
 fn metric_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
+    let all = |f: &MetricValues| [f.n as f64, f.min, f.p50, f.p90, f.p99, f.max].map(Some);
     let mut cells = Vec::new();
     for (id, single) in singles.iter().enumerate() {
         let found = row.figures.binary_search_by_key(&(id as u32), |(id, _)| *id);
         let figures = found.ok().map(|i| &row.figures[i].1);
         match single {
             true => cells.push(figures.map(|f| f.max)),
-            false => {
-                cells.extend(figures.map_or([None; 6], |f| {
-                    [f.n as f64, f.min, f.p50, f.p90, f.p99, f.max].map(Some)
-                }))
-            }
+            false => cells.extend(figures.map_or([None; 6], all)),
         }
     }
     cells
@@ -71,10 +69,8 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
     let axes = sweep.axes.iter().map(|axis| format!("vary.{axis}"));
     let run = ["seed", "verdict", "digest", "events", "failed"].map(String::from);
     let expectations = sweep.expectations.iter().map(|name| format!("expect.{name}"));
-    csv_row(
-        &mut out,
-        fixed.chain(axes).chain(run).chain(expectations).chain(metric_columns(sweep)),
-    );
+    let head = fixed.chain(axes).chain(run).chain(expectations).chain(metric_columns(sweep));
+    csv_row(&mut out, head);
     let singles = scalar_flags(sweep);
     for row in &sweep.rows {
         let combination = &sweep.combinations[row.combination as usize];
@@ -87,11 +83,11 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
             row.events.to_string(),
             describe_failures(sweep, row),
         ]);
-        let mut evaluated = vec![String::new(); sweep.expectations.len()];
+        let mut verdicts = vec![String::new(); sweep.expectations.len()];
         for (id, verdict) in &row.verdicts {
-            evaluated[*id as usize] = verdict_key(*verdict).to_string();
+            verdicts[*id as usize] = verdict_key(*verdict).to_string();
         }
-        cells.extend(evaluated);
+        cells.extend(verdicts);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
         cells.extend(metric_cells(row, &singles).into_iter().map(figure));
         csv_row(&mut out, cells);
@@ -108,18 +104,11 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
         let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::Inconclusive));
         for (expectation, detail, verdict) in failed.chain(open) {
-            csv_row(
-                &mut out,
-                [
-                    (row.combination + 1).to_string(),
-                    row.seed.to_string(),
-                    sweep.expectation_name(expectation).to_string(),
-                    failure_signature(detail),
-                    detail.clone(),
-                    super::advice::replay_command(sweep, row.combination as usize, row.seed),
-                    verdict_key(verdict).to_string(),
-                ],
-            );
+            let (c, seed) = (row.combination as usize, row.seed);
+            let (name, what) = (sweep.expectation_name(expectation), failure_signature(detail));
+            let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
+            let verdict = verdict_key(verdict);
+            csv_row(&mut out, [&number, &seed.to_string(), name, &what, detail, &again, verdict]);
         }
     }
     out

@@ -8,9 +8,10 @@ use super::stats::{ComparedMetric, compared_metrics, is_detail};
 use super::{losses, reach};
 use crate::format::{duration, grouped, pluralize, seconds_per, value};
 use crate::summary::{
-    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, more, verdict_paint, verdict_word,
+    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, more, table_line, verdict_paint,
+    verdict_word,
 };
-use winstorm_base::text::{columns, hanging, one_line, wrap};
+use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
@@ -34,10 +35,9 @@ pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
     let verdict = sweep.outcome();
-    let word = if sweep.is_impact_only() {
-        DONE.into()
-    } else {
-        style.paint(verdict_paint(verdict), verdict_word(verdict))
+    let word = match sweep.is_impact_only() {
+        true => DONE.into(),
+        false => style.paint(verdict_paint(verdict), verdict_word(verdict)),
     };
     let title = style.paint(Paint::Strong, &one_line(&sweep.title));
     out.push_str(&format!("{word}  {title}\n"));
@@ -71,66 +71,53 @@ pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String
 }
 
 fn setting_label(sweep: &Sweep, combination: usize) -> String {
-    let name = one_line(&sweep.combinations[combination].label(&sweep.axes));
+    let name = one_line(&super::label(sweep, combination));
     match columns(&name) > NAME_MAX {
         true => name.chars().take(NAME_MAX - 1).chain(['…']).collect(),
         false => name,
     }
 }
 
-/// Returns whether a table fits the terminal when its name column has the minimum width.
-fn has_room(head: &[&str], rows: &[Vec<String>], style: Style) -> bool {
-    let wide = |i: usize| {
-        rows.iter().map(|row| columns(&row[i])).max().unwrap_or(0).max(columns(head[i])) + 2
-    };
-    let figures: usize = (1..head.len()).map(wide).sum();
-    columns(head[0]).max(NAME_COLUMN_MIN) + 2 + figures <= style.width
+/// Returns whether a table fits the terminal when its name column has the minimum width. The first
+/// of `rows` is the heading.
+fn has_room(rows: &[Vec<String>], style: Style) -> bool {
+    let figures: usize = column_widths(rows)[1..].iter().map(|width| width + 2).sum();
+    columns(&rows[0][0]).max(NAME_COLUMN_MIN) + 2 + figures <= style.width
 }
 
-/// Appends a table with the first column left-aligned and the others right-aligned. A name that is
-/// too long gets a line of its own.
-fn table(out: &mut String, head: &[&str], rows: &[Vec<String>], style: Style) {
-    let head: Vec<String> = head.iter().map(|h| (*h).to_string()).collect();
-    let mut wide: Vec<usize> = (0..head.len())
-        .map(|i| rows.iter().chain([&head]).map(|r| columns(&r[i])).max().unwrap_or(0))
-        .collect();
-    let figures: usize = wide.iter().skip(1).map(|wide| wide + 2).sum();
-    let least = columns(&head[0]).max(NAME_COLUMN_MIN);
-    wide[0] = wide[0].min(style.width.saturating_sub(figures + 2)).max(least);
+/// Appends a table with the first column left-aligned and the others right-aligned. The first of
+/// `rows` is the heading. A name that is too long gets a line of its own.
+fn table(out: &mut String, rows: Vec<Vec<String>>, style: Style) {
+    let widths = column_widths(&rows);
+    let figures: usize = widths[1..].iter().map(|width| width + 2).sum();
+    let least = columns(&rows[0][0]).max(NAME_COLUMN_MIN);
+    let names = widths[0].min(style.width.saturating_sub(figures + 2)).max(least);
+    let mut layout = Vec::from_iter(widths.into_iter().map(Column::Right));
+    layout[0] = Column::Left(names + 2);
     out.push('\n');
-    for (n, row) in [&head].into_iter().chain(rows).enumerate() {
-        // The heading is not indented, so its first column is wider by the indent.
-        let first = if n == 0 { wide[0] + 2 } else { wide[0] };
-        let mut name = row[0].as_str();
-        if columns(name) > first {
-            out.push_str(&format!("  {name}\n"));
-            name = "";
-            if row.iter().skip(1).all(String::is_empty) {
+    for (n, mut row) in rows.into_iter().enumerate() {
+        if n > 0 {
+            row[0].insert_str(0, "  ");
+        }
+        if columns(&row[0]) > names + 2 {
+            *out += &(std::mem::take(&mut row[0]) + "\n");
+            if row.iter().all(String::is_empty) {
                 continue;
             }
         }
-        let mut line = format!("{name:first$}");
-        for (cell, wide) in row.iter().zip(&wide).skip(1) {
-            line.push_str(&format!("  {cell:>wide$}"));
-        }
-        match n {
-            0 => out.push_str(&style.paint(Paint::Dim, line.trim_end())),
-            _ => out.push_str(&format!("  {}", line.trim_end())),
-        }
-        out.push('\n');
+        table_line(out, &table_row(&layout, &row), n == 0, style);
     }
 }
 
 fn settings(out: &mut String, sweep: &Sweep, style: Style) {
-    let rows: Vec<Vec<String>> = (0..sweep.combinations.len())
-        .take(SETTINGS_MAX)
-        .map(|c| {
-            let [passed, failed, not_judged] = tally(sweep, c);
-            let counts = [passed + failed + not_judged, passed, failed, not_judged].map(grouped);
-            [setting_label(sweep, c)].into_iter().chain(counts).collect()
-        })
-        .collect();
-    table(out, &["settings", "runs", "passed", "failed", "not judged"], &rows, style);
+    let head = ["settings", "runs", "passed", "failed", "not judged"];
+    let mut rows = vec![head.map(String::from).to_vec()];
+    for c in 0..sweep.combinations.len().min(SETTINGS_MAX) {
+        let [passed, failed, not_judged] = tally(sweep, c);
+        let counts = [passed + failed + not_judged, passed, failed, not_judged].map(grouped);
+        rows.push([setting_label(sweep, c)].into_iter().chain(counts).collect());
+    }
+    table(out, rows, style);
     more(out, sweep.combinations.len(), SETTINGS_MAX, "");
 }
 
@@ -186,15 +173,12 @@ fn always_inconclusive(out: &mut String, sweep: &Sweep, style: Style) {
 }
 
 fn reached(out: &mut String, sweep: &Sweep, style: Style) {
-    for (title, all) in ["reached, in so many runs", "never reached"]
-        .into_iter()
-        .zip(reach::describe_coverage(sweep))
-    {
+    let titles = ["reached, in so many runs", "never reached"];
+    for (title, all) in titles.into_iter().zip(reach::describe_coverage(sweep)) {
         if !all.is_empty() && !sweep.rows.is_empty() {
             heading(out, title, style);
-            for line in
-                wrap(all.iter().take(REACHED_MAX).map(String::as_str), " · ", style.width - 2)
-            {
+            let items = all.iter().take(REACHED_MAX).map(String::as_str);
+            for line in wrap(items, " · ", style.width - 2) {
                 out.push_str(&format!("  {}\n", hanging(&line, 2, style.width)));
             }
             more(out, all.len(), REACHED_MAX, " in the files");
@@ -208,18 +192,18 @@ fn loss_comparison(out: &mut String, sweep: &Sweep, style: Style) {
     if rows.len() > SETTINGS_MAX {
         return;
     }
-    let mut head: Vec<&str> = head.iter().map(String::as_str).collect();
+    rows.insert(0, head);
     let mut what = "median of the runs (10 % to 90 % of them); time: of all clients together";
-    if !has_room(&head, &rows, style) {
-        let cells = rows.iter_mut().flat_map(|row| row.iter_mut().skip(1));
+    if !has_room(&rows, style) {
+        let cells = rows[1..].iter_mut().flat_map(|row| &mut row[1..]);
         cells.for_each(|cell| cell.truncate(cell.find(" (").unwrap_or(cell.len())));
         what = "median of the runs; time: of all clients together";
     }
-    if !has_room(&head, &rows, style) {
+    if !has_room(&rows, style) {
         // Shorten the headings to `unresolved`, `stale` and `lost`.
-        head.iter_mut().skip(1).for_each(|name| *name = name.split(' ').next().unwrap_or(name));
+        rows[0][1..].iter_mut().for_each(|it| it.truncate(it.find(' ').unwrap_or(it.len())));
     }
-    table(out, &head, &rows, style);
+    table(out, rows, style);
     out.push_str(&format!("  {what}\n"));
 }
 
@@ -237,39 +221,34 @@ fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
         return;
     }
     let head = ["over the seeds", "median", "10 %", "90 %", "worst"];
-    let mut rows: Vec<Vec<String>> = Vec::new();
-    for subject in all.iter().take(most) {
+    let mut rows = vec![head.map(String::from).to_vec()];
+    for metric in all.iter().take(most) {
         if compared {
-            rows.push([subject.name.as_str(), "", "", "", ""].map(String::from).to_vec());
+            rows.push([metric.name.as_str(), "", "", "", ""].map(String::from).to_vec());
         }
         for c in 0..sweep.combinations.len() {
-            let figures = match subject.spread(sweep, c) {
+            let figures = match metric.spread(sweep, c) {
                 None => ["-"; 4].map(String::from),
                 Some(s) => {
                     // Print a unit that is a word only once, with the median.
-                    let bare = seconds_per(&subject.unit).is_none() && subject.unit != "%";
-                    let unit = if bare { "1" } else { &subject.unit };
+                    let bare = seconds_per(&metric.unit).is_none() && metric.unit != "%";
+                    let unit = if bare { "1" } else { &metric.unit };
                     let rest = [Some(s.p10), Some(s.p90), s.worst];
                     let [low, high, worst] = rest.map(|v| v.map_or("-".into(), |v| value(v, unit)));
-                    [value(s.median, &subject.unit), low, high, worst]
+                    [value(s.median, &metric.unit), low, high, worst]
                 }
             };
-            let label = match compared {
+            let mut label = match compared {
                 true => format!("  {}", setting_label(sweep, c)),
-                false => subject.name.clone(),
+                false => metric.name.clone(),
             };
-            let label = match subject.partial_coverage(sweep, c) {
-                Some(runs) => format!("{label}, {runs}"),
-                None => label,
-            };
+            label.extend(metric.partial_coverage(sweep, c).map(|runs| format!(", {runs}")));
             rows.push([label].into_iter().chain(figures).collect());
         }
     }
-    let mut head = head.to_vec();
-    if !has_room(&head, &rows, style) {
-        head.drain(2..4);
+    if !has_room(&rows, style) {
         rows.iter_mut().for_each(|row| drop(row.drain(2..4)));
     }
-    table(out, &head, &rows, style);
+    table(out, rows, style);
     more(out, all.len(), most, " in the files");
 }
