@@ -252,6 +252,7 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
+/// Returns the ends of the horizontal axis, whether the axis is logarithmic, and its ticks.
 fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
     if let ChartKind::Time { from, until } = chart.kind {
         return ((from, until), false, ticks::clock(from, until, 14));
@@ -278,7 +279,8 @@ struct LabelRow {
     is_step: bool,
 }
 
-/// Returns the faults and steps within a time chart, as (start, end, name, is a step).
+/// Returns the faults and steps within a time chart (other charts show none),
+/// as (start, end, name, is a step).
 fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
     let ChartKind::Time { from, until } = chart.kind else { return Vec::new() };
     let faults = chart.faults.iter().map(|f| (f.from, f.until, f.title(), false));

@@ -30,7 +30,7 @@ pub(super) fn date(days: u64) -> String {
     }
 }
 
-/// Replaces the separators of a name by spaces: `lookup.stale_answers` becomes `lookup stale answers`.
+/// Replaces the separators in a name by spaces, as in `lookup stale answers`.
 pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }

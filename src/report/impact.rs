@@ -135,7 +135,9 @@ fn listed(items: Vec<String>, most: usize) -> String {
     }
 }
 
-/// Returns the rows for [`HEAD`]. Names that the same hosts cannot resolve for the same reason
+/// Returns the table's rows, with the columns of [`HEAD`]. A cell lists about `most` items.
+///
+/// Names that the same hosts cannot resolve for the same reason
 /// share a row.
 fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     let mut places = std::collections::BTreeMap::new();

@@ -126,7 +126,7 @@ impl<W: Write> PerfettoWriter<W> {
         Ok(())
     }
 
-    /// Records that the host `by` received a message.
+    /// Records that the host `by` received a message, unless the writer has forgotten the message.
     ///
     /// # Errors
     ///
@@ -149,7 +149,7 @@ impl<W: Write> PerfettoWriter<W> {
         Ok(())
     }
 
-    /// Records that a message was lost.
+    /// Records that a message was lost, unless the writer has forgotten the message.
     ///
     /// # Errors
     ///

@@ -43,8 +43,8 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     all.filter(|line| !line.text.is_empty())
 }
 
-/// Returns the index of the first server for which `is_wanted` returns `true`. If there is none, calls
-/// `new` to create a server, appends it and returns its index.
+/// Returns the index of the first server that `is_wanted` accepts. If there is none, appends the
+/// server that `new` creates and returns its index.
 pub(super) fn find_or_insert<T>(
     servers: &mut Vec<T>,
     is_wanted: impl Fn(&T) -> bool,

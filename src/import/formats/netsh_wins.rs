@@ -141,6 +141,7 @@ impl WinsScript {
     }
 }
 
+/// Matches each argument of `command`, whether named or positional, with its tag.
 fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> LineResult<ByTag<'a>> {
     let known = TAGS.iter().find(|(known, _)| *known == command);
     let tags =
@@ -163,6 +164,7 @@ fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> LineResult<ByTag<'a>> {
     if found.is_empty() { Err("an argument is missing".into()) } else { Ok(found) }
 }
 
+/// Converts the arguments that `meanings` covers to scenario settings.
 fn by_key(meanings: &[TagMeaning], command: &str, tags: &ByTag) -> LineResult<ByKey> {
     let mut found = ByKey::new();
     for (_, tag, key, read) in meanings.iter().filter(|meaning| meaning.0 == command) {

@@ -361,6 +361,7 @@ impl ImportedNetwork {
     }
 }
 
+/// Returns `true` if WINS stores a name with this suffix as a group or as a unique name, as given.
 fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
     match name.suffix() {
         Suffix::LOCAL_MASTER => false,

@@ -61,6 +61,7 @@ impl ImportedNetwork {
         }
     }
 
+    /// Guesses the replication links that the sources imply but do not list.
     pub(super) fn complete_partners(&mut self) {
         self.mirror_partners();
         let all = Vec::from_iter(self.live_servers());

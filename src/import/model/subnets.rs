@@ -130,6 +130,7 @@ impl ImportedNetwork {
         true
     }
 
+    /// Guesses a subnet for every host that has none, and chooses the router address of each subnet.
     pub(super) fn add_other_subnets(&mut self) {
         let taken = BTreeSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
         let free = |prefix: Prefix| {

@@ -39,6 +39,7 @@ pub struct TrafficDigest {
     dns: DnsListener,
     replication: ReplicationListener,
     duplicates: DuplicateFilter,
+    /// The first and last time of each period that was captured without a clock jump.
     stretches: Vec<(WallTime, WallTime)>,
     reading: CurrentFile,
 }

@@ -14,6 +14,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The names that Windows automatically queries under each of its DNS suffixes.
 const SEARCHED: [&[u8]; 2] = [b"WPAD", b"ISATAP"];
 
+/// Adds the answers to `questions` to the matching queries for short names in `tables`.
 pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
     let mut of_dns = Vec::new();
     for (&(client, short, protocol), full) in questions {

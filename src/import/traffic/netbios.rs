@@ -1,5 +1,8 @@
 //! Tracks NetBIOS traffic on ports 137 and 138: the servers that each host uses, the names it holds
 //! and the names it queries.
+//!
+//! The private functions return `None` to stop early, because a packet lacks a section or a table
+//! is full. Neither case is an error.
 
 use super::dns::DnsListener;
 use super::packet::DNS_PORT;
@@ -182,6 +185,7 @@ fn query_key(client: SocketAddrV4, asked: Ipv4Addr, id: u16, name: NetbiosName) 
     key_of(&[client, SocketAddrV4::new(asked, 0)], id, name.as_bytes())
 }
 
+/// Counts a request for its sender and, unless it is a broadcast, for the server that it addresses.
 fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     let host = tables.host(message.from)?;
     host.scope.clone_from(message.decoded.name()?.1);
@@ -221,6 +225,7 @@ fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     Some(())
 }
 
+/// Processes the response to a registration, refresh or release.
 fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.decoded.flags.rcode());
     if let Some(name) = client.names.get_mut(&message.name) {

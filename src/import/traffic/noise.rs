@@ -59,6 +59,7 @@ impl NoiseRule {
     }
 }
 
+/// Sets the noise rule of every query that has one.
 pub(super) fn mark(seen: &mut SeenTraffic) {
     let kinds = NameKinds::of(seen);
     for (&(client, name), question) in &mut seen.questions {

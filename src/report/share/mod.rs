@@ -2,8 +2,8 @@
 //! files.
 //!
 //! `blocks/` is created atomically, with a header that describes the sweep, so exactly one of two
-//! simultaneous starters succeeds. A file of rows gets its final name, which contains its digest, when
-//! it is complete.
+//! simultaneous starters succeeds. A file of rows gets its final name, which contains its digest,
+//! when it is complete.
 //!
 //! A claim only means "try another block first". No process needs to know whether a claim's owner
 //! is alive: when no other work is left, the block is run again, and the first process to finish it

@@ -36,8 +36,7 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 /// Renders the files of a sweep as (relative name, contents).
 ///
 /// `chosen` selects the metrics to chart, by name or by a prefix followed by `*`; if it is empty,
-/// the most important ones are charted. `resume_commands` lists the commands that execute the missing
-/// runs.
+/// the most important ones are charted. `resume_commands` would execute the missing runs.
 pub fn sweep_files(
     sweep: &Sweep,
     chosen: &[String],

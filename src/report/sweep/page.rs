@@ -19,8 +19,8 @@ use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;
 
-/// Renders the report page with `charts` embedded. `resume_commands` lists the commands that execute the
-/// missing runs.
+/// Renders the report page with `charts` embedded. `resume_commands` would execute the missing
+/// runs.
 pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) -> String {
     let verdict = Some(sweep.outcome()).filter(|_| !sweep.is_impact_only());
     let mut page = Html::begin(verdict, &sweep.title, &facts(sweep), missing(sweep));
