@@ -70,7 +70,8 @@ impl<'a> TraceFiles<'a> {
                     let packet = describe_packet(self.plan, header, payload);
                     self.perfetto.sent(event.time, message, by, &packet)?;
                     sends.push(json!({
-                        "message": message, "by": name(by), "to": to.map(name), "bytes": payload.len(),
+                        "message": message, "by": name(by), "to": to.map(name),
+                        "bytes": payload.len(),
                         "source": header.source, "destination": header.destination,
                         "label": packet.label, "says": packet.description, "about": packet.about,
                         "transaction": packet.transaction.map(|key| format!("{key:016x}")),

@@ -121,7 +121,12 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
 pub(super) fn missing(result: &RunResult) -> Option<String> {
     let missing = result.missing.as_secs_f64();
     let (at, rest) = (clock(result.sim_time.as_secs_f64()), duration(missing));
-    (missing > 0.0).then(|| format!("interrupted at {at}: the last {rest} were not simulated, and nothing here is about them"))
+    (missing > 0.0).then(|| {
+        format!(
+            "interrupted at {at}: the last {rest} were not simulated, and \
+             nothing here is about them"
+        )
+    })
 }
 
 fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
