@@ -201,8 +201,8 @@ impl NameInterner {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::SortedMap;
     use proptest::prelude::*;
-    use std::collections::BTreeMap;
 
     proptest! {
         /// Checks that the index behaves like a map. Many slots are given the same hash, to cause
@@ -210,7 +210,7 @@ mod tests {
         #[test]
         fn behaves_as_a_map(steps in prop::collection::vec((any::<bool>(), 0..60u32), 1..400)) {
             let mut index = HashIndex::default();
-            let mut model = BTreeMap::new();
+            let mut model = SortedMap::new();
             let hash = |slot: u32| NameHash(match slot % 3 {
                 0 => u32::MAX,
                 1 => u32::MAX - slot,

@@ -36,6 +36,7 @@ mod profile;
 mod rng;
 mod schedule;
 mod seeds;
+pub mod sorted_map;
 pub mod text;
 mod time;
 
@@ -57,6 +58,7 @@ pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[doc(hidden)]
 pub use seeds::cases;
 pub use seeds::seeds;
+pub use sorted_map::{SortedMap, SortedSet};
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 
 /// Defines a `u32` newtype for indices into one particular list.

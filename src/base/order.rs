@@ -1,7 +1,7 @@
 //! Sorting and deduplication for code outside the event loop.
 
+use crate::SortedSet;
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 
 /// Returns `items` in ascending order of `key`. The sort is stable, and computes each key once.
 ///
@@ -25,6 +25,6 @@ fn sorted_indices(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec
 
 /// Returns the distinct items, in order of first appearance.
 pub fn unique_in_order<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     items.filter(|item| seen.insert(item.clone())).collect()
 }

@@ -6,12 +6,12 @@ use super::pull::PartnerArguments;
 use super::request::report_request_error;
 use super::traffic;
 use clap::Args;
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
 use winstorm_report::{command_line, path_argument, shell_line};
@@ -100,7 +100,7 @@ fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
             all.push(path.clone());
             continue;
         }
-        let listed: io::Result<BTreeSet<_>> =
+        let listed: io::Result<SortedSet<_>> =
             fs::read_dir(path).and_then(|it| it.map(|entry| Ok(entry?.path())).collect());
         let mut within =
             listed.map_err(|error| usage_error!("cannot read {}: {error}", path.display()))?;

@@ -12,14 +12,13 @@ use super::share::SharedSweepWorker;
 use super::signals::Signals;
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
@@ -281,7 +280,7 @@ pub(super) fn write_and_show(
 /// Prints a note for each setting whose runs had exactly the same history as those of another
 /// setting, which means that the varied value had no effect.
 pub(super) fn print_identical_settings(sweep: &Sweep) {
-    let mut known = BTreeMap::new();
+    let mut known = SortedMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
         let runs = sweep.rows_of(place).iter();
         let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();

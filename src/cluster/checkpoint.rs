@@ -29,8 +29,7 @@ use crate::{
     ClusterError, ClusterEvent, ClusterObservation, DbChange, Part, RegistryAction, RegistryReply,
     ResourceId, SaveCause, Ticket, Update,
 };
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime, hash_bytes};
+use winstorm_base::{SimDuration, SimTime, SortedMap, hash_bytes};
 use winstorm_registry::{KeyPath, RegistryError};
 
 /// The retry interval for a save that failed while the resource is online. Retries continue until
@@ -113,11 +112,11 @@ struct PendingAdd {
 pub(super) struct Checkpoints {
     slots: Vec<Option<Slot>>,
     /// The notice to raise for each resource once all its keys have been restored or saved.
-    waits: BTreeMap<ResourceId, Notice>,
+    waits: SortedMap<ResourceId, Notice>,
     /// The keys that are being added, by the ticket number of their first read.
-    adding: BTreeMap<u32, PendingAdd>,
+    adding: SortedMap<u32, PendingAdd>,
     /// The abandoned writes, by ticket number.
-    abandoned_writes: BTreeMap<u32, AbandonedWrite>,
+    abandoned_writes: SortedMap<u32, AbandonedWrite>,
     tickets: u32,
 }
 

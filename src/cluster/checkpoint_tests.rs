@@ -23,7 +23,7 @@ type CheckpointLab = Lab<Environment>;
 #[derive(Default)]
 struct Environment {
     checkpoints: Checkpoints,
-    files: BTreeMap<String, Vec<u8>>,
+    files: SortedMap<String, Vec<u8>>,
     /// File operations queued at the disk.
     disk: VecDeque<(Ticket, String, QuorumFileOperation)>,
     full: bool,

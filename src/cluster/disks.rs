@@ -15,8 +15,7 @@ use crate::{
     ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind, ScsiCommand,
     ScsiResult, Ticket,
 };
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 
 /// The number of attempts to break another node's reservation before the disk counts as
 /// unavailable. A live owner restores its reservation at the next renewal, so more attempts would
@@ -31,7 +30,7 @@ const DISK_BITS: u32 = 16;
 #[derive(Debug, Default)]
 pub(super) struct DiskDriver {
     /// The disks that have been requested since the service started.
-    disks: BTreeMap<DiskId, ManagedDisk>,
+    disks: SortedMap<DiskId, ManagedDisk>,
     /// The time of the next renewal, or `None` if this node holds no disk.
     renewal: Option<SimTime>,
     /// The number of commands sent, used to number tickets.

@@ -2,15 +2,14 @@
 
 use super::message::DnsAnswer;
 use super::name::DnsName;
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The capacity of the cache. When it is full, new answers are not stored until some expire.
 const ANSWERS_MAX: usize = 10_000;
 
 /// Answers by name, each with its expiry time.
 #[derive(Default, Debug)]
-pub(crate) struct AnswerCache(BTreeMap<DnsName, (SimTime, DnsAnswer)>);
+pub(crate) struct AnswerCache(SortedMap<DnsName, (SimTime, DnsAnswer)>);
 
 impl AnswerCache {
     /// Returns the cached answer for `name`, with its TTL reduced to the time remaining.

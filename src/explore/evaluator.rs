@@ -8,10 +8,9 @@ use super::tallies::{
     CountedLookups, account_for_empty_windows, count, evaluate_intervals, evaluate_metric,
     evaluate_tallies, interval_violation_time, metric_is_final, windows_of,
 };
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, HostRef, Moment,
@@ -61,7 +60,7 @@ pub(super) struct Evaluator {
     ///
     /// Each time is the start or the deadline of an interval in which the expectation applies. An
     /// expectation can fail at such a time even if no event occurs.
-    observations: BTreeSet<(SimTime, usize)>,
+    observations: SortedSet<(SimTime, usize)>,
 }
 
 /// The maximum number of times per expectation at which the state of its condition is recorded for
@@ -72,7 +71,7 @@ impl Evaluator {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
         let expectations: Vec<Expectation> =
             plan.expects.iter().map(|expect| track(expect, &plan, occurrences)).collect();
-        let mut observations = BTreeSet::new();
+        let mut observations = SortedSet::new();
         for (index, expectation) in expectations.iter().enumerate() {
             let edges = expectation.tracking.edges();
             observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));

@@ -1,8 +1,7 @@
 //! Compares lookups before and after a change, to compute an [`Impact`].
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::impact::ImpactKind::{
     Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower,
 };
@@ -30,7 +29,7 @@ pub(super) struct ImpactCollector {
     since: SimTime,
     /// The time by which the last step has taken effect on every host.
     settled: SimTime,
-    needs: BTreeMap<(GroupRef, NetbiosName), TrackedNeed>,
+    needs: SortedMap<(GroupRef, NetbiosName), TrackedNeed>,
 }
 
 #[derive(Default)]
@@ -38,10 +37,10 @@ struct TrackedNeed {
     before: LookupPeriod,
     after: LookupPeriod,
     is_evaluated: bool,
-    baselines: BTreeMap<HostRef, HostBaseline>,
+    baselines: SortedMap<HostRef, HostBaseline>,
     /// The addresses that the name resolved to before the change.
-    known_addresses: BTreeSet<Ipv4Addr>,
-    harmed: BTreeMap<HostRef, HostHarm>,
+    known_addresses: SortedSet<Ipv4Addr>,
+    harmed: SortedMap<HostRef, HostHarm>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
     /// to.
     healed: SimTime,
@@ -66,7 +65,7 @@ struct HostHarm {
 
 impl ImpactCollector {
     pub(crate) fn new(plan: &Plan) -> Option<ImpactCollector> {
-        let (since, mut needs) = (plan.impact_since?, BTreeMap::new());
+        let (since, mut needs) = (plan.impact_since?, SortedMap::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
         for workload in plan.workloads.iter().map(|it| &it.workload) {
@@ -108,7 +107,7 @@ impl ImpactCollector {
 
     pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
         let entries =
-            BTreeMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
+            SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
         let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
         let mut impact = Impact { since_ns, caveats, ..Impact::default() };
         let visible = self.settled + CACHE_MASKING_TIME;
@@ -116,7 +115,7 @@ impl ImpactCollector {
             let caveat = "the run is too short: caches or leases may hide damage until";
             impact.caveats.push(format!("{caveat} {visible}"));
         }
-        let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
+        let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
         for ((group, name), mut tracked) in self.needs {
             let (hosts, worst) = (entries[&group], tracked.worst(plan));
             let template = &plan.groups[group.index()].template;

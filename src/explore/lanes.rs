@@ -1,7 +1,6 @@
 //! Records a timeline lane for each host: its power state, and the roles that its protocols report.
 
-use std::collections::BTreeMap;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
 use winstorm_scenario::{HostPlan, HostRef, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Paused, Up};
@@ -18,13 +17,13 @@ const HOSTS_MAX: usize = 64;
 
 #[derive(Default)]
 pub(super) struct LaneRecorder {
-    hosts: BTreeMap<HostRef, HostLane>,
+    hosts: SortedMap<HostRef, HostLane>,
     resources: Vec<TimeLane>,
 }
 
 struct HostLane {
     lane: TimeLane,
-    aspects: BTreeMap<&'static str, (LaneTone, String)>,
+    aspects: SortedMap<&'static str, (LaneTone, String)>,
 }
 
 impl LaneRecorder {
@@ -36,13 +35,13 @@ impl LaneRecorder {
         let firsts =
             groups.flat_map(|(first, all)| (first.0..).take(all.len().min(each)).map(HostRef));
         let victims = occurrences.iter().flat_map(|one| one.hosts.iter().copied().take(each));
-        let mut hosts = BTreeMap::new();
+        let mut hosts = SortedMap::new();
         for host in servers.chain(firsts).chain(victims) {
             if hosts.len() < HOSTS_MAX && !plan.hosts[host.index()].computer.is_empty() {
                 let spans = vec![(SimTime::ZERO, LaneTone::Off, "off".into())];
                 let name = plan.name_of(host).into();
                 let lane = TimeLane { name, host: Some(ActorId(host.0)), spans };
-                hosts.insert(host, HostLane { lane, aspects: BTreeMap::new() });
+                hosts.insert(host, HostLane { lane, aspects: SortedMap::new() });
             }
         }
         LaneRecorder { hosts, resources: Vec::new() }

@@ -6,10 +6,10 @@
 
 #![expect(clippy::disallowed_methods, reason = "each run of a sweep stays on one thread")]
 
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
+use winstorm_base::SortedMap;
 
 /// Returns the available parallelism of this computer, or 1 if it is unknown.
 pub fn threads() -> usize {
@@ -53,7 +53,7 @@ pub(crate) fn in_order<T: Send>(
             });
         }
         drop(sender);
-        let mut waiting = BTreeMap::new();
+        let mut waiting = SortedMap::new();
         let mut expected = 0;
         for (job, outcome) in outcomes {
             waiting.insert(job, outcome);

@@ -4,9 +4,8 @@ use super::collectors::Collectors;
 use super::damage::{Damages, labels};
 use super::impact::ImpactCollector;
 use super::timeline::Timeline;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
 use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::metrics::{
@@ -29,7 +28,7 @@ pub(super) struct RunMetrics {
     /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
-    logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
+    logged: SortedMap<u16, (u64, Vec<LogEntry>)>,
     pub(super) collectors: Collectors,
 }
 
@@ -49,7 +48,7 @@ impl RunMetrics {
             impact: ImpactCollector::new(&plan),
             damage: Damages::new(occurrences),
             on: vec![None; plan.hosts.len()],
-            logged: BTreeMap::new(),
+            logged: SortedMap::new(),
             collectors: Collectors::new(collectors, has_spare_core),
             plan,
         }

@@ -1,8 +1,7 @@
 //! Applies a swarm to a run: which faults the seed enables, whether each stays within the budgets,
 //! and how that affects the verdicts.
 
-use std::collections::BTreeSet;
-use winstorm_base::{RngFactory, SimTime};
+use winstorm_base::{RngFactory, SimTime, SortedSet};
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,
 };
@@ -76,7 +75,7 @@ impl Budgets {
                 }
                 Some(hosts) => {
                     let all = self.active.iter().flat_map(|it| &it.hosts).chain(&victims);
-                    all.filter(|hit| hosts.contains(hit)).collect::<BTreeSet<_>>().len()
+                    all.filter(|hit| hosts.contains(hit)).collect::<SortedSet<_>>().len()
                 }
             };
             budget.at_once.is_some_and(|most| count as u64 > most)

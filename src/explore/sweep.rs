@@ -3,13 +3,12 @@
 
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fmt::Write;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use winstorm_base::Digest;
+use winstorm_base::{Digest, SortedMap, SortedSet};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
@@ -71,7 +70,7 @@ pub fn sweep(
     mut done: impl FnMut(&Sweep, &[FaultSpan]),
 ) -> Result<Sweep, SweepError> {
     let count = sweep.planned();
-    let known: BTreeSet<(u32, u64)> =
+    let known: SortedSet<(u32, u64)> =
         sweep.rows.iter().map(|row| (row.combination, row.seed)).collect();
     let seeds = (options.seeds.end() - options.seeds.start()).saturating_add(1);
     let (first, step) = options.shard.map_or((0, 1), |(i, n)| (u64::from(i) - 1, u64::from(n)));
@@ -170,7 +169,7 @@ fn faults_of(finished: &FinishedRun) -> Vec<FaultSpan> {
 pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
-    let mut rules = BTreeSet::new();
+    let mut rules = SortedSet::new();
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
@@ -241,7 +240,7 @@ fn digest_of(plan: Plan) -> u64 {
 struct PlanCache<'a> {
     plan: &'a SweepPlan,
     keeps_all: bool,
-    kept: Mutex<BTreeMap<usize, Arc<Plan>>>,
+    kept: Mutex<SortedMap<usize, Arc<Plan>>>,
 }
 
 impl PlanCache<'_> {

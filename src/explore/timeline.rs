@@ -1,10 +1,9 @@
 //! The timeline of a run: its notable events, and its faults as they occurred.
 
 use super::collectors::{CollectorNote, CollectorSet};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
 };
@@ -28,7 +27,7 @@ pub(super) struct Timeline {
     pub(super) notable: Vec<NotableEvent>,
     pub(super) notable_left_out: u64,
     /// The index of each step in `notable`, so that its outcome can be appended.
-    step_indices: BTreeMap<StepRef, usize>,
+    step_indices: SortedMap<StepRef, usize>,
     /// While tracing, every incident of the current event, including those omitted from the
     /// timeline.
     pub(super) incidents: Option<Vec<Incident>>,
@@ -36,7 +35,7 @@ pub(super) struct Timeline {
     /// The kinds of event log entry seen so far, used to keep repetitions out of the timeline. Each
     /// item holds the logging host, the event ID and the name of the server that the entry is
     /// about, if any.
-    logged_by: BTreeSet<(HostRef, u16, Option<String>)>,
+    logged_by: SortedSet<(HostRef, u16, Option<String>)>,
     /// The current address of each host.
     address: Vec<Ipv4Addr>,
 }

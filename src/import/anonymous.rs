@@ -10,10 +10,9 @@ mod names;
 use super::facts::*;
 use addresses::Renumbering;
 use names::Pseudonyms;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::Prefix;
+use winstorm_base::{Prefix, SortedMap};
 use winstorm_netbios::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
@@ -38,7 +37,7 @@ struct Anonymizer {
     is_learning: bool,
     names: Pseudonyms,
     addresses: Renumbering,
-    files: BTreeMap<Arc<str>, Arc<str>>,
+    files: SortedMap<Arc<str>, Arc<str>>,
 }
 
 /// Data that could identify the network.
@@ -176,7 +175,7 @@ impl Anonymize for MachineRef {
     }
 }
 
-impl Anonymize for BTreeMap<&'static str, (Citation, SettingValue)> {
+impl Anonymize for SortedMap<&'static str, (Citation, SettingValue)> {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
         self.values_mut().for_each(|(at, _)| at.hide(anonymizer));
     }

@@ -3,11 +3,10 @@
 //! Nothing is merged, weighed or filled in here. `None` means that the export does not state the
 //! value.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_base::{Prefix, SimDuration, SortedMap, WallTime};
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
@@ -109,7 +108,7 @@ pub struct WinsServerFact {
     pub is_silent: bool,
     /// The server's settings, each with its source location. The keys are those of a scenario's
     /// `wins` table, such as `renewal_interval`.
-    pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
+    pub settings: SortedMap<&'static str, (Citation, SettingValue)>,
     /// The replication partners, without duplicates.
     pub partners: Vec<PartnerFact>,
     /// The owners whose records the server does not pull.
@@ -136,10 +135,10 @@ pub struct PartnerFact {
     pub partner: MachineRef,
     /// The settings of a pull partner, by their keys in a `pull_from` entry, or `None` if this is
     /// not a pull partner. `interval` is a duration, and `at` is the time since midnight.
-    pub pull: Option<BTreeMap<&'static str, SettingValue>>,
+    pub pull: Option<SortedMap<&'static str, SettingValue>>,
     /// The settings of a push partner, by their keys in a `push_to` entry, or `None` if this is not
     /// a push partner.
-    pub push: Option<BTreeMap<&'static str, SettingValue>>,
+    pub push: Option<SortedMap<&'static str, SettingValue>>,
 }
 
 /// The facts about a DHCP server.

@@ -3,9 +3,8 @@
 use super::facts::*;
 use crate::audit::{NameVerdict, is_through_dns};
 use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet, WallTime};
 use winstorm_netbios::wins::replication::from_wire;
 use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::ReplicaRecord;
@@ -74,7 +73,7 @@ impl Export {
         if let Some(first) = files.first_mut() {
             first.zones = zones(seen, &first.cite_file());
         }
-        let mut databases = BTreeMap::new();
+        let mut databases = SortedMap::new();
         for it in seen.records.values() {
             let empty = || Export::replicated(&seen.files[it.file].name, it.server);
             let database = databases.entry((it.file, it.server)).or_insert_with(empty);
@@ -116,7 +115,7 @@ impl Export {
                 && *name != NetbiosName::MSBROWSE
                 && !is_person(name)
         };
-        let mut names: BTreeMap<Ipv4Addr, Vec<_>> = BTreeMap::new();
+        let mut names: SortedMap<Ipv4Addr, Vec<_>> = SortedMap::new();
         for (name, how) in host.names.iter().filter(|(name, how)| is_kept(name) && !how.is_given_up)
         {
             names.entry(how.address).or_default().push((*name, how.is_group));
@@ -270,8 +269,8 @@ fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
 /// name from WINS instead, its zone gets a WINS lookup record.
 fn zones(seen: &SeenTraffic, at: &Citation) -> Vec<ZoneFact> {
     let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
-    let servers = Vec::from_iter(BTreeSet::from_iter(for_dns.filter_map(|it| it.wins.from)));
-    let mut zones = BTreeMap::new();
+    let servers = Vec::from_iter(SortedSet::from_iter(for_dns.filter_map(|it| it.wins.from)));
+    let mut zones = SortedMap::new();
     for (full, answer) in &seen.dns_names {
         let Some((label, name)) = full.split_once('.') else { continue };
         let new = || ZoneFact { at: at.clone(), name: name.into(), ..ZoneFact::default() };

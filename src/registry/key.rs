@@ -224,7 +224,7 @@ mod tests {
         key.key_or_new("B");
         key.key_or_new("C");
         seen.push(key.digest());
-        assert_eq!(std::collections::BTreeSet::from_iter(&seen).len(), seen.len());
+        assert_eq!(winstorm_base::SortedSet::from_iter(&seen).len(), seen.len());
         assert_eq!(key.clone().digest(), key.digest());
     }
 

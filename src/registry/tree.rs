@@ -11,7 +11,7 @@ use super::path::KeyPath;
 use super::security::{Rights, SecurityDescriptor};
 use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// The maximum number of open registry handles on a host.
 ///
@@ -37,7 +37,7 @@ pub struct Registry {
     pub(super) root: RegKey,
     pub(super) hives: Hives,
     watches: Watches,
-    handles: BTreeMap<HandleId, Handle>,
+    handles: SortedMap<HandleId, Handle>,
     last_handle: u64,
 }
 

@@ -8,8 +8,8 @@
 use super::error::RegistryError;
 use super::ids::WatchId;
 use super::path::{KeyPath, is_within_folded};
-use std::collections::BTreeMap;
 use std::ops::BitOr;
+use winstorm_base::SortedMap;
 
 /// The maximum number of registry watches on a host.
 ///
@@ -61,9 +61,9 @@ struct KeyWatch {
 /// each watch at most once.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Watches {
-    all: BTreeMap<WatchId, KeyWatch>,
+    all: SortedMap<WatchId, KeyWatch>,
     /// The armed watches, keyed by case-folded path.
-    armed: BTreeMap<Box<str>, Vec<WatchId>>,
+    armed: SortedMap<Box<str>, Vec<WatchId>>,
     signals: Vec<WatchId>,
     last: u64,
 }

@@ -7,7 +7,7 @@
 use super::canvas::{png, svg};
 use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use super::{draw, strips};
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::sampled::{close_up, first_effective_fault};
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
@@ -271,8 +271,8 @@ pub(super) fn finish(all: Vec<Chart>, until: f64) -> Vec<Chart> {
 /// Makes the file names of `charts` unique by numbering duplicates. Names come from the scenario
 /// and are truncated and sanitized, so any two may collide.
 pub(super) fn with_unique_names(mut charts: Vec<Chart>) -> Vec<Chart> {
-    let mut taken: BTreeSet<String> = charts.iter().map(|chart| chart.name.clone()).collect();
-    let mut seen = BTreeSet::new();
+    let mut taken: SortedSet<String> = charts.iter().map(|chart| chart.name.clone()).collect();
+    let mut seen = SortedSet::new();
     for chart in &mut charts {
         if !seen.insert(chart.name.clone()) {
             let mut numbered = (2..).map(|n: u32| format!("{}-{n}", chart.name));
@@ -325,7 +325,7 @@ mod tests {
             [long, &format!("{long}: detect time"), long, "A b", "a-b", "a b 2", "a  b", "", "!"];
         let charts = names.map(|name| Chart::strips(name, String::new(), String::new(), "s"));
         let charts = with_unique_names(charts.to_vec());
-        let files: BTreeSet<String> =
+        let files: SortedSet<String> =
             charts.iter().map(|c| c.name().to_ascii_lowercase()).collect();
         assert_eq!(files.len(), names.len(), "{files:?}");
         assert!(files.iter().all(|name| name.len() < 100), "{files:?}");

@@ -12,7 +12,7 @@ use super::format::{ascending, pluralize, quantile, value};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
 use plotters::style::RGBColor;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 
 pub(super) const PALETTE: [Colour; 7] = [
@@ -299,7 +299,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
     const GAP: f64 = 12.0;
     let visible = visible(chart);
     // For each fault: the number of occurrences, the start of the second, and the end of the last.
-    let mut again: BTreeMap<&str, (usize, f64, f64)> = BTreeMap::new();
+    let mut again: SortedMap<&str, (usize, f64, f64)> = SortedMap::new();
     for (from, until, name, _) in visible.iter().filter(|(.., is_step)| !is_step) {
         let (times, second, last) = again.entry(name).or_insert((0, f64::INFINITY, 0.0));
         *second = if *times == 1 { *from } else { *second };
@@ -318,7 +318,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
         row
     };
     let mut rows = Vec::new();
-    let mut row_of_others: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut row_of_others: SortedMap<&str, usize> = SortedMap::new();
     for (from, until, name, is_step) in &visible {
         let is_step = *is_step;
         let (from, until) = (plot.x(*from), plot.x(*until).max(plot.x(*from) + 3.0));

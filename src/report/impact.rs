@@ -140,7 +140,7 @@ fn listed(items: Vec<String>, most: usize) -> String {
 /// Names that the same hosts cannot resolve for the same reason
 /// share a row.
 fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
-    let mut places = std::collections::BTreeMap::new();
+    let mut places = winstorm_base::SortedMap::new();
     let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
     for (kind, needs) in impact.findings() {
         let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));

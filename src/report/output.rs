@@ -315,13 +315,13 @@ impl Drop for PendingFile {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeMap;
+    use winstorm_base::SortedMap;
 
     /// An in-memory file system whose n-th operation fails. A failing write leaves half of its
     /// bytes.
     #[derive(Default)]
     struct FailingDisk {
-        files: BTreeMap<PathBuf, Vec<u8>>,
+        files: SortedMap<PathBuf, Vec<u8>>,
         operations: usize,
         fails_at: usize,
     }
@@ -364,7 +364,7 @@ mod tests {
     #[test]
     fn no_failed_operation_leaves_a_partial_file() {
         let (out, names) = (Path::new("out"), ["a", "gone"].map(String::from));
-        let old: BTreeMap<PathBuf, Vec<u8>> =
+        let old: SortedMap<PathBuf, Vec<u8>> =
             names.iter().map(|n| (out.join(n), format!("old {n}").into_bytes())).collect();
         let new = [("a".to_string(), b"new a".to_vec()), ("b/c".to_string(), b"new c".to_vec())];
         for fails_at in 1.. {

@@ -7,9 +7,8 @@
 //! microseconds, a calendar date is only precise to 128 ns.
 
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
-use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{FaultSpan, Incident, PacketDescription};
 use winstorm_sim::net::DropCause;
 
@@ -30,10 +29,10 @@ pub struct PerfettoWriter<W> {
     /// The most recently allocated thread ID in the trace.
     threads: u64,
     flows: u64,
-    messages: BTreeMap<u64, SentMessage>,
-    transactions: BTreeMap<u64, OpenTransaction>,
+    messages: SortedMap<u64, SentMessage>,
+    transactions: SortedMap<u64, OpenTransaction>,
     /// The open transactions, ordered by their latest activity.
-    by_age: BTreeSet<(SimTime, u64)>,
+    by_age: SortedSet<(SimTime, u64)>,
 }
 
 #[derive(Clone)]

@@ -6,8 +6,7 @@ use super::explain::describe_hosts;
 use super::target::{HostTarget, Selection};
 use super::types::{HostRef, StepRef};
 use super::world_plan::WorldPlan;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime};
+use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime, SortedMap, SortedSet};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::{HostState, StopKind, World, kind};
@@ -38,21 +37,21 @@ pub struct ActionState {
     /// The scenario step that is being executed, if any. Responses to the requests that the step
     /// sends are later attributed to the step.
     current_step: Option<StepRef>,
-    step_by_request: BTreeMap<u32, StepRef>,
+    step_by_request: SortedMap<u32, StepRef>,
     /// Notes on the outcome of the current step.
     notes: Vec<String>,
     /// Deferred actions, by due time and host.
-    deferred: BTreeMap<(SimTime, HostRef), Vec<DeferredAction>>,
+    deferred: SortedMap<(SimTime, HostRef), Vec<DeferredAction>>,
     /// The number of active faults that keep a host in a given state, such as powered off; see
     /// `ActionContext::hold`.
     ///
     /// The key consists of the host, the name of the state (such as `DOWN`), and a number that
     /// tells apart several states with the same name.
-    held: BTreeMap<(HostRef, &'static str, u32), u32>,
+    held: SortedMap<(HostRef, &'static str, u32), u32>,
     /// Hosts to boot once no fault keeps them powered off.
-    to_boot: BTreeSet<HostRef>,
+    to_boot: SortedSet<HostRef>,
     /// Links and routers that a fault has taken down at some point in the run.
-    broken: BTreeMap<Carrier, CarrierOutages>,
+    broken: SortedMap<Carrier, CarrierOutages>,
 }
 
 type DeferredAction = Box<dyn FnOnce(&mut ActionContext<'_>)>;
@@ -276,12 +275,12 @@ impl ActionState {
             drawn: None,
             next_request: 1,
             current_step: None,
-            step_by_request: BTreeMap::new(),
+            step_by_request: SortedMap::new(),
             notes: Vec::new(),
-            deferred: BTreeMap::new(),
-            held: BTreeMap::new(),
-            to_boot: BTreeSet::new(),
-            broken: BTreeMap::new(),
+            deferred: SortedMap::new(),
+            held: SortedMap::new(),
+            to_boot: SortedSet::new(),
+            broken: SortedMap::new(),
         }
     }
 

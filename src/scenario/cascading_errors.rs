@@ -18,7 +18,7 @@ use super::vary::{Axis, axes};
 use crate::grammar::Vocabulary;
 use crate::metrics::values::slug;
 use crate::plugins::Plugins;
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The top-level keys of the core language that define entities.
 const ENTITY_TABLES: [(&str, EntityKind); 8] = [
@@ -79,7 +79,7 @@ struct Outline<'a> {
     tokens: Vec<Token<'a>>,
     tables: Vec<OutlineTable<'a>>,
     /// The keys that have an error.
-    faulty: BTreeSet<TableSlot>,
+    faulty: SortedSet<TableSlot>,
     /// The scenario keys whose value is a table that defines further named entities, such as the
     /// key for a host's services.
     with_parts: Vec<&'static str>,
@@ -121,8 +121,8 @@ fn drop_cascading_errors(
     }
     let mut outline = Outline::read(plugins, root);
     // Undefined names, each with the locations where it is used.
-    let mut undefined: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
-    let mut malformed_values = BTreeSet::new();
+    let mut undefined: SortedMap<&str, Vec<Span>> = SortedMap::new();
+    let mut malformed_values = SortedSet::new();
     let mut visited = 0;
     out.retain(|diagnostic| {
         visited += 1;

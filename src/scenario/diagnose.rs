@@ -8,8 +8,8 @@
 
 use super::types::Span;
 use crate::metrics::Note;
-use std::collections::BTreeMap;
 use std::fmt::{self, Write};
+use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
 use winstorm_wire::CodePage;
 
@@ -214,7 +214,7 @@ impl Diagnostics {
     pub fn notes(&self) -> Vec<Note> {
         let mut list: Vec<&Diagnostic> = self.warnings.iter().collect();
         list.sort_by_key(|m| m.span);
-        let mut reported: BTreeMap<_, usize> = BTreeMap::new();
+        let mut reported: SortedMap<_, usize> = SortedMap::new();
         let mut warnings: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
         for warning in list {
             let ResolvedLocation { name, line, .. } = self.location(warning);

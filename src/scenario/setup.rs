@@ -12,8 +12,8 @@ use super::registry_file::RegistryValues;
 use super::target::HostTarget;
 use super::types::{GroupRef, HostRef};
 use super::world_plan::WorldPlan;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
 use winstorm_wire::NameError;
@@ -263,7 +263,7 @@ pub struct ExplainSections {
     pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
     /// The lines that describe each group of hosts in the list of hosts. Hosts that are already
     /// described in `before_hosts` are not covered.
-    pub host_lines: BTreeMap<GroupRef, Vec<String>>,
+    pub host_lines: SortedMap<GroupRef, Vec<String>>,
     /// The sections printed after the list of hosts, each as a title and its rows.
     pub after_hosts: Vec<(&'static str, Vec<Cells>)>,
 }

@@ -13,7 +13,7 @@ use super::paths::{put, remove_gaps, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::grammar::Vocabulary;
 use crate::metrics::values::slug;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
 /// A longer value is named by its position in the list, as in `value 3`.
@@ -102,7 +102,7 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
                 continue;
             }
         };
-        let mut known = BTreeMap::new();
+        let mut known = SortedMap::new();
         for variant in &variants {
             // Names of alternatives end up in file and column names, so compare their slugs. Values
             // are compared as written.

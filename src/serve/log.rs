@@ -3,13 +3,14 @@
 
 use super::counters::LiveCounters;
 use clap::ValueEnum;
-use std::collections::BTreeMap;
 use tracing::field::display;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
-use winstorm_base::{EscapingWriter, SimDuration, SimTime, escape_controls, escape_json_controls};
+use winstorm_base::{
+    EscapingWriter, SimDuration, SimTime, SortedMap, escape_controls, escape_json_controls,
+};
 use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsServer, WinsVersion};
 use winstorm_wire::CodePage;
 
@@ -85,12 +86,12 @@ pub(super) struct EventLog {
     version: WinsVersion,
     /// The code page in which names are shown.
     page: CodePage,
-    limits: BTreeMap<WinsEvent, LogLimiter>,
+    limits: SortedMap<WinsEvent, LogLimiter>,
 }
 
 impl EventLog {
     pub(super) fn new(version: WinsVersion, page: CodePage) -> EventLog {
-        EventLog { version, page, limits: BTreeMap::new() }
+        EventLog { version, page, limits: SortedMap::new() }
     }
 
     /// Logs `event` with the event ID that this WINS version uses.

@@ -10,10 +10,9 @@ use super::input::HostInput;
 use super::sockets;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_netbios::wins::StreamId;
 
 /// Maximum number of open streams. The WINS server itself keeps fewer associations.
@@ -82,7 +81,7 @@ pub(super) struct StreamTable {
     registry: Registry,
     first_token: usize,
     slots: Vec<Option<PeerStream>>,
-    by_id: BTreeMap<StreamId, usize>,
+    by_id: SortedMap<StreamId, usize>,
     accepted: u32,
     /// The stream events that wait to be delivered to the host, such as an established or lost
     /// connection. No event is queued when the host itself closes a stream.

@@ -14,12 +14,11 @@ use super::settings::Settings;
 use super::store_file::{StoreFile, has_content, journal_path};
 use super::{scrape, sockets};
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_netbios::wins::replication::{from_wire, restamp_as_owned};
 use winstorm_netbios::wins::{
     NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
@@ -177,7 +176,7 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     let loaded = store.load()?;
     let copied = loaded.maxima.iter().find(|it| it.0 == own).map_or(VersionId::ZERO, |it| it.1);
     let key = |record: &NameRecord| (record.name, record.scope.clone());
-    let mut records = BTreeMap::from_iter(loaded.records.into_iter().map(|it| (key(&it), it)));
+    let mut records = SortedMap::from_iter(loaded.records.into_iter().map(|it| (key(&it), it)));
     let mut highest = copied;
     for late in known_to_partners(&options.settings, copied, profile) {
         highest = highest.max(late.version);

@@ -2,9 +2,8 @@
 //! standard ports.
 
 use super::input::HostInput;
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::WallTime;
+use winstorm_base::{SortedMap, WallTime};
 use winstorm_netbios::wins::StreamId;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{SniffedPacket, name_service};
@@ -20,12 +19,12 @@ pub(super) struct ReplayTap<'a> {
     packets: u64,
     /// The state of each open TCP stream, as `(peer address, [next inbound sequence number, next
     /// outbound sequence number])`.
-    streams: BTreeMap<StreamId, (SocketAddrV4, [u32; 2])>,
+    streams: SortedMap<StreamId, (SocketAddrV4, [u32; 2])>,
 }
 
 impl<'a> ReplayTap<'a> {
     pub(crate) fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&SniffedPacket<'_>)) -> Self {
-        ReplayTap { each, server, time: WallTime(0), packets: 0, streams: BTreeMap::new() }
+        ReplayTap { each, server, time: WallTime(0), packets: 0, streams: SortedMap::new() }
     }
 
     pub(crate) fn input(&mut self, input: HostInput<'_>, time: WallTime) {

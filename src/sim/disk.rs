@@ -21,10 +21,10 @@
 //!
 //! Not modelled: seeks, head scheduling, bad sectors, and corruption of durable data.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
-use winstorm_base::{RngStream, SimDuration, SimTime};
+use winstorm_base::{RngStream, SimDuration, SimTime, SortedMap};
 
 mod image;
 mod lease;
@@ -126,7 +126,7 @@ struct DiskState {
     /// Test hook: the number of writes and syncs still allowed, or `None` for no limit.
     operations_left: Option<u64>,
     files: Vec<FileImage>,
-    names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
     journal: VecDeque<DiskOperation>,
     /// The time at which the device queue becomes empty.
     busy_until: SimTime,

@@ -20,7 +20,7 @@ fn a_write_is_durable_when_its_sync_is_done() {
     assert_eq!(disk.submit(done), None);
     file.write(0, b"new").unwrap();
     assert_eq!(content(&disk, "a"), b"new", "programs read what they wrote");
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = winstorm_base::SortedSet::new();
     for seed in 0..20 {
         let disk = Disk::new(DiskParams::default());
         let file = disk.open("a");
@@ -139,7 +139,7 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
 
 #[test]
 fn a_replaced_file_is_the_old_one_or_the_new_one() {
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = winstorm_base::SortedSet::new();
     for seed in 0..40 {
         let disk = Disk::new(DiskParams::default());
         let (old, new) = (vec![b'o'; 3000], vec![b'n'; 5000]);

@@ -1,8 +1,8 @@
 //! The scheduled steps of a host's programs. Each step has its own event. A crash removes the steps
 //! but not their events, which are then ignored.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use winstorm_base::SortedMap;
+use winstorm_base::sorted_map::Entry;
 
 /// A program's next step.
 #[derive(Copy, Clone, Debug)]
@@ -38,7 +38,7 @@ pub(super) enum ProgramStep {
 #[derive(Debug, Default)]
 pub(super) struct PendingProgramSteps {
     next: u32,
-    pub(super) list: BTreeMap<u32, PendingProgramStep>,
+    pub(super) list: SortedMap<u32, PendingProgramStep>,
     /// The numbers of the steps that became due while the host was paused.
     pub(super) overdue: Vec<u32>,
 }

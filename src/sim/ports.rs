@@ -5,8 +5,7 @@
 //! drop the packet, so they are not woken.
 
 use crate::net::SubnetId;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::NameInterner;
+use winstorm_base::{NameInterner, SortedMap, SortedSet};
 
 /// The subject of a broadcast, such as a NetBIOS name or an adapter address. A protocol that does
 /// not distinguish subjects uses a constant.
@@ -41,7 +40,7 @@ struct Listeners {
     ///
     /// Each bitmap covers 64 hosts. The key consists of the topic number, a flag that is `true` for
     /// group members and `false` for exclusive subscribers, and the host index divided by 64.
-    others: BTreeMap<(u32, bool, u32), u64>,
+    others: SortedMap<(u32, bool, u32), u64>,
     /// Whether each topic has ever had a second subscriber.
     has_others: Vec<bool>,
 }
@@ -50,9 +49,9 @@ struct Listeners {
 #[derive(Debug, Default)]
 pub(super) struct Ports {
     readers: Vec<(u16, TopicReader)>,
-    listeners: BTreeMap<(SubnetId, u16), Listeners>,
+    listeners: SortedMap<(SubnetId, u16), Listeners>,
     /// The services that receive every broadcast on a subnet and port, regardless of topic.
-    sniffers: BTreeMap<(SubnetId, u16), BTreeSet<Sniffer>>,
+    sniffers: SortedMap<(SubnetId, u16), SortedSet<Sniffer>>,
 }
 
 /// A service that receives every broadcast on a subnet and port.

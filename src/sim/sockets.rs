@@ -1,7 +1,7 @@
 //! A host's TCP stack, and the mapping of its ports and streams to services.
 
 use crate::net::{StreamEvent, TcpConfig, TcpStack, TcpStreamId};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// A TCP stack with the owners of its ports and streams. Services are identified by their index on
 /// the host.
@@ -11,12 +11,12 @@ pub(super) struct StreamSockets {
     /// The listening ports, each with the index of its service.
     listeners: Vec<(u16, usize)>,
     /// The index of the service that owns each stream.
-    pub(super) users: BTreeMap<TcpStreamId, usize>,
+    pub(super) users: SortedMap<TcpStreamId, usize>,
 }
 
 impl StreamSockets {
     pub(super) fn new(config: TcpConfig) -> StreamSockets {
-        StreamSockets { tcp: TcpStack::new(config), listeners: Vec::new(), users: BTreeMap::new() }
+        StreamSockets { tcp: TcpStack::new(config), listeners: Vec::new(), users: SortedMap::new() }
     }
 
     pub(super) fn listen(&mut self, port: u16, slot: usize) {

@@ -181,7 +181,7 @@ proptest! {
         let scope = vec!["s".repeat(63); labels].join(".");
         let [mut sender, mut host] = [(); 2].map(|()| bench_with(Default::default(), &scope));
         let count = sender.send(NetbiosName::ANY, &data).len();
-        let mut arrived = std::collections::BTreeSet::new();
+        let mut arrived = winstorm_base::SortedSet::new();
         for n in order {
             arrived.insert(n % count);
             let mut expected = Vec::new();

@@ -21,9 +21,8 @@ pub use io::{
 use crate::wire::session::SessionPacket;
 use client::ListClient;
 use server::ListServer;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_base::{Outbox, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// AutoDisconnect: the idle time after which a server disconnects a client (Q138365).
@@ -59,8 +58,8 @@ pub struct ListSessions {
     computer: NetbiosName,
     /// The NetBIOS scope of the names in session requests.
     pub scope: ScopeId,
-    open: BTreeMap<u32, ListSession>,
-    deadlines: BTreeSet<(SimTime, u32)>,
+    open: SortedMap<u32, ListSession>,
+    deadlines: SortedSet<(SimTime, u32)>,
     opened: u32,
 }
 

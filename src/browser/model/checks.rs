@@ -2,7 +2,7 @@
 
 use super::plan::BrowserPlanExt;
 use crate::{DomainRole, MaintainServerList};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
@@ -148,7 +148,7 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table)
 /// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
 /// resolution scenario may be about exactly this conflict.
 fn two_primaries(builder: &mut PlanBuilder<'_>) {
-    let (plan, mut first, mut reported) = (&builder.plan, BTreeMap::new(), BTreeSet::new());
+    let (plan, mut first, mut reported) = (&builder.plan, SortedMap::new(), SortedSet::new());
     let is_master =
         |host| plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController);
     for host in plan.host_refs().filter(|host| plan.hosts[host.index()].boot != Boot::Off) {

@@ -12,10 +12,12 @@ pub(super) use winstorm_base::SimDuration;
 use crate::datagram::*;
 use crate::fetch::{FetchedList, SessionEvent};
 use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream, WallTime};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, SimTime, SortedMap, SuspendedRngStream, WallTime,
+};
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
 use winstorm_wire::name_service::{NameFlags, NodeStatusName, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -35,7 +37,7 @@ pub(super) struct Bench {
     pub connects: u32,
     now: u64,
     shown: Vec<Result<FetchedList, BrowseFailure>>,
-    streams: BTreeMap<(usize, u32), (usize, u32)>,
+    streams: SortedMap<(usize, u32), (usize, u32)>,
     waiting: VecDeque<(usize, Outbox<BrowserOutput>)>,
 }
 

@@ -4,8 +4,7 @@ use super::bench::*;
 use crate::ListKind::{Domains, Servers};
 use crate::fetch::{FetchFailure, ServerEntry};
 use proptest::prelude::*;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::FoundDomainMaster;
 
@@ -18,7 +17,7 @@ fn a_list_is_a_map_and_reports_every_change() {
 
 fn check_list(steps: Vec<(usize, Vec<u8>)>) {
     let (mut list, mut model, mut reported) =
-        (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
+        (BrowseList::default(), SortedMap::new(), SortedSet::new());
     for (from, names) in steps {
         let from = [EntrySource::Subnet, EntrySource::Upstream, EntrySource::Wins][from];
         let entry = |&name: &u8| {

@@ -8,7 +8,7 @@ use crate::{
     ClusterConfig, ClusterError, Database, DbChange, DbData, GroupConfig, GroupId, NodeId,
     ResourceConfig, ResourceId,
 };
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 use winstorm_registry::{KeyPath, RegKey};
 
@@ -55,7 +55,7 @@ impl Database {
         resources: &[ResourceConfig],
         config: &ClusterConfig,
     ) -> Result<Vec<(ResourceId, Vec<DbChange>)>, ClusterError> {
-        let mut contains: BTreeMap<GroupId, Vec<String>> = BTreeMap::new();
+        let mut contains: SortedMap<GroupId, Vec<String>> = SortedMap::new();
         let last = self.resources(config).last().map(|(id, _)| id.0);
         let first = self.next_unused_number("Resources", last);
         let mut created = Vec::with_capacity(resources.len());

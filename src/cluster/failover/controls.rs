@@ -13,7 +13,7 @@ use crate::{
     ClusterError, Control, DbChange, DbData, GroupId, NodeId, OwnerChange, ResourceId,
     ResourceState, Update,
 };
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;
 
 /// The outcome of an administrator's request. `Ok` holds the database changes that must still be
@@ -207,8 +207,8 @@ impl Failover {
         &self,
         from: ResourceId,
         next: fn(&Resource) -> &[ResourceId],
-    ) -> BTreeSet<ResourceId> {
-        let mut all = BTreeSet::new();
+    ) -> SortedSet<ResourceId> {
+        let mut all = SortedSet::new();
         let mut open = vec![from];
         while let Some(id) = open.pop() {
             if self.resources.contains_key(&id) && all.insert(id) {
@@ -220,7 +220,7 @@ impl Failover {
 
     /// Resets the restart counts of the given resources and lifts any delay or ban on starting
     /// them. This happens when an administrator brings the resources online.
-    fn clear_failure_history(&mut self, ids: &BTreeSet<ResourceId>) {
+    fn clear_failure_history(&mut self, ids: &SortedSet<ResourceId>) {
         for &id in ids {
             let resource = self.resource_mut(id);
             resource.hold = Hold::Free;
@@ -233,7 +233,7 @@ impl Failover {
 
     /// Returns the database changes that record the given resources as online or offline in their
     /// PersistentState values. Resources that already have that state are skipped.
-    fn persistent_state_changes(&self, ids: &BTreeSet<ResourceId>, online: bool) -> Vec<DbChange> {
+    fn persistent_state_changes(&self, ids: &SortedSet<ResourceId>, online: bool) -> Vec<DbChange> {
         let differs = |id: &&ResourceId| {
             let resource = &self.resources[*id];
             let group = self.groups.get(&resource.config.group);

@@ -38,9 +38,8 @@ use crate::{
 };
 use group::{Activity, Group};
 use resource::{Phase, Resource};
-use std::collections::{BTreeMap, BTreeSet};
 use timers::{Timer, Timers};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 
 /// A node's view of all groups and resources, and the state of those it owns.
 #[derive(Debug, Default)]
@@ -52,18 +51,18 @@ pub(super) struct Failover {
     /// The members that have announced that they are stopping.
     stopping: NodeSet,
     quorum_owner: Option<NodeId>,
-    groups: BTreeMap<GroupId, Group>,
-    resources: BTreeMap<ResourceId, Resource>,
+    groups: SortedMap<GroupId, Group>,
+    resources: SortedMap<ResourceId, Resource>,
     timers: Timers,
     /// The groups whose resources may need to be started or stopped. The set is processed and
     /// emptied before the failover manager returns to its caller.
-    dirty: BTreeSet<GroupId>,
+    dirty: SortedSet<GroupId>,
     /// The global updates that this node has proposed and whose results are still outstanding. Each
     /// entry maps the proposal's number to its purpose.
-    proposals: BTreeMap<u32, Purpose>,
+    proposals: SortedMap<u32, Purpose>,
     last_proposal: u32,
     /// The node that each forwarded request was sent to, by request ID.
-    forwarded: BTreeMap<u32, NodeId>,
+    forwarded: SortedMap<u32, NodeId>,
     /// All nodes of the cluster, whether up or not.
     nodes: NodeSet,
     stop: Option<Stop>,
@@ -100,7 +99,7 @@ impl Failover {
     /// their next use.
     pub(crate) fn load(&mut self, database: &Database, cx: &mut Context<'_>) {
         let quorum = database.quorum_resource();
-        let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
+        let mut gone: SortedSet<ResourceId> = self.resources.keys().copied().collect();
         for (id, config) in database.resources(cx.config) {
             gone.remove(&id);
             let runs_elsewhere =
@@ -130,7 +129,7 @@ impl Failover {
     }
 
     fn load_groups(&mut self, database: &Database) {
-        let mut gone: BTreeSet<GroupId> = self.groups.keys().copied().collect();
+        let mut gone: SortedSet<GroupId> = self.groups.keys().copied().collect();
         for (id, config) in database.groups() {
             gone.remove(&id);
             let group = self.groups.entry(id).or_insert_with(|| Group::new(config.clone()));
@@ -151,7 +150,7 @@ impl Failover {
     /// and never starts.
     fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
         let quorum_group = quorum.and_then(|id| self.resource_config(id)).map(|it| it.group);
-        let mut needs: BTreeMap<ResourceId, Vec<ResourceId>> = BTreeMap::new();
+        let mut needs: SortedMap<ResourceId, Vec<ResourceId>> = SortedMap::new();
         for (&id, resource) in &self.resources {
             let mut list = resource.config.depends_on.clone();
             // The quorum resource starts first and stops last in its group, because it stores the

@@ -10,7 +10,7 @@ use super::timers::Timer;
 use super::{Failover, Group};
 use crate::context::{Context, Notice};
 use crate::{ClusterEvent, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind};
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 
 impl Failover {
     /// Starts and stops the resources of a group so that they reach their desired states, as far as
@@ -49,8 +49,8 @@ impl Failover {
     /// Returns the resources of a group that may run now. A resource qualifies if it is meant to be
     /// online and is not held back after a failure. All its dependencies must also qualify and
     /// already be online.
-    fn runnable_resources(&self, group: &Group) -> BTreeSet<ResourceId> {
-        let mut runnable = BTreeSet::new();
+    fn runnable_resources(&self, group: &Group) -> SortedSet<ResourceId> {
+        let mut runnable = SortedSet::new();
         if group.activity != Activity::Steady || group.given_up {
             return runnable;
         }

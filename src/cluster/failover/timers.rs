@@ -1,8 +1,7 @@
 //! The failover manager's timers, kept in one ordered table.
 
 use crate::{GroupId, ResourceId};
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 
 /// The purpose of a deadline.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -31,8 +30,8 @@ pub(super) enum Timer {
 /// A set of deadlines, indexed both by timer and by time.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
-    at: BTreeMap<Timer, SimTime>,
-    queue: BTreeSet<(SimTime, Timer)>,
+    at: SortedMap<Timer, SimTime>,
+    queue: SortedSet<(SimTime, Timer)>,
 }
 
 impl Timers {

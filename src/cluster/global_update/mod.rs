@@ -24,7 +24,8 @@ use crate::wire::{
     Wire, errors,
 };
 use crate::{ClusterError, ClusterObservation, HaltReason, NodeId, NodeSet, Update};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+use winstorm_base::SortedMap;
 
 /// The maximum number of queued proposals on a node. Further ones are refused with error 170
 /// (busy). Only an administrator's script, not the service itself, can fill the queue.
@@ -77,7 +78,7 @@ pub(super) struct GlobalUpdates {
     sequence: u64,
     last: Option<SequencedUpdate>,
     /// The newest applied update from each originating node.
-    seen: BTreeMap<NodeId, UpdateOrigin>,
+    seen: SortedMap<NodeId, UpdateOrigin>,
     proposals: VecDeque<QueuedProposal>,
     next_number: u32,
     /// The node to which the proposal at the front of the queue has been forwarded, if any.
@@ -91,7 +92,7 @@ pub(super) struct GlobalUpdates {
     lock: Lock,
     /// The reports in which members state their latest updates after a regroup, keyed by member.
     /// Only the locker (the node that grants the update lock) collects them.
-    reports: BTreeMap<NodeId, RepairReport>,
+    reports: SortedMap<NodeId, RepairReport>,
     repairing: bool,
     /// The epoch of the last completed regroup.
     epoch: u64,

@@ -16,7 +16,7 @@ struct Environment {
     nodes: Vec<GlobalUpdates>,
     alive: NodeSet,
     /// The messages in flight, in order, keyed by sender and receiver.
-    wires: BTreeMap<(NodeId, NodeId), VecDeque<Vec<u8>>>,
+    wires: SortedMap<(NodeId, NodeId), VecDeque<Vec<u8>>>,
     /// The pending quorum log replies, by node.
     logging: Vec<VecDeque<u64>>,
     /// The updates that each node has applied.

@@ -9,8 +9,8 @@
 
 use crate::ClusterProfile;
 use crate::wire::{FRAGMENT_MAX, Segment};
-use std::collections::{BTreeMap, VecDeque};
-use winstorm_base::SimTime;
+use std::collections::VecDeque;
+use winstorm_base::{SimTime, SortedMap};
 
 /// The maximum number of segments in flight, which is the range that one selective acknowledgement
 /// covers.
@@ -33,7 +33,7 @@ pub(super) struct Channel {
     /// The sequence number up to which all segments have been received.
     received: u64,
     /// The segments that arrived before their predecessors, by sequence number.
-    early: BTreeMap<u64, EarlySegment>,
+    early: SortedMap<u64, EarlySegment>,
     partial: Vec<u8>,
     /// Whether the incoming message is too long, so that the rest of it is dropped too.
     too_long: bool,

@@ -6,9 +6,8 @@
 use super::ClusterProtocolEvent;
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{ClusterObservation, GroupId, NodeId, NodeSet, ResourceState};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{metrics, slug};
@@ -170,13 +169,13 @@ struct ClusterMetrics {
     /// The time at which a cluster member stopped responding. Cleared when a regroup starts.
     silent_since: Option<SimTime>,
     /// Each node's view of the membership.
-    members: BTreeMap<NodeId, NodeSet>,
-    arbitrating: BTreeMap<NodeId, SimTime>,
+    members: SortedMap<NodeId, NodeSet>,
+    arbitrating: SortedMap<NodeId, SimTime>,
     counts: Counts,
     /// The number of violations of each invariant, keyed by the invariant's name. Invariants that
     /// were never violated have no entry.
-    rules: BTreeMap<&'static str, u64>,
-    quirks: BTreeMap<&'static str, u64>,
+    rules: SortedMap<&'static str, u64>,
+    quirks: SortedMap<&'static str, u64>,
 }
 
 struct ClusterCollector {

@@ -14,10 +14,10 @@ use crate::{
     Ticket,
 };
 use std::any::Any;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Outbox, SimDuration, SimTime, SuspendedRngStream};
+use winstorm_base::{Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream};
 use winstorm_registry::{KeyPath, WatchId, names_equal};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
@@ -79,13 +79,13 @@ pub struct ClusterHost {
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// Scheduled work, keyed by time and insertion order.
-    due: BTreeMap<(SimTime, u32), ScheduledWork>,
+    due: SortedMap<(SimTime, u32), ScheduledWork>,
     next_due_id: u32,
-    pub(super) watches: BTreeMap<Ticket, (WatchId, KeyPath)>,
+    pub(super) watches: SortedMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
     /// The status of each NetBIOS name on the cluster's virtual addresses, keyed by the ID of the
     /// IP Address resource and the name.
-    pub(super) names: BTreeMap<(u16, NetbiosName), VirtualNameStatus>,
+    pub(super) names: SortedMap<(u16, NetbiosName), VirtualNameStatus>,
     /// The state of each resource, as last reported by the service.
     pub(super) states: Vec<ResourceState>,
     /// Whether the service claims to own each group.
@@ -116,11 +116,11 @@ impl ClusterHost {
             stop_by: None,
 
             answers: VecDeque::new(),
-            due: BTreeMap::new(),
+            due: SortedMap::new(),
             next_due_id: 0,
-            watches: BTreeMap::new(),
+            watches: SortedMap::new(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
-            names: BTreeMap::new(),
+            names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
             owns: vec![false; config.groups.len()],
             rng: SuspendedRngStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),

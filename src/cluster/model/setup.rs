@@ -6,9 +6,8 @@ use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::{CLUSDB, Database, NodeId};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{BusSpec, World};
 
@@ -50,7 +49,7 @@ pub(super) fn set_up(
     }
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         bus,
-        locks: BTreeMap::new(),
+        locks: SortedMap::new(),
         account: 0,
         owners: vec![None; spec.config.groups.len()],
         spec: spec.clone(),

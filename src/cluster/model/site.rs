@@ -1,9 +1,8 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
 use crate::{ClusterConfig, DiskId, GroupId, NodeId, StartSwitches};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::shared::{BusParams, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
@@ -42,7 +41,7 @@ pub struct ClusterSite {
     pub(super) bus: usize,
     /// The file locks held on the nodes' shared folders. The key is the node that stores the file
     /// and the file's path, and the value is the node that holds the lock.
-    pub(super) locks: BTreeMap<(NodeId, String), NodeId>,
+    pub(super) locks: SortedMap<(NodeId, String), NodeId>,
     /// A counter that increases whenever the service account's password changes. Each cluster
     /// service uses the value from the time it started as its security token.
     pub(super) account: u32,

@@ -10,8 +10,7 @@ use super::volume::QuorumVolume;
 use crate::context::{Context, Notice};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{FileOperation, FileResult, NodeId, Ticket};
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The maximum number of pending file requests. The limit applies separately to this node's
 /// requests and to those received from other nodes.
@@ -32,7 +31,7 @@ const RETRY_DELAY: SimDuration = SimDuration::from_secs(1);
 pub(super) struct Files {
     /// This node's pending requests, keyed by the request number that identifies them in messages
     /// to other nodes.
-    local: BTreeMap<u32, FileRequest>,
+    local: SortedMap<u32, FileRequest>,
     /// Requests from other nodes that wait until this node can reach the quorum's files.
     remote: Vec<RemoteRequest>,
     count: u32,

@@ -16,8 +16,7 @@ use super::FilePurpose;
 use super::log::LOG;
 use crate::context::Context;
 use crate::{FileLocation, FileOperation, FileResult, NodeSet, Part, Ticket};
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::LittleEndian;
+use winstorm_base::{LittleEndian, SortedMap, SortedSet};
 
 /// The path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";
@@ -36,8 +35,8 @@ pub(super) struct QuorumVolume {
     /// The number of the latest request sent.
     count: u32,
     /// The operation that each request belongs to, by ticket number.
-    tickets: BTreeMap<u32, u32>,
-    operations: BTreeMap<u32, Operation>,
+    tickets: SortedMap<u32, u32>,
+    operations: SortedMap<u32, Operation>,
 }
 
 /// The state kept by the node that coordinates the replicated quorum files in a majority node set
@@ -75,7 +74,7 @@ enum Consensus {
     Done,
     /// The newest copy of the file read so far, or `None` if no copy has been found.
     Content(Option<Replica>),
-    Names(BTreeSet<String>),
+    Names(SortedSet<String>),
 }
 
 /// One copy of a file.
@@ -148,7 +147,7 @@ impl QuorumVolume {
         let work = replica.map_or(work, FileOperation::Replace);
         let answer = match work {
             FileOperation::Read => Consensus::Content(None),
-            FileOperation::List => Consensus::Names(BTreeSet::new()),
+            FileOperation::List => Consensus::Names(SortedSet::new()),
             _ => Consensus::Done,
         };
         let (outstanding, needed) = (self.places.len(), self.places.len() / 2 + 1);

@@ -15,8 +15,7 @@
 use super::volume::TICKETS_MAX;
 use crate::context::{Context, Notice};
 use crate::{FileLocation, FileOperation, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket};
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The file that is locked in each shared folder.
 const FILE: &str = r"MSCS\owner";
@@ -35,7 +34,7 @@ pub(super) struct Votes {
     voters: NodeSet,
     /// The number of the latest request sent.
     count: u32,
-    asked: BTreeMap<u32, NodeId>,
+    asked: SortedMap<u32, NodeId>,
     granted: NodeSet,
     /// The hosts that answered, even if only to report that another node holds the lock.
     reached: NodeSet,
@@ -80,7 +79,7 @@ impl Votes {
             for node in self.granted.iter() {
                 self.request(node, FileOperation::Unlock, cx);
             }
-            (self.granted, self.asked) = (NodeSet::EMPTY, BTreeMap::new());
+            (self.granted, self.asked) = (NodeSet::EMPTY, SortedMap::new());
         }
     }
 

@@ -2,7 +2,7 @@
 //! registry. Nodes are numbered from 0.
 
 use crate::*;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_registry::{
     Caller, Checks, KeyPath, Registry, RestoreOptions, Value, WatchFilter, WatchId,
 };
@@ -20,12 +20,12 @@ pub(crate) enum Tear {
 /// The shared bus, and the files of the quorum disk and of every node.
 #[derive(Default)]
 pub(crate) struct Storage {
-    pub reserved: BTreeMap<u16, usize>,
-    pub mounted: BTreeMap<u16, usize>,
+    pub reserved: SortedMap<u16, usize>,
+    pub mounted: SortedMap<u16, usize>,
     /// The number of resets that each node has caused or been notified of.
-    resets: BTreeMap<usize, usize>,
+    resets: SortedMap<usize, usize>,
     pub reset_log: Vec<usize>,
-    pub files: BTreeMap<String, Vec<u8>>,
+    pub files: SortedMap<String, Vec<u8>>,
     /// A planned power cut: the number of writes until it happens, and how much of the interrupted
     /// write reaches the disk.
     pub cut: Option<(u32, Tear)>,
@@ -36,7 +36,7 @@ pub(crate) struct Storage {
     /// The hosts whose shares are unreachable.
     pub unreachable: Vec<usize>,
     /// The exclusively opened files, with the node that holds each.
-    locks: BTreeMap<String, usize>,
+    locks: SortedMap<String, usize>,
 }
 
 impl Storage {
@@ -195,12 +195,12 @@ pub(crate) fn path(text: &str) -> KeyPath {
 /// A node's registry and the watches that its service has set there.
 pub(crate) struct NodeKeys {
     pub registry: Registry,
-    pub watches: BTreeMap<WatchId, Ticket>,
+    pub watches: SortedMap<WatchId, Ticket>,
 }
 
 impl Default for NodeKeys {
     fn default() -> NodeKeys {
-        NodeKeys { registry: Registry::with_hives(), watches: BTreeMap::new() }
+        NodeKeys { registry: Registry::with_hives(), watches: SortedMap::new() }
     }
 }
 

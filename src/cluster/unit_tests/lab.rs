@@ -7,12 +7,14 @@
 
 use crate::context::{Context, Notice};
 use crate::*;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
-use winstorm_base::{Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
+use winstorm_base::{
+    Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SortedMap, WallTime,
+};
 
 /// The code under test on every node, together with the stubs around it.
 pub(crate) trait Harness: Sized {
@@ -38,7 +40,7 @@ pub(crate) struct Lab<A: Harness> {
     pub log: Vec<(SimTime, NodeId, ClusterEvent)>,
     /// Whether to print each event, for debugging a seed.
     pub verbose: bool,
-    pub queue: BTreeMap<(SimTime, u64), A::Event>,
+    pub queue: SortedMap<(SimTime, u64), A::Event>,
     queued: u64,
 }
 
@@ -51,7 +53,7 @@ impl<A: Harness> Lab<A> {
             chance: RngFactory::new(seed).stream("lab"),
             log: Vec::new(),
             verbose: false,
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             queued: 0,
         }
     }

@@ -5,10 +5,9 @@
 use super::devices::{NodeKeys, Storage};
 use super::lab::{Harness, Lab, address, cluster, disk, resource, secs};
 use crate::*;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Outbox, SimDuration};
+use winstorm_base::{Machine, Outbox, SimDuration, SortedSet};
 
 /// A scheduled event. In `Write`, a running program writes into its key.
 #[derive(Clone, Debug)]
@@ -30,8 +29,8 @@ pub(crate) struct Host {
     /// Distinguishes runs of the host, so that events from an earlier run are dropped.
     generation: u32,
     keys: NodeKeys,
-    pub online: BTreeSet<ResourceId>,
-    running: BTreeSet<ResourceId>,
+    pub online: SortedSet<ResourceId>,
+    running: SortedSet<ResourceId>,
     waiting: Vec<(u32, Event)>,
 }
 
@@ -41,7 +40,7 @@ pub(super) type WholeLab = Lab<WholeHarness>;
 pub(crate) struct WholeHarness {
     pub hosts: Vec<Host>,
     /// The network directions that are cut.
-    pub cut: BTreeSet<(NetworkId, usize, usize)>,
+    pub cut: SortedSet<(NetworkId, usize, usize)>,
     /// The invariant violations seen so far.
     pub violations: Vec<String>,
     /// Whether services write into their keys.
@@ -102,8 +101,8 @@ impl WholeLab {
             paused: false,
             generation: 0,
             keys: NodeKeys::default(),
-            online: BTreeSet::new(),
-            running: BTreeSet::new(),
+            online: SortedSet::new(),
+            running: SortedSet::new(),
             waiting: Vec::new(),
         };
         let hosts = (0..config.nodes.len()).map(host).collect();

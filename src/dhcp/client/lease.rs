@@ -2,10 +2,9 @@
 
 use crate::message::DhcpMessage;
 use dhcproto::v4::OptionCode;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Now, SimDuration, WallTime};
+use winstorm_base::{Now, SimDuration, SortedSet, WallTime};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
@@ -52,7 +51,7 @@ pub struct LeaseOptions {
 /// A set of distinct `LeaseOptions` values. Clients with equal options get the same allocation from
 /// the set, which saves memory.
 #[derive(Clone, Default, Debug)]
-pub struct SharedOptions(BTreeSet<Arc<LeaseOptions>>);
+pub struct SharedOptions(SortedSet<Arc<LeaseOptions>>);
 
 impl SharedOptions {
     /// Returns the shared copy of `options`, adding it if there is none yet.

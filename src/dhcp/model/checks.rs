@@ -3,8 +3,8 @@
 
 use crate::{ConfigError, ScopeConfig};
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
@@ -199,7 +199,7 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
     let each = ServerFact::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
     let mut servers: Vec<_> = each.collect();
     // The nodes of a cluster are one server.
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     servers.retain(|(host, server)| {
         let cluster = server.clustered.map(|_| plan.failover_set_of(*host).map(|it| &it.name));
         cluster.is_none_or(|cluster| seen.insert(cluster))
@@ -242,7 +242,7 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
 
 /// Reports reservations for hosts that do not use DHCP.
 fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
-    let asking: BTreeSet<_> = facts::<ClientFact>(plan)
+    let asking: SortedSet<_> = facts::<ClientFact>(plan)
         .flat_map(|(hosts, _)| hosts)
         .map(|host| super::addressing::client_of(host.0))
         .collect();
@@ -265,7 +265,7 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
     let is_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut found = Vec::new();
     for (hosts, ClientFact(span)) in facts::<ClientFact>(plan) {
         let subnet = plan.hosts[hosts[0].index()].subnet;

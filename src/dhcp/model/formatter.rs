@@ -3,9 +3,9 @@
 use super::client::ClientProtocolEvent;
 use super::server::server_of;
 use crate::{HardwareAddress, LeaseOrigin, ServerEvent};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
@@ -14,18 +14,18 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 struct DhcpFormatter {
     plan: Arc<Plan>,
     /// The client to which each server last leased each address, until the address is freed.
-    leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
+    leased: SortedMap<(HostId, Ipv4Addr), HardwareAddress>,
 }
 
 pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
-    Some(Box::new(DhcpFormatter { plan: plan.clone(), leased: BTreeMap::new() }))
+    Some(Box::new(DhcpFormatter { plan: plan.clone(), leased: SortedMap::new() }))
 }
 
 impl EventFormatter for DhcpFormatter {
     fn describe(&mut self, event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         let host = event.host;
         if let HostEventKind::Up = event.kind {
-            let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
+            let kept = SortedMap::from_iter(server_of(world.host(host))?.leases());
             let is_lost = |(by, address): &(HostId, Ipv4Addr), _: &mut _| {
                 *by == host && !kept.contains_key(address)
             };

@@ -6,9 +6,8 @@ use super::checks::DhcpSetup;
 use super::client::{ClientProtocolEvent, lease_of};
 use super::server::{LeasesRead, ServerService, server_of};
 use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, WallTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_scenario::{
     HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup,
 };
@@ -57,19 +56,19 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
 /// Checks the invariants of DHCP servers by recording the leases that each server reports. The map
 /// is keyed by the server's host. A clustered server is keyed by the first node of its cluster.
 #[derive(Default)]
-struct LeaseChecker(BTreeMap<HostRef, LeaseLedger>);
+struct LeaseChecker(SortedMap<HostRef, LeaseLedger>);
 
 /// The leases and bad addresses that a server has reported and not withdrawn.
 #[derive(Default)]
 struct LeaseLedger {
     /// The client to which each address was leased, and when.
-    leased: BTreeMap<Ipv4Addr, (HardwareAddress, SimTime)>,
+    leased: SortedMap<Ipv4Addr, (HardwareAddress, SimTime)>,
     /// The latest address of each client.
-    latest: BTreeMap<HardwareAddress, Ipv4Addr>,
+    latest: SortedMap<HardwareAddress, Ipv4Addr>,
     /// The addresses that the server found to be in use by an unknown host. Each entry holds the
     /// time of the discovery, and the time by the server's clock until which the address must not
     /// be offered.
-    bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
+    bad: SortedMap<Ipv4Addr, (SimTime, WallTime)>,
 }
 
 impl InvariantChecker for LeaseChecker {
@@ -168,9 +167,9 @@ fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
 struct ExpiryChecker {
     /// The lease of each running host. An entry holds the leased address, the lease's expiry in
     /// simulated time, and the same expiry by the host's own clock.
-    leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
+    leases: SortedMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
     /// The hosts in `leases`, ordered by expiry.
-    ends: BTreeSet<(SimTime, HostId)>,
+    ends: SortedSet<(SimTime, HostId)>,
 }
 
 impl InvariantChecker for ExpiryChecker {

@@ -4,9 +4,8 @@ use super::checks::DhcpSetup;
 use super::client::ClientProtocolEvent;
 use super::server::ServerStartFailed;
 use crate::{LeaseOrigin, LossReason, Refusal, ServerEvent};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Collector, Heading, Readings};
@@ -45,17 +44,17 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
 #[derive(Default)]
 struct DhcpCollector {
     /// The running hosts without an address, and when each began to wait.
-    waiting: BTreeMap<HostId, SimTime>,
+    waiting: SortedMap<HostId, SimTime>,
     times: Distribution,
-    counts: BTreeMap<&'static str, u64>,
+    counts: SortedMap<&'static str, u64>,
     /// The waiting hosts that have already been reported as finding no server.
-    reported_no_server: BTreeSet<HostId>,
+    reported_no_server: SortedSet<HostId>,
     /// The hosts that have a leased address.
-    served: BTreeSet<HostId>,
+    served: SortedSet<HostId>,
     /// The number of hosts with a leased address over time, in seconds.
     series: Vec<(f64, f64)>,
     /// The kinds of event that have already been reported for each server.
-    reported: BTreeSet<(HostId, &'static str)>,
+    reported: SortedSet<(HostId, &'static str)>,
     /// Whether any DHCP event has occurred in this run.
     seen: bool,
 }

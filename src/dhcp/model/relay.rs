@@ -5,9 +5,8 @@ use super::addressing::{SERVERS, open_ports};
 use crate::{
     CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
 };
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Outbox, SimTime};
+use winstorm_base::{Machine, Outbox, SimTime, SortedSet};
 use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
@@ -27,7 +26,7 @@ pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledSer
 /// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives
 /// nothing (Q180557).
 #[derive(Default)]
-pub(super) struct RelayHosts(pub BTreeSet<HostId>);
+pub(super) struct RelayHosts(pub SortedSet<HostId>);
 
 #[derive(Debug)]
 struct Relay {

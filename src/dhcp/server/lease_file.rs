@@ -13,9 +13,8 @@
 //! write replaces the file. Everything that was reported durable precedes that point.
 
 use crate::ClientId;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::WallTime;
+use winstorm_base::{SortedMap, WallTime};
 
 const HEADER: &[u8] = b"winstorm dhcp 1\n";
 const MARK: u8 = 0xD7;
@@ -44,7 +43,7 @@ pub struct Holder {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct LeaseFile {
     /// The leases, including expired ones.
-    pub leases: BTreeMap<Ipv4Addr, StoredLease>,
+    pub leases: SortedMap<Ipv4Addr, StoredLease>,
     /// The number of trailing bytes that do not form a complete record.
     pub torn: usize,
     /// The number of records read, used to decide when to rewrite the file.
@@ -160,7 +159,7 @@ mod tests {
     fn a_file_cut_anywhere_keeps_all_that_was_durable() {
         let mut bytes = Vec::new();
         LeaseFile::write(std::iter::empty(), &mut bytes);
-        let mut model = BTreeMap::new();
+        let mut model = SortedMap::new();
         for step in 0..40u8 {
             let (durable, before) = (bytes.len(), model.clone());
             let address = Ipv4Addr::new(10, 0, 0, step % 11);

@@ -8,9 +8,8 @@
 use super::config::ScopeConfig;
 use super::lease_file::{Holder, StoredLease};
 use crate::ClientId;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, SimDuration, SimTime, WallTime};
+use winstorm_base::{Now, SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 
 /// The availability of an address to the client that requests it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -28,20 +27,20 @@ pub(super) enum Availability {
 /// The address pool of one scope.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pool {
-    bindings: BTreeMap<Ipv4Addr, Binding>,
-    by_client: BTreeMap<ClientId, Ipv4Addr>,
-    reserved: BTreeMap<Ipv4Addr, ClientId>,
-    reserved_for: BTreeMap<ClientId, Ipv4Addr>,
+    bindings: SortedMap<Ipv4Addr, Binding>,
+    by_client: SortedMap<ClientId, Ipv4Addr>,
+    reserved: SortedMap<Ipv4Addr, ClientId>,
+    reserved_for: SortedMap<ClientId, Ipv4Addr>,
     /// The addresses below `fresh` that were once in use and are free again.
-    freed: BTreeSet<Ipv4Addr>,
+    freed: SortedSet<Ipv4Addr>,
     /// The start of the part of the pool that has not yet been searched for free addresses, as a
     /// numeric address. From here upwards, every leasable address without a binding or reservation
     /// is free.
     fresh: u32,
     /// Leases and bad addresses, ordered by the time at which they become available again.
-    ends: BTreeSet<(WallTime, Ipv4Addr)>,
+    ends: SortedSet<(WallTime, Ipv4Addr)>,
     /// Offers, ordered by the time at which they expire.
-    offers: BTreeSet<(SimTime, Ipv4Addr)>,
+    offers: SortedSet<(SimTime, Ipv4Addr)>,
     /// The number of addresses that can be leased.
     size: u32,
 }
@@ -286,9 +285,9 @@ mod tests {
         fn the_lowest_free_address_is_next(steps in proptest::collection::vec((0u8..4, 0u8..30), 0..80)) {
             let scope = scope();
             let mut pool = Pool::new(&scope);
-            let mut taken: BTreeMap<Ipv4Addr, ClientId> = BTreeMap::new();
+            let mut taken: SortedMap<Ipv4Addr, ClientId> = SortedMap::new();
             for (what, n) in steps {
-                let free = |taken: &BTreeMap<Ipv4Addr, ClientId>| [10, 11, 12, 15, 17, 18, 19]
+                let free = |taken: &SortedMap<Ipv4Addr, ClientId>| [10, 11, 12, 15, 17, 18, 19]
                     .map(address).into_iter().find(|a| !taken.contains_key(a));
                 prop_assert_eq!(pool.lowest_free(&scope), free(&taken));
                 let chosen = match what {

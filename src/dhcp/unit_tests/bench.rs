@@ -4,11 +4,11 @@
 //! is 10.0.1.1. Messages arrive instantly, and the disk is a byte array.
 
 use crate::*;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{
-    Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SuspendedRngStream, WallTime,
+    Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SortedSet, SuspendedRngStream, WallTime,
 };
 
 pub(super) const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -86,7 +86,7 @@ pub(super) struct Bench {
     /// Every message sent by any host, with its time.
     pub messages: Vec<(SimTime, DhcpMessage)>,
     /// Addresses that are in use without a lease.
-    pub squatters: BTreeSet<Ipv4Addr>,
+    pub squatters: SortedSet<Ipv4Addr>,
     pub router_answers: bool,
     frames: VecDeque<Frame>,
 }
@@ -110,7 +110,7 @@ impl Bench {
             waiting: Vec::new(),
             events: Vec::new(),
             messages: Vec::new(),
-            squatters: BTreeSet::new(),
+            squatters: SortedSet::new(),
             router_answers: true,
             frames: VecDeque::new(),
         }

@@ -2,13 +2,12 @@
 
 use super::bench::{Bench, config};
 use crate::*;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, seeds};
+use winstorm_base::{SimDuration, SortedMap, seeds};
 
 /// Returns the holder of each address, according to the DHCPACKs that were sent.
-fn acknowledged(bench: &Bench) -> BTreeMap<Ipv4Addr, ClientId> {
-    let mut leases = BTreeMap::new();
+fn acknowledged(bench: &Bench) -> SortedMap<Ipv4Addr, ClientId> {
+    let mut leases = SortedMap::new();
     for (_, message) in &bench.messages {
         let client = ClientId::from_hardware(message.hardware);
         match message.kind {
@@ -20,7 +19,7 @@ fn acknowledged(bench: &Bench) -> BTreeMap<Ipv4Addr, ClientId> {
     leases
 }
 
-fn assert_kept(disk: &[u8], leases: &BTreeMap<Ipv4Addr, ClientId>, when: &str) {
+fn assert_kept(disk: &[u8], leases: &SortedMap<Ipv4Addr, ClientId>, when: &str) {
     let file = LeaseFile::open(disk);
     for (address, client) in leases {
         let holder = file.leases.get(address).and_then(|lease| lease.holder.as_ref());

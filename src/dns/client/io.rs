@@ -2,9 +2,8 @@
 
 use super::profile::ResolverProfile;
 use crate::name::DnsName;
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{ByteRange, Outbox, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimTime, SortedMap};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 use winstorm_wire::{CodePage, NetbiosName};
 
@@ -22,7 +21,7 @@ pub struct ResolverConfig {
     /// The suffix search list, which is used instead of the primary suffix (Q162844).
     pub search: Vec<DnsName>,
     /// The hosts file.
-    pub hosts_file: BTreeMap<DnsName, Ipv4Addr>,
+    pub hosts_file: SortedMap<DnsName, Ipv4Addr>,
 }
 
 /// An input to a resolver.

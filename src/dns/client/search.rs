@@ -5,10 +5,10 @@ use super::profile::{NameSource, ResolverProfile};
 use super::shared_state::{ResolverState, send_to};
 use crate::name::CONTROLLERS;
 use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::mem::take;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome::*;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
@@ -29,7 +29,7 @@ struct OpenQuery {
     sent: usize,
     due: SimTime,
     /// Servers that have answered with an error.
-    failed: BTreeSet<Ipv4Addr>,
+    failed: SortedSet<Ipv4Addr>,
 }
 
 /// A name lookup in progress.
@@ -190,7 +190,7 @@ impl NameSearch {
     fn ask(&mut self, port: u16, name: Option<DnsName>, cx: &mut SearchContext<'_>) {
         let Some(name) = name else { return };
         let (id, due) = (cx.state.new_id(), cx.now);
-        self.open.push(OpenQuery { port, id, name, sent: 0, due, failed: BTreeSet::new() });
+        self.open.push(OpenQuery { port, id, name, sent: 0, due, failed: SortedSet::new() });
     }
 
     /// Sends the open query at `index`, or abandons it if no retries are left.

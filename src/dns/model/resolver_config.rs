@@ -2,8 +2,8 @@
 
 use super::keywords::PARAMETERS;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
@@ -80,8 +80,8 @@ fn read_order(builder: &mut PlanBuilder<'_>, node: &Item, is_smb: bool) -> Sourc
     node.items().iter().map(read_stage).collect()
 }
 
-fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> BTreeMap<DnsName, Ipv4Addr> {
-    let mut names = BTreeMap::new();
+fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsName, Ipv4Addr> {
+    let mut names = SortedMap::new();
     for line in lines {
         let text = line.text().and_then(|text| text.split('#').next()).unwrap_or_default();
         let mut words = text.split_whitespace().peekable();

@@ -5,8 +5,8 @@ use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
 use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
@@ -24,7 +24,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     set_zone,
 )];
 
-type ZoneRecords = BTreeMap<DnsName, ZoneData>;
+type ZoneRecords = SortedMap<DnsName, ZoneData>;
 
 pub(super) fn dns_server(
     builder: &mut PlanBuilder<'_>,

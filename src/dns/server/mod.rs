@@ -10,10 +10,10 @@ use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
 use pending::{ClientRequest, Upstream, UpstreamKind};
 use replicas::ReplicaBacklog;
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
+use winstorm_base::sorted_map::Entry;
+use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime, SortedMap};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::{Authority, Source, ttl_seconds};
@@ -62,8 +62,8 @@ pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
     cache: AnswerCache,
-    pending: BTreeMap<u16, Upstream>,
-    backlogs: BTreeMap<Ipv4Addr, ReplicaBacklog>,
+    pending: SortedMap<u16, Upstream>,
+    backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
     last_id: u16,
 }
 

@@ -4,8 +4,7 @@
 //! time, and is retransmitted until it is acknowledged.
 
 use crate::{DnsBody, DnsMessage, DnsName};
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// How long to wait before resending an unacknowledged update to another server of the zone. The
 /// value matches the delay of Active Directory's change notifications within a site.
@@ -14,7 +13,7 @@ const RETRY: SimDuration = SimDuration::from_secs(15);
 /// The dynamic updates that another server of the same zone has not yet acknowledged.
 #[derive(Default, Debug)]
 pub(super) struct ReplicaBacklog {
-    waiting: BTreeMap<DnsName, DnsBody>,
+    waiting: SortedMap<DnsName, DnsBody>,
     sent: Option<(DnsMessage, SimTime)>,
 }
 

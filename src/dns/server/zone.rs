@@ -1,9 +1,8 @@
 //! The configuration of a DNS server: its zones, and the servers it queries for other names.
 
 use crate::{DnsAnswer, DnsName};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
 
 /// The records that a zone holds for one name.
@@ -36,7 +35,7 @@ pub struct WinsLookup {
 pub struct Zone {
     pub name: DnsName,
     /// The records, keyed by fully qualified name.
-    pub records: BTreeMap<DnsName, ZoneData>,
+    pub records: SortedMap<DnsName, ZoneData>,
     /// How long answers from this zone may be cached, including negative answers.
     pub ttl: SimDuration,
     /// Whether hosts may register by dynamic update.
@@ -56,7 +55,7 @@ impl Zone {
     pub fn new(name: DnsName) -> Zone {
         Zone {
             name,
-            records: BTreeMap::new(),
+            records: SortedMap::new(),
             ttl: SimDuration::from_mins(60),
             dynamic_update: true,
             replicas: Vec::new(),
@@ -80,7 +79,7 @@ pub struct DnsServerConfig {
     /// not exist.
     pub forwarders: Vec<Ipv4Addr>,
     /// The GlobalNames zone, keyed by single label (cc816610).
-    pub global_names: BTreeMap<DnsName, ZoneData>,
+    pub global_names: SortedMap<DnsName, ZoneData>,
     /// Whether a record in the GlobalNames zone takes precedence over a record in the queried zone.
     /// This is configurable because Microsoft's documents disagree about the order.
     pub global_names_first: bool,

@@ -2,9 +2,8 @@
 
 use crate::formatting::describe_packet;
 use crate::tracer::{TraceLine, Tracer};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{
     Excerpt, Incident, IncidentKind, MessageDelivery, PacketDescription,
 };
@@ -52,11 +51,11 @@ pub(super) struct CausalTrace {
     /// The start of the full trace. Before this time, only faults and steps are kept.
     pub from: SimTime,
     /// The times of the steps, and of the start and end of each fault.
-    pub marked: BTreeSet<SimTime>,
+    pub marked: SortedSet<SimTime>,
     /// The recorded actions, in chronological order.
     pub actions: Vec<TracedAction>,
     /// Maps each message's number to the index in `actions` of the action that sent the message.
-    message_indices: BTreeMap<u64, usize>,
+    message_indices: SortedMap<u64, usize>,
 }
 
 impl CausalTrace {

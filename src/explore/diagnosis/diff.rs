@@ -9,8 +9,8 @@ use super::causal_trace::Suspect;
 use super::failure::{Diagnosis, DiagnosisError, without};
 use super::reasons::{moments, without_numbers};
 use crate::run::RunOptions;
-use std::collections::{BTreeMap, VecDeque};
-use winstorm_base::SimDuration;
+use std::collections::VecDeque;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::metrics::{
     ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
 };
@@ -65,7 +65,7 @@ impl Diagnosis<'_> {
     /// that occur in only one of the two runs, counting only faults that begin by the time of the
     /// failure.
     fn distance(&self, other: &RunResult) -> u32 {
-        let mut balance: BTreeMap<String, i32> = BTreeMap::new();
+        let mut balance: SortedMap<String, i32> = SortedMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
             let before =
                 run.faults.iter().filter(|span| span.from <= self.violation.at.as_secs_f64());
@@ -112,7 +112,7 @@ fn side_by_side(
     let any = matches!(other, ComparisonRun::Seed(_)).then_some(u64::MAX);
     for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
         let key = |it: &Reason| (it.who.clone(), without_numbers(&it.description));
-        let mut open: BTreeMap<_, VecDeque<(u64, usize)>> = BTreeMap::new();
+        let mut open: SortedMap<_, VecDeque<(u64, usize)>> = SortedMap::new();
         for (place, row) in rows.iter().enumerate() {
             if let [Some(reason), None] = row {
                 open.entry(key(reason)).or_default().push_back((reason.at.0, place));

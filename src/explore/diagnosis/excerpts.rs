@@ -4,9 +4,8 @@
 
 use super::causal_trace::CausalTrace;
 use crate::tracer::{TraceLine, Tracer};
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::Excerpt;
 
@@ -28,7 +27,7 @@ pub struct ExcerptRecorder {
     trace: CausalTrace,
     /// The number of additional rows that may be recorded, keyed by the time at which they become
     /// available.
-    allowances: BTreeMap<SimTime, usize>,
+    allowances: SortedMap<SimTime, usize>,
     /// The earliest time in `allowances`.
     next: SimTime,
     /// The number of rows that may still be recorded.
@@ -78,7 +77,7 @@ impl Tracer for ExcerptRecorder {
     fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
         self.trace.begin(actors, faults);
         let moments = self.trace.marked.iter().take(MOMENTS_MAX);
-        let share = ROWS_AROUND / moments.len().max(1);
+        let share = ROWS_AROUND / moments.clone().count().max(1);
         for &at in moments {
             *self.allowances.entry(SimTime(at.0.saturating_sub(LEAD.0))).or_default() += share / 8;
             *self.allowances.entry(at).or_default() += share - share / 8;

@@ -5,8 +5,7 @@
 
 use super::causal_trace::{CausalTrace, TracedAction};
 use super::failure::Diagnosis;
-use std::collections::BTreeSet;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
 
 /// The number of recent actions that are examined to find the hosts involved in a failure.
@@ -38,18 +37,18 @@ pub(super) struct Focus {
     /// The time of the failure.
     pub at: SimTime,
     /// The word stems of the expectation's description.
-    topics: BTreeSet<String>,
+    topics: SortedSet<String>,
     /// The names, addresses and keys that the failure mentions.
     objects: Vec<String>,
     /// The hosts that the failure mentions.
-    hosts: BTreeSet<ActorId>,
+    hosts: SortedSet<ActorId>,
     /// The hosts that took part in the latest actions on `objects`.
-    involved: BTreeSet<ActorId>,
+    involved: SortedSet<ActorId>,
     /// The time of the last action on `objects`.
     quiet_since: SimTime,
     /// The hosts that have lost a message to an involved host after `quiet_since`. They may have
     /// had to take over from that host, so their actions help explain why they did not.
-    survivors: BTreeSet<ActorId>,
+    survivors: SortedSet<ActorId>,
 }
 
 impl Focus {
@@ -62,7 +61,8 @@ impl Focus {
         let condition = diagnosis.expectation().map_or("", |expect| &expect.condition.description);
         let of_hosts =
             trace.actions.iter().filter(|action| action.incident.kind < IncidentKind::Step);
-        let known: BTreeSet<&String> = of_hosts.flat_map(|action| &action.incident.about).collect();
+        let known: SortedSet<&String> =
+            of_hosts.flat_map(|action| &action.incident.about).collect();
         // Prefer the observed state to the expectation's text, which may cover all hosts.
         let objects = [what, condition].into_iter().map(|text| {
             Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
@@ -72,16 +72,16 @@ impl Focus {
             let named = plan.host_refs().filter(|&host| {
                 mentions(text, plan.name_of(host)) || mentions(text, &plan.group_of(host).template)
             });
-            BTreeSet::from_iter(named.map(|host| ActorId(host.0)))
+            SortedSet::from_iter(named.map(|host| ActorId(host.0)))
         });
         let topics = stems(condition).filter(|_| diagnosis.violation.invariant.is_none());
         let mut focus = Focus {
             objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
             hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
             topics: topics.map(String::from).collect(),
-            involved: BTreeSet::new(),
+            involved: SortedSet::new(),
             quiet_since: at,
-            survivors: BTreeSet::new(),
+            survivors: SortedSet::new(),
             description: what.into(),
             at,
         };

@@ -10,9 +10,8 @@ use super::focus::Focus;
 use super::reasons::{Clue, clues, is_lost, without_numbers};
 use crate::run::RunOptions;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use winstorm_base::figures::duration;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{
     ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
 };
@@ -269,7 +268,7 @@ impl Diagnosis<'_> {
 /// Returns the first `count` clues, skipping any that repeats an earlier clue. A clue is also
 /// skipped if an earlier one has the same host and time.
 fn top_clues<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
-    let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
+    let (mut shapes, mut moments) = (SortedSet::new(), SortedSet::new());
     let is_new = move |clue: &&'a Clue| {
         moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.role_shape)
     };

@@ -7,7 +7,7 @@ use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, Propert
 use super::layout::inline;
 use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::action_paths;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::grammar::Kind;
 
@@ -85,7 +85,7 @@ pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
     let names = Vec::from_iter(best.scenario.children_of("host").iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
         let description = without_some(&format!("host {}", piece[0]), piece.len());
-        let gone = BTreeSet::from_iter(piece);
+        let gone = SortedSet::from_iter(piece);
         Candidate::new(description, move |scenario| remove_hosts(scenario, &gone))
     };
     pieces(&names).into_iter().skip(1).map(candidate).collect()
@@ -109,7 +109,7 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
             for path in references_to(scenario, &gone) {
                 scenario.at_mut(&path).form = NodeForm::Text(substitute.clone());
             }
-            remove_hosts(scenario, &BTreeSet::from([gone.clone()]));
+            remove_hosts(scenario, &SortedSet::from([gone.clone()]));
         }));
     }
     all
@@ -123,7 +123,7 @@ fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
 /// Returns a candidate that simplifies name templates with a single host, such as `desk-{7}` to
 /// `desk-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
 pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
-    vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &BTreeSet::new()))]
+    vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &SortedSet::new()))]
 }
 
 fn names_in(template: &str) -> Vec<String> {
@@ -140,7 +140,7 @@ fn can_name_hosts(node: &ScenarioNode) -> bool {
     matches!(node.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
 }
 
-fn remove_hosts(scenario: &mut ScenarioNode, gone: &BTreeSet<String>) {
+fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
     // A selector may precede the name: `one of desk-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
     let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));

@@ -9,10 +9,9 @@ use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
 use crate::pool::in_order;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm_base::RngFactory;
+use winstorm_base::{RngFactory, SortedSet};
 
 /// The number of seeds in the panel. The panel is the fixed set of seeds `1..=PANEL`, which the
 /// search runs to measure how much a failure depends on the seed.
@@ -29,7 +28,7 @@ pub(super) struct Shrinker<'a> {
     pub log: &'a mut dyn FnMut(&TriedChange),
     /// The candidates already rejected since `best` last changed. Each is identified by its
     /// description, its index in the candidate list, and the number of tries it was given.
-    pub rejected: BTreeSet<(String, u64, u64)>,
+    pub rejected: SortedSet<(String, u64, u64)>,
     /// Whether the budget has interrupted any part of the search.
     pub is_cut_short: bool,
 }

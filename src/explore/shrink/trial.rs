@@ -9,11 +9,10 @@ use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
 use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
 
@@ -191,7 +190,7 @@ impl Trial<'_> {
         before: &Counterexample,
     ) -> Result<(), Rejection> {
         let (now, then) = (wording(&it.found), wording(&before.found));
-        let shared = now.intersection(&then).count();
+        let shared = now.iter().filter(|&it| then.contains(it)).count();
         let is_alike =
             now == then || !self.controls.is_empty() && 2 * shared >= now.len().min(then.len());
         if it.property != PropertyKind::Invariant && !is_alike {
@@ -245,7 +244,7 @@ impl Trial<'_> {
 }
 
 /// Returns the words of a failure message, excluding words that contain digits.
-fn wording(found: &str) -> BTreeSet<&str> {
+fn wording(found: &str) -> SortedSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 

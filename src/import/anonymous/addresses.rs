@@ -4,10 +4,9 @@
 //! use. Subnets, ranges and runs of consecutive hosts keep their structure, while nothing reveals
 //! the original block.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
-use winstorm_base::Prefix;
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_wire::is_host_address;
 
 const BLOCK_BITS: u8 = 16;
@@ -27,8 +26,8 @@ const BLOCKS_PER_OCTET: u32 = 256;
 pub(super) struct Renumbering {
     /// The runs of consecutive /16 blocks that must be moved together. The key is the first block
     /// of a run, and the value is the number of blocks in it.
-    spans: BTreeMap<u32, u32>,
-    moved: BTreeMap<u32, u32>,
+    spans: SortedMap<u32, u32>,
+    moved: SortedMap<u32, u32>,
 }
 
 fn block(address: Ipv4Addr) -> u32 {
@@ -47,9 +46,9 @@ impl Renumbering {
     /// Chooses a replacement for every /16 address block that `learn` has recorded.
     pub(super) fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
-        let mut used: BTreeSet<u32> = real.collect();
+        let mut used: SortedSet<u32> = real.collect();
         let mut private = PRIVATE.into_iter().flatten();
-        let (mut public, mut spare) = (BTreeMap::new(), PUBLIC.rev());
+        let (mut public, mut spare) = (SortedMap::new(), PUBLIC.rev());
         for (&first, &span) in &self.spans {
             if self.moved.contains_key(&first) {
                 continue;

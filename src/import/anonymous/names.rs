@@ -5,8 +5,7 @@
 //! drawn in order of first appearance and not derived from the originals, so a guess cannot be
 //! verified against them.
 
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{RngFactory, RngStream};
+use winstorm_base::{RngFactory, RngStream, SortedMap, SortedSet};
 use winstorm_wire::CodePage;
 
 /// Names that have the same meaning in every network and are kept.
@@ -38,9 +37,9 @@ enum Alphabet {
 
 /// A mapping from upper-case words to their replacements.
 pub(super) struct Pseudonyms {
-    real: BTreeSet<String>,
-    given: BTreeMap<String, String>,
-    taken: BTreeSet<String>,
+    real: SortedSet<String>,
+    given: SortedMap<String, String>,
+    taken: SortedSet<String>,
     rng: RngStream,
     pub page: CodePage,
 }

@@ -3,9 +3,8 @@
 use super::verdict::NameVerdict;
 use crate::traffic::{NoiseRule, SeenAnswers, SeenHost, SeenQuestion, SeenTraffic, is_host_name};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::sorted_by_key;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The evaluation of the observed traffic, which can be written as text, JSON or CSV.
@@ -16,7 +15,7 @@ pub struct WinsAudit<'a> {
     pub(super) clients: Vec<AuditedClient<'a>>,
     /// The NetBIOS names that belong to people and must be redacted. Each maps to the number that
     /// is printed in its place.
-    pub(super) persons: BTreeMap<NetbiosName, usize>,
+    pub(super) persons: SortedMap<NetbiosName, usize>,
 }
 
 #[derive(Debug)]
@@ -62,7 +61,7 @@ impl<'a> WinsAudit<'a> {
         let mut clients =
             Vec::from_iter(hosts.filter_map(|(at, it)| AuditedClient::new(seen, *at, it)));
         for asker in 0..clients.len() {
-            let needed: BTreeSet<Ipv4Addr> =
+            let needed: SortedSet<Ipv4Addr> =
                 clients[asker].needs().flat_map(|it| it.addresses()).copied().collect();
             for address in needed {
                 match clients.binary_search_by_key(&address, |it| it.address) {
@@ -75,7 +74,7 @@ impl<'a> WinsAudit<'a> {
             let times: u64 = it.needs().map(|need| u64::from(need.seen.times)).sum();
             (it.dependence, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
         });
-        let persons = if shows_persons { BTreeMap::new() } else { persons(seen) };
+        let persons = if shows_persons { SortedMap::new() } else { persons(seen) };
         WinsAudit { code_page, seen, clients, persons }
     }
 
@@ -114,8 +113,8 @@ impl<'a> WinsAudit<'a> {
         self.seen.questions.values().map(|question| question.packets()).sum()
     }
 
-    pub(super) fn noise(&self) -> BTreeMap<NoiseRule, NoiseCount> {
-        let mut counts = BTreeMap::<_, NoiseCount>::new();
+    pub(super) fn noise(&self) -> SortedMap<NoiseRule, NoiseCount> {
+        let mut counts = SortedMap::<_, NoiseCount>::new();
         for question in self.seen.questions.values().filter(|question| question.packets() > 0) {
             if let Some(count) = question.noise.map(|rule| counts.entry(rule).or_default()) {
                 count.questions += 1;
@@ -200,9 +199,9 @@ impl Dependence {
     }
 }
 
-fn persons(seen: &SeenTraffic) -> BTreeMap<NetbiosName, usize> {
+fn persons(seen: &SeenTraffic) -> SortedMap<NetbiosName, usize> {
     let asked = seen.questions.keys().map(|(_, name)| *name);
-    let mut persons: BTreeSet<_> =
+    let mut persons: SortedSet<_> =
         asked.filter(|name| name.suffix() == Suffix::MESSENGER).collect();
     let held = seen.hosts.values().flat_map(|host| host.names.keys());
     for computer in held.filter(|name| is_host_name(name)) {

@@ -8,8 +8,8 @@ use super::clients::{AuditedClient, EvaluatedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
 use crate::traffic::{NoiseRule, is_host_name, short_name};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -64,7 +64,7 @@ impl WinsAudit<'_> {
             at += same.len();
         }
         order.sort_unstable();
-        let mut in_dns = BTreeMap::new();
+        let mut in_dns = SortedMap::new();
         for (full, answer) in &self.seen.dns_names {
             in_dns.insert((short_name(full), answer.addresses.first()), full.as_str());
         }

@@ -2,8 +2,8 @@
 
 use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::{abbreviate_list, duration, grouped, pluralize};
 use winstorm_base::text::hanging;
 
@@ -84,7 +84,7 @@ impl AuditText<'_> {
     }
 
     fn tasks(&mut self) {
-        let (audit, mut of_kind, mut left_out) = (self.audit, BTreeMap::new(), 0);
+        let (audit, mut of_kind, mut left_out) = (self.audit, SortedMap::new(), 0);
         for (number, task) in (1..).zip(audit.tasks()) {
             if number == 1 {
                 self.heading("To do, in this order");

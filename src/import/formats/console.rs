@@ -12,7 +12,7 @@ use super::fields;
 use super::fields::{address, at_bracket, contains_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, RecordFact};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
 use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 
@@ -23,7 +23,7 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let (mut is_first, mut places) = (true, BTreeMap::new());
+    let (mut is_first, mut places) = (true, SortedMap::new());
     export.each_line(text, &[], |line, export| {
         let is_heading = std::mem::take(&mut is_first) && line.text.contains(SEPARATORS);
         if is_heading && fields::addresses_in(line.text).next().is_none() {
@@ -110,7 +110,8 @@ fn join(record: &mut RecordFact, row: RecordFact) -> LineResult {
 /// their other suffixes, so this works in any console language.
 fn mark_workgroups(records: &mut [RecordFact]) {
     let of_domains = records.iter().filter(|record| record.name.suffix().is_domain_suffix());
-    let groups: BTreeSet<_> = of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();
+    let groups: SortedSet<_> =
+        of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();
     for record in records.iter_mut().filter(|record| groups.contains(&record.name)) {
         record.kind = NameKind::Group;
     }

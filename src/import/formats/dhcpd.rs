@@ -8,7 +8,7 @@ use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::{dhcp_options as code, fields};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;
@@ -50,8 +50,8 @@ struct DhcpdConf<'a> {
     ahead: std::vec::IntoIter<Statement<'a>>,
     /// The names of the option spaces that a `vendor-option-space` statement selects. Only options
     /// in these spaces are sent to clients.
-    sent: BTreeSet<String>,
-    codes: BTreeMap<String, u16>,
+    sent: SortedSet<String>,
+    codes: SortedMap<String, u16>,
     /// The address ranges, resolved at the end because a pool may precede its subnet.
     ranges: Vec<(ExportLine<'a>, String, String)>,
     server: DhcpServerFact,

@@ -7,8 +7,8 @@ use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
 use crate::facts::{Citation, DhcpServerFact, Export, MachineRef, OptionFacts};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
 
 const OPTIONS: [(&str, u16); 8] = [
     ("option:router", code::ROUTERS),
@@ -27,10 +27,10 @@ const THIS_MACHINE: &str = "0.0.0.0";
 struct DnsmasqConf<'a> {
     server: DhcpServerFact,
     /// For each dnsmasq tag, the indices of the scopes that set the tag.
-    scopes: BTreeMap<&'a str, BTreeSet<usize>>,
-    reservations: BTreeMap<&'a str, BTreeSet<usize>>,
+    scopes: SortedMap<&'a str, SortedSet<usize>>,
+    reservations: SortedMap<&'a str, SortedSet<usize>>,
     /// The tags that match all Windows hosts.
-    windows: BTreeSet<&'a str>,
+    windows: SortedSet<&'a str>,
 }
 
 pub(super) fn is_typical(line: &str) -> bool {

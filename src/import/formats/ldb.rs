@@ -6,7 +6,7 @@ use super::fields::{address, is_among, number, starts_with_any, two_bits};
 use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, MachineRef, RecordFact, SettingValue};
 use chrono::NaiveDateTime;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Suffix, is_host_address};
@@ -17,7 +17,7 @@ const PUSH: u8 = 2;
 
 /// The values of an entry, by lower-case attribute name.
 #[derive(Default)]
-pub(super) struct LdbEntry(BTreeMap<String, Vec<Vec<u8>>>);
+pub(super) struct LdbEntry(SortedMap<String, Vec<Vec<u8>>>);
 
 impl LdbEntry {
     pub(crate) fn values_of(&mut self, attribute: &str) -> &mut Vec<Vec<u8>> {

@@ -4,7 +4,7 @@ use super::fields;
 use super::fields::number;
 use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Citation, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
@@ -69,8 +69,8 @@ const OF_PARTNER: [TagMeaning; 7] = [
     ("set pushpartnerconfig", "update", "after_changes", count),
 ];
 
-type ByTag<'a> = BTreeMap<&'static str, &'a str>;
-type ByKey = BTreeMap<&'static str, SettingValue>;
+type ByTag<'a> = SortedMap<&'static str, &'a str>;
+type ByKey = SortedMap<&'static str, SettingValue>;
 
 /// The server-wide pull and push settings collected from a `netsh wins` script, keyed by the
 /// server's index in the export.
@@ -78,8 +78,8 @@ type ByKey = BTreeMap<&'static str, SettingValue>;
 /// The settings apply to all of a server's partners, including partners that later lines add.
 #[derive(Default)]
 pub(super) struct WinsScript {
-    pull: BTreeMap<usize, ByKey>,
-    push: BTreeMap<usize, ByKey>,
+    pull: SortedMap<usize, ByKey>,
+    push: SortedMap<usize, ByKey>,
 }
 
 impl WinsScript {

@@ -14,8 +14,7 @@ use super::ldb::LdbEntry;
 use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{fields, ldb, wins_dat};
 use crate::facts::{Export, RecordFact};
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::LittleEndian;
+use winstorm_base::{LittleEndian, SortedMap, SortedSet};
 use winstorm_netbios::wins::RecordState;
 use winstorm_wire::Suffix;
 
@@ -59,9 +58,9 @@ pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
 
 /// Returns the live key-value pairs, and whether every hash chain could be followed to its end.
 /// Returns `None` if the header is truncated.
-fn read_pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
+fn read_pairs(bytes: &[u8]) -> Option<(SortedMap<&[u8], &[u8]>, bool)> {
     let from = |at: usize| bytes.get(at..).map(LittleEndian::new);
-    let (mut found, mut seen, mut room) = (BTreeMap::new(), BTreeSet::new(), bytes.len());
+    let (mut found, mut seen, mut room) = (SortedMap::new(), SortedSet::new(), bytes.len());
     let mut follow = |mut next: u32| {
         while next != 0 {
             let mut record = from(next as usize).filter(|_| seen.insert(next))?;

@@ -5,9 +5,8 @@ use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::records::can_be_written;
 use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{sorted_by_key, unique_in_order};
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -231,7 +230,7 @@ impl ImportedNetwork {
     /// differs from the name of every WINS record.
     pub(super) fn assign_ids(&mut self) {
         let mut ids =
-            IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
+            IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: SortedMap::new() };
         let page = self.code_page;
         let named =
             self.machines.values_mut().filter_map(|it| Some((it.computer?.text_in(page), it)));
@@ -281,8 +280,8 @@ fn slugify(text: &str) -> String {
 }
 
 struct IdAllocator {
-    taken: BTreeSet<String>,
-    counts: BTreeMap<String, u32>,
+    taken: SortedSet<String>,
+    counts: SortedMap<String, u32>,
 }
 
 impl IdAllocator {

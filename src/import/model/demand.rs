@@ -2,9 +2,8 @@
 
 use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::facts::Export;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, sorted_by_key};
+use winstorm_base::{SimDuration, SortedMap, SortedSet, sorted_by_key};
 use winstorm_dns::CONTROLLERS;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -23,8 +22,8 @@ const GUESSED_MAX: usize = 4;
 impl ImportedNetwork {
     pub(super) fn add_demands(&mut self, exports: &[Export]) {
         let lookups = || exports.iter().flat_map(|it| &it.lookups);
-        let direct = BTreeSet::from_iter(lookups().filter(|it| !it.is_for_dns).map(|it| it.name));
-        let mut by_name: BTreeMap<_, BTreeMap<Ipv4Addr, SimDuration>> = BTreeMap::new();
+        let direct = SortedSet::from_iter(lookups().filter(|it| !it.is_for_dns).map(|it| it.name));
+        let mut by_name: SortedMap<_, SortedMap<Ipv4Addr, SimDuration>> = SortedMap::new();
         // Queries from a DNS server represent its clients, unless clients were seen looking up the
         // name themselves.
         for lookup in lookups().filter(|it| !it.is_for_dns || !direct.contains(&it.name)) {
@@ -39,7 +38,7 @@ impl ImportedNetwork {
                 by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
-        let mut alike: BTreeMap<_, (Vec<_>, BTreeSet<_>)> = BTreeMap::new();
+        let mut alike: SortedMap<_, (Vec<_>, SortedSet<_>)> = SortedMap::new();
         for ((how, name), clients) in by_name {
             let (names, gaps) =
                 alike.entry((Vec::from_iter(clients.keys().copied()), how)).or_default();
@@ -66,7 +65,7 @@ impl ImportedNetwork {
             let captures = exports.iter().filter(|it| it.format == Export::CAPTURE);
             let shown = captures.flat_map(|it| &it.clients).flat_map(|it| &it.addresses);
             let shown = shown.map(|it| it.0).chain(lookups().map(|it| it.client));
-            let shown = BTreeSet::from_iter(shown.map(|it| self.primary_address(it)));
+            let shown = SortedSet::from_iter(shown.map(|it| self.primary_address(it)));
             self.guess_demand(|address, it| it.owner.is_some() && !shown.contains(address));
         }
     }
@@ -75,7 +74,7 @@ impl ImportedNetwork {
     /// known.
     fn guess_demand(&mut self, is_unknown: impl Fn(&Ipv4Addr, &ImportedHost) -> bool) {
         let domains = self.hosts_in_default_scope().filter_map(|(_, it)| it.controlled_domain());
-        let mut domains = Vec::from_iter(BTreeSet::from_iter(domains));
+        let mut domains = Vec::from_iter(SortedSet::from_iter(domains));
         let servers = self.infrastructure();
         // Domain membership is unknown. If DNS lists domain controllers, prefer those domains.
         let is_in_dns = |name: &NetbiosName| {
@@ -130,10 +129,10 @@ impl ImportedNetwork {
             let (suffix, address) = (it.name.suffix(), it.addresses.first().copied());
             (Suffix::OF_COMPUTER.contains(&suffix), suffix != Suffix::SERVER, address, it.name)
         });
-        let mut bases = BTreeSet::new();
+        let mut bases = SortedSet::new();
         statics.retain(|it| bases.insert(it.name.with_suffix(Suffix::SERVER)));
         let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
-        let mut alike: BTreeMap<String, usize> = BTreeMap::new();
+        let mut alike: SortedMap<String, usize> = SortedMap::new();
         self.hosts_in_default_scope()
             .for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
         let servers = self.infrastructure();
@@ -145,6 +144,6 @@ impl ImportedNetwork {
             sharing.iter().filter_map(|(_, it)| Some(it.computer?.with_suffix(Suffix::SERVER)));
         let names =
             statics.iter().map(|it| it.name).take(GUESSED_MAX).chain(sharing.take(GUESSED_MAX));
-        Vec::from_iter(BTreeSet::from_iter(names))
+        Vec::from_iter(SortedSet::from_iter(names))
     }
 }

@@ -7,10 +7,9 @@ use super::clients::PLACEHOLDER_SERVER;
 use super::network::{ImportedName, ImportedNetwork, comma_list};
 use crate::facts::{Citation, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
 use crate::traffic::is_host_name;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::sorted_by_key;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -20,7 +19,7 @@ impl ImportedNetwork {
     /// If a query's response was not captured and no WINS database was imported, the queried name
     /// is assumed to exist, and a host is added to hold it.
     pub(super) fn apply_observed_queries(&mut self, exports: &[Export]) {
-        let mut assumed = BTreeSet::new();
+        let mut assumed = SortedSet::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.asks_wins) {
             let (client, name) = (self.primary_address(lookup.client), lookup.name);
             let scope = self.scope_at(client).map(|it| (it.options.clone(), it.at.clone()));
@@ -84,7 +83,7 @@ impl ImportedNetwork {
 
     /// Returns the address to which NetBIOS resolves each computer name and static mapping,
     /// together with the source of that fact. The keys are the names in lowercase.
-    fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Citation)> {
+    fn host_names(&self) -> SortedMap<String, (Ipv4Addr, &Citation)> {
         let records = self.records.values().filter(|it| it.is_active() && !it.is_group());
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
         let held = self.holders.iter().map(|((name, _), (address, at))| (*name, (*address, at)));
@@ -124,13 +123,13 @@ impl ImportedNetwork {
     /// the name at some point.
     fn unevaluated_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
-        let asked = BTreeSet::from_iter(asked.map(|it| self.dns_label(it)));
+        let asked = SortedSet::from_iter(asked.map(|it| self.dns_label(it)));
         let mut all = self.host_names();
         all.retain(|label, _| {
             !asked.contains(label) && self.dns_records_for_label(label).next().is_none()
         });
         let statics = self.records.values().filter(|it| it.is_static);
-        let statics = BTreeSet::from_iter(statics.map(|it| self.dns_label(&it.name)));
+        let statics = SortedSet::from_iter(statics.map(|it| self.dns_label(&it.name)));
         // Sort by address, so that renaming the hosts does not change which ones are listed.
         let all = sorted_by_key(all, |(label, (address, _))| (!statics.contains(label), *address));
         all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
@@ -162,7 +161,7 @@ impl ImportedNetwork {
 
     /// Adds caveats that list the assumptions behind the result.
     pub(super) fn add_caveats(&mut self, exports: &[Export]) {
-        let mut hidden: BTreeMap<_, BTreeSet<NetbiosName>> = BTreeMap::new();
+        let mut hidden: SortedMap<_, SortedSet<NetbiosName>> = SortedMap::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.needs_wins) {
             if let Some(why) = self.hidden_dependency_reason(lookup) {
                 hidden.entry(why).or_default().insert(lookup.name);
@@ -174,7 +173,7 @@ impl ImportedNetwork {
         let masks = self.subnets.values().filter(|it| it.at.is_none()).count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
         let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
-        let guessed = BTreeSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
+        let guessed = SortedSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
         let has_capture = exports.iter().flat_map(|it| &it.lookups).any(|it| it.asks_wins);
         let unevaluated =
             Some(self.unevaluated_names()).filter(|it| !it.is_empty()).map(abbreviate_list);

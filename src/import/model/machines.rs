@@ -4,9 +4,8 @@ use super::network::{ImportedNetwork, ScopedName, comma_list, is_usable};
 use super::records::can_be_written;
 use crate::facts::{Citation, ClientFact, MachineRef, RecordFact, ReservationFact};
 use crate::traffic::is_host_name;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::sorted_by_key;
+use winstorm_base::{SortedSet, sorted_by_key};
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -74,7 +73,7 @@ impl ImportedNetwork {
             self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
         let held =
             clients.flat_map(|(_, it)| it.names.keys().map(|name| (*name, it.scope.clone())));
-        let held = BTreeSet::from_iter(held);
+        let held = SortedSet::from_iter(held);
         let groups = self.records.values().filter(|it| it.kind == NameKind::Group);
         let empty =
             groups.filter(|it| it.is_active() && !it.is_static && !held.contains(&it.key()));

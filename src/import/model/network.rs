@@ -1,10 +1,9 @@
 //! The merged model of the network that the sources describe.
 
 use crate::facts::*;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration};
+use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
@@ -14,7 +13,7 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
 const FIRST_PLACEHOLDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
 pub(crate) type ScopedName = (NetbiosName, ScopeId);
-pub(crate) type PartnerSettings = BTreeMap<&'static str, SettingValue>;
+pub(crate) type PartnerSettings = SortedMap<&'static str, SettingValue>;
 
 /// The network described by all sources together. Every field identifies a host by its primary
 /// address.
@@ -23,23 +22,23 @@ pub(crate) struct ImportedNetwork {
     /// The code page in which names are displayed and written.
     pub code_page: CodePage,
     /// The merged records of all WINS databases.
-    pub records: BTreeMap<ScopedName, RecordFact>,
+    pub records: SortedMap<ScopedName, RecordFact>,
     /// Whether any source is a WINS database.
     pub has_database: bool,
-    pub machines: BTreeMap<Ipv4Addr, ImportedHost>,
+    pub machines: SortedMap<Ipv4Addr, ImportedHost>,
     /// Maps each additional address of a multihomed host to its primary address.
-    pub adapters: BTreeMap<Ipv4Addr, Ipv4Addr>,
+    pub adapters: SortedMap<Ipv4Addr, Ipv4Addr>,
     /// The holder of each unique name, with the source of that fact.
-    pub holders: BTreeMap<ScopedName, (Ipv4Addr, Citation)>,
+    pub holders: SortedMap<ScopedName, (Ipv4Addr, Citation)>,
     /// Host addresses by computer name (suffix `<00>`).
-    pub computers: BTreeMap<NetbiosName, Ipv4Addr>,
-    pub servers: BTreeMap<Ipv4Addr, ImportedServer>,
+    pub computers: SortedMap<NetbiosName, Ipv4Addr>,
+    pub servers: SortedMap<Ipv4Addr, ImportedServer>,
     /// Subnets by network address. Subnets never overlap.
-    pub subnets: BTreeMap<Ipv4Addr, ImportedSubnet>,
+    pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,
     /// The DNS servers. The first hosts the zones, and the others forward to it.
     pub dns_servers: Vec<Ipv4Addr>,
-    pub zones: BTreeMap<String, ImportedZone>,
-    pub global_names: BTreeMap<String, ImportedName>,
+    pub zones: SortedMap<String, ImportedZone>,
+    pub global_names: SortedMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,
     pub findings: Findings,
     placeholder_count: u32,
@@ -52,7 +51,7 @@ pub(crate) struct ImportedHost {
     /// The computer name, with suffix `<00>`.
     pub computer: Option<NetbiosName>,
     /// The names that the host registers. The value is `true` for a group name.
-    pub names: BTreeMap<NetbiosName, bool>,
+    pub names: SortedMap<NetbiosName, bool>,
     pub scope: ScopeId,
     pub extra_addresses: Vec<Ipv4Addr>,
     /// The WINS server that owns the host's records.
@@ -66,7 +65,7 @@ pub(crate) struct ImportedHost {
     pub settings_at: Option<Citation>,
     /// The settings that files state for this host, such as its node type and DNS servers, keyed by
     /// the setting's name. Each entry holds the value as text and the first source that states it.
-    pub stated_settings: BTreeMap<&'static str, (String, Citation)>,
+    pub stated_settings: SortedMap<&'static str, (String, Citation)>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
@@ -80,19 +79,19 @@ pub(crate) struct ImportedHost {
     pub lmhosts: Vec<LmhostsMapping>,
     /// The keys of the host's scenario entry whose values were guessed. Each key maps to the reason
     /// for the guess.
-    pub guessed: BTreeMap<&'static str, &'static str>,
+    pub guessed: SortedMap<&'static str, &'static str>,
 }
 
 #[derive(Default)]
 pub(crate) struct ImportedServer {
-    pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
-    pub pull_from: BTreeMap<Ipv4Addr, PartnerSettings>,
-    pub push_to: BTreeMap<Ipv4Addr, PartnerSettings>,
-    pub persona_non_grata: BTreeSet<Ipv4Addr>,
+    pub settings: SortedMap<&'static str, (Citation, SettingValue)>,
+    pub pull_from: SortedMap<Ipv4Addr, PartnerSettings>,
+    pub push_to: SortedMap<Ipv4Addr, PartnerSettings>,
+    pub persona_non_grata: SortedSet<Ipv4Addr>,
     pub statics: Vec<RecordFact>,
     /// The WINS servers that own records in this server's database, or `None` if the database was
     /// not imported.
-    pub owners: Option<BTreeSet<Ipv4Addr>>,
+    pub owners: Option<SortedSet<Ipv4Addr>>,
     /// The source that lists this server's replication partners.
     pub partners_at: Option<Citation>,
     pub is_silent: bool,
@@ -113,12 +112,12 @@ pub(crate) struct ImportedSubnet {
 
 #[derive(Default)]
 pub(crate) struct ImportedZone {
-    pub records: BTreeMap<String, ImportedName>,
+    pub records: SortedMap<String, ImportedName>,
     pub wins: Option<WinsLookupFact>,
 }
 
 /// A DNS record's source and data. The data is a set of addresses or one fully qualified name.
-pub(crate) type ImportedName = (Citation, BTreeSet<String>);
+pub(crate) type ImportedName = (Citation, SortedSet<String>);
 
 /// A lookup workload in which every one of `hosts` looks up every one of `names`.
 pub(crate) struct ImportedDemand {
@@ -136,13 +135,13 @@ pub(crate) struct ImportedDemand {
 /// Everything that a reader should know about before trusting the scenario.
 #[derive(Default)]
 pub(crate) struct Findings {
-    pub conflicts: BTreeSet<String>,
+    pub conflicts: SortedSet<String>,
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
     /// The names of the imported records that will be different or missing on the simulated WINS
     /// servers, grouped by the reason for the difference.
-    pub differences: BTreeMap<&'static str, Vec<String>>,
+    pub differences: SortedMap<&'static str, Vec<String>>,
 }
 
 impl Findings {
@@ -227,12 +226,12 @@ impl ImportedNetwork {
         self.subnets.values().filter_map(|it| it.dhcp.as_ref().map(|(at, scope)| (it, *at, scope)))
     }
 
-    pub(crate) fn dhcp_servers(&self) -> BTreeSet<Ipv4Addr> {
+    pub(crate) fn dhcp_servers(&self) -> SortedSet<Ipv4Addr> {
         self.scopes().map(|(_, server, _)| server).collect()
     }
 
     /// Returns the addresses of all WINS, DHCP and DNS servers.
-    pub(crate) fn infrastructure(&self) -> BTreeSet<Ipv4Addr> {
+    pub(crate) fn infrastructure(&self) -> SortedSet<Ipv4Addr> {
         self.servers.keys().chain(&self.dns_servers).copied().chain(self.dhcp_servers()).collect()
     }
 

@@ -3,10 +3,9 @@
 
 use super::network::ImportedNetwork;
 use crate::facts::{PartnerFact, SettingValue};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
 /// The valid range of a push partner's `after_changes` setting, the number of changes after which
@@ -132,8 +131,8 @@ impl ImportedNetwork {
 
     /// Returns the servers whose records replicate, directly or indirectly, to the server `own`.
     /// Each maps to its worst-case replication delay.
-    fn replication_sources(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
-        let (mut found, mut open) = (BTreeMap::new(), BTreeSet::from([(SimDuration::ZERO, own)]));
+    fn replication_sources(&self, own: Ipv4Addr) -> SortedMap<Ipv4Addr, SimDuration> {
+        let (mut found, mut open) = (SortedMap::new(), SortedSet::from([(SimDuration::ZERO, own)]));
         while let Some((time, server)) = open.pop_first() {
             if found.contains_key(&server) {
                 continue;

@@ -3,8 +3,8 @@
 
 use super::network::{ImportedNetwork, ScopedName, comma_list};
 use crate::facts::{Export, RecordFact};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -12,8 +12,8 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// The WINS servers at which a name will be registered, and the addresses that it will have.
 #[derive(Default)]
 struct Registration {
-    servers: BTreeSet<Ipv4Addr>,
-    addresses: BTreeSet<Ipv4Addr>,
+    servers: SortedSet<Ipv4Addr>,
+    addresses: SortedSet<Ipv4Addr>,
 }
 
 impl RecordFact {
@@ -33,7 +33,7 @@ impl RecordFact {
     pub(super) fn describe_answer(&self) -> String {
         match (self.state, self.kind) {
             (RecordState::Active, NameKind::Group) => "a group".into(),
-            (RecordState::Active, _) => comma_list(BTreeSet::from_iter(&self.addresses)),
+            (RecordState::Active, _) => comma_list(SortedSet::from_iter(&self.addresses)),
             _ => "given up".into(),
         }
     }
@@ -68,7 +68,7 @@ impl ImportedNetwork {
     /// The file does not say which host it belongs to. If a WINS database was imported, the file is
     /// given to a placeholder client. Otherwise its lines become static mappings in WINS.
     pub(super) fn add_lmhosts(&mut self, export: &Export) {
-        let mut own: BTreeMap<_, RecordFact> = BTreeMap::new();
+        let mut own: SortedMap<_, RecordFact> = SortedMap::new();
         for (at, line) in &export.lmhosts {
             for (name, kind) in names_of(line) {
                 let new = RecordFact { kind, is_static: true, ..RecordFact::new(at.clone(), name) };
@@ -153,8 +153,8 @@ impl ImportedNetwork {
     }
 
     /// Predicts how the simulated hosts will register each name.
-    fn expected_registrations(&self) -> BTreeMap<ScopedName, Registration> {
-        let mut all: BTreeMap<_, Registration> = BTreeMap::new();
+    fn expected_registrations(&self) -> SortedMap<ScopedName, Registration> {
+        let mut all: SortedMap<_, Registration> = SortedMap::new();
         for (&address, machine) in &self.machines {
             let Some(server) = self.server_of(address) else { continue };
             for (name, is_group) in &machine.names {

@@ -3,11 +3,10 @@
 
 use super::network::{ImportedNetwork, ImportedServer, is_usable};
 use crate::facts::{Export, MachineRef, SettingValue, WinsServerFact};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::unique_in_order;
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_netbios::wins::model::keywords::PARAMETERS;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 use winstorm_scenario::check::check_scalar;
@@ -19,14 +18,14 @@ impl ImportedNetwork {
         let facts = || exports.iter().flat_map(|it| &it.servers);
         let known = facts().filter_map(|it| it.address).chain(named.iter().copied());
         let mut candidates = Vec::from_iter(known.filter(|&it| is_usable(it)));
-        let mut homes = BTreeMap::new();
+        let mut homes = SortedMap::new();
         for export in exports.iter().filter(|it| it.database_of.is_some() || !it.records.is_empty())
         {
             let home = self.add_database(export, &candidates);
             homes.insert(export.file.clone(), home);
             candidates.insert(0, home);
         }
-        let mut configured = BTreeSet::new();
+        let mut configured = SortedSet::new();
         for fact in facts() {
             let server = self.identify_server(fact, &candidates, &configured);
             self.configure(server, fact);
@@ -55,7 +54,7 @@ impl ImportedNetwork {
     /// Such a partner is a tool that reads the database, usually winstorm itself.
     fn drop_readers(&mut self, named: &[Ipv4Addr]) {
         let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
-        let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.primary_address(it)));
+        let needed = SortedSet::from_iter(sources.chain(named).map(|&it| self.primary_address(it)));
         let is_notified =
             |address: &Ipv4Addr| self.servers.values().any(|it| it.push_to.contains_key(address));
         let readers = self.servers.iter().filter(|(address, it)| {
@@ -77,7 +76,7 @@ impl ImportedNetwork {
     }
 
     /// Assigns each record without an owner to the server whose export contains it.
-    fn assign_missing_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
+    fn assign_missing_owners(&mut self, homes: &SortedMap<Arc<str>, Ipv4Addr>) {
         for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
             let is_registered = !record.is_static && record.is_active();
@@ -109,7 +108,7 @@ impl ImportedNetwork {
 
     /// Adds the server whose database `export` contains, and returns its address.
     fn add_database(&mut self, export: &Export, candidates: &[Ipv4Addr]) -> Ipv4Addr {
-        let mut owners: BTreeMap<Ipv4Addr, usize> = BTreeMap::new();
+        let mut owners: SortedMap<Ipv4Addr, usize> = SortedMap::new();
         let active = export.records.iter().filter(|it| it.is_active());
         for owner in active.filter_map(|it| it.owner).filter(|&it| is_usable(it)) {
             *owners.entry(self.primary_address(owner)).or_default() += 1;
@@ -119,7 +118,7 @@ impl ImportedNetwork {
         let home = match (&export.database_of, export.servers.first()) {
             (Some(MachineRef::Address(_)), _) => self.locate(export.database_of.as_ref(), "wins"),
             (_, Some(fact)) if fact.name.is_some() || fact.address.is_some() => {
-                self.identify_server(fact, candidates, &BTreeSet::new())
+                self.identify_server(fact, candidates, &SortedSet::new())
             }
             (Some(MachineRef::Name(name)), _)
                 if self.address_of(name).is_some() || likely.is_none() =>
@@ -147,7 +146,7 @@ impl ImportedNetwork {
         &mut self,
         fact: &WinsServerFact,
         candidates: &[Ipv4Addr],
-        configured: &BTreeSet<Ipv4Addr>,
+        configured: &SortedSet<Ipv4Addr>,
     ) -> Ipv4Addr {
         let known = fact.address.or_else(|| self.address_of(fact.name.as_ref()?));
         let partners = Vec::from_iter(fact.partners.iter().filter_map(|it| match &it.partner {

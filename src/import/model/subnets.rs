@@ -3,9 +3,8 @@
 
 use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
 use crate::facts::{Citation, Export, OptionFacts, ScopeFact};
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, sorted_by_key};
+use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 
 /// Sorted, non-adjacent address ranges, each given by its first and last address.
 pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
@@ -132,7 +131,7 @@ impl ImportedNetwork {
 
     /// Guesses a subnet for every host that has none, and chooses the router address of each subnet.
     pub(super) fn add_other_subnets(&mut self) {
-        let taken = BTreeSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
+        let taken = SortedSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
         let free = |prefix: Prefix| {
             (next_address(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
         };
@@ -172,7 +171,7 @@ impl ImportedNetwork {
             let subnet = |address: &Ipv4Addr| {
                 self.subnets.range(..=*address).next_back().map(|(network, _)| *network)
             };
-            let mut seen = BTreeSet::from([subnet(address)]);
+            let mut seen = SortedSet::from([subnet(address)]);
             machine.extra_addresses.retain(|it| seen.insert(subnet(it)));
         }
     }
@@ -212,7 +211,7 @@ fn next_address(address: Ipv4Addr) -> Ipv4Addr {
 /// Merges `ranges` into the smallest number of ranges that cover the same addresses.
 pub(crate) fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRanges {
     let mut all = AddressRanges::new();
-    for (first, last) in BTreeSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
+    for (first, last) in SortedSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
         match all.last_mut() {
             Some((_, end)) if first <= next_address(*end) => *end = last.max(*end),
             _ => all.push((first, last)),

@@ -7,8 +7,8 @@ use super::network::{ImportedNetwork, comma_list, is_usable};
 use crate::facts::{
     Citation, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
 };
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_dns::{CONTROLLERS, DnsName};
 
 const GLOBAL_NAMES: &str = "globalnames";
@@ -21,12 +21,12 @@ pub(super) fn is_dns_name(text: &str) -> bool {
 impl ImportedNetwork {
     pub(super) fn add_zone(&mut self, fact: &ZoneFact) {
         let is_global = fact.name == GLOBAL_NAMES;
-        let mut own: BTreeMap<&String, (Citation, BTreeSet<String>)> = BTreeMap::new();
+        let mut own: SortedMap<&String, (Citation, SortedSet<String>)> = SortedMap::new();
         for (at, name, address) in &fact.addresses {
-            own.entry(name).or_insert((at.clone(), BTreeSet::new())).1.insert(address.to_string());
+            own.entry(name).or_insert((at.clone(), SortedSet::new())).1.insert(address.to_string());
         }
         for (at, name, full) in &fact.aliases {
-            own.entry(name).or_insert((at.clone(), BTreeSet::from([full.clone()])));
+            own.entry(name).or_insert((at.clone(), SortedSet::from([full.clone()])));
         }
         if !is_global && is_dns_name(&fact.name) {
             let zone = self.zones.entry(fact.name.clone()).or_default();
@@ -68,7 +68,7 @@ impl ImportedNetwork {
             let (by, taken) = records.entry(name.clone()).or_insert((at.clone(), data.clone()));
             // A capture shows the address that an alias resolves to, not the alias itself.
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
-            if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
+            if !data.iter().any(|it| taken.contains(it)) && !(is_alias && at.line == 0) {
                 let (taken, other) = (comma_list(&*taken), comma_list(&data));
                 self.findings.add_conflict(full, (&taken, by), (&other, &at));
             }
@@ -80,7 +80,7 @@ impl ImportedNetwork {
     /// A host qualifies if it has no computer name yet and is the only address of a single-label
     /// name in a zone. If several names point to the same address, the first is used.
     pub(super) fn hosts_of_zones(&self) -> Vec<ClientFact> {
-        let mut hosts = BTreeMap::new();
+        let mut hosts = SortedMap::new();
         for (label, (at, data)) in self.zones.values().flat_map(|it| &it.records) {
             let address =
                 comma_list(data).parse().ok().filter(|it| is_usable(*it) && !label.contains('.'));
@@ -109,7 +109,7 @@ impl ImportedNetwork {
 
     pub(super) fn add_dns_servers(&mut self, exports: &[Export]) {
         let addresses = self.machines.keys().chain(self.subnets.keys());
-        let own = BTreeSet::from_iter(addresses.map(|it| it.octets()[0]));
+        let own = SortedSet::from_iter(addresses.map(|it| it.octets()[0]));
         // An ISP's DNS server knows none of the network's names.
         let is_own =
             |it: &Ipv4Addr| is_usable(*it) && (it.is_private() || own.contains(&it.octets()[0]));

@@ -6,7 +6,7 @@ use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
 use crate::facts::{Export, ExportWarning};
 use crate::model::{Findings, ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 
 /// A titled list of findings.
 pub(crate) struct FindingList {
@@ -51,8 +51,8 @@ impl ImportedNetwork {
         let records =
             self.records.values().filter(|it| it.is_active() && !it.is_group()).map(|it| it.name);
         let held = records.chain(self.holders.keys().map(|it| it.0)).filter(is_host_name);
-        let mut all = BTreeSet::new();
-        let mut zones: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut all = SortedSet::new();
+        let mut zones: SortedMap<&str, Vec<&str>> = SortedMap::new();
         for (zone, it) in &self.zones {
             it.records.keys().for_each(|label| zones.entry(label).or_default().push(zone));
         }
@@ -85,7 +85,7 @@ fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
 }
 
 fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
-    let mut alike: BTreeMap<_, Vec<&ExportWarning>> = BTreeMap::new();
+    let mut alike: SortedMap<_, Vec<&ExportWarning>> = SortedMap::new();
     warnings.for_each(|it| alike.entry((&it.at.file, it.why)).or_default().push(it));
     let together = alike.into_iter().map(|((file, why), all)| match all[..] {
         [one] => one_line(one),

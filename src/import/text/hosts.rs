@@ -5,8 +5,8 @@ use super::page::{TomlWriter, address_texts, name_text, toml_array, toml_string}
 use super::templates::{HostTemplate, templates};
 use crate::audit::fits_dns;
 use crate::model::{ImportedHost, ImportedNetwork};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_scenario::document::quoted_key;
@@ -34,7 +34,7 @@ pub(crate) struct HostEntry {
 }
 
 /// Maps each domain's NetBIOS name to its identifier in the scenario file.
-pub(crate) type DomainIds = BTreeMap<NetbiosName, String>;
+pub(crate) type DomainIds = SortedMap<NetbiosName, String>;
 
 impl ImportedNetwork {
     /// Returns a quoted reference to the host at `address`: its identifier, or the address itself
@@ -63,7 +63,7 @@ impl ImportedNetwork {
 
     pub(super) fn entries(&self, domains: &DomainIds) -> Vec<HostEntry> {
         let servers = self.infrastructure();
-        let mut alike: BTreeMap<_, Vec<Ipv4Addr>> = BTreeMap::new();
+        let mut alike: SortedMap<_, Vec<Ipv4Addr>> = SortedMap::new();
         for (&address, machine) in &self.machines {
             let oddities = machine.oddities();
             let section = match servers.contains(&address) || machine.controlled_domain().is_some()

@@ -4,11 +4,10 @@ use super::hosts::{HostEntry, HostSection};
 use super::page::TomlWriter;
 use crate::model::{ImportedNetwork, ImportedSubnet};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::sorted_by_key;
 use winstorm_base::text::{Column, column_widths, table_row};
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_wire::Suffix;
 
 /// The maximum number of rows in each table of the overview (sites, servers and odd machines).
@@ -27,7 +26,7 @@ impl ImportedNetwork {
     }
 
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
-        let mut odd: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut odd: SortedMap<&str, Vec<String>> = SortedMap::new();
         for entry in entries {
             let is_manual = entry.section != HostSection::Servers
                 && self.machines[&entry.template.hosts[0]].has_manual_wins_servers();
@@ -38,7 +37,7 @@ impl ImportedNetwork {
             }
         }
         let statics = self.servers.values().flat_map(|it| &it.statics).filter(|it| it.is_static);
-        for name in BTreeSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
+        for name in SortedSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
             odd.entry("static in WINS").or_default().push(name);
         }
         // List additional registered names last, because there are many and each takes a row.
@@ -53,7 +52,7 @@ impl ImportedNetwork {
     fn site_row(&self, subnet: &ImportedSubnet) -> [String; 3] {
         let machines = || self.machines_on(subnet.prefix);
         let servers = machines().flat_map(|(address, _)| self.options_at(*address).wins);
-        let servers = BTreeSet::from_iter(servers.flatten());
+        let servers = SortedSet::from_iter(servers.flatten());
         let mut description = pluralize(machines().count() as u64, "machine");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
         description.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
@@ -61,7 +60,7 @@ impl ImportedNetwork {
         [subnet.id.clone(), subnet.prefix.to_string(), description]
     }
 
-    fn server_row(&self, address: Ipv4Addr, dhcp: &BTreeSet<Ipv4Addr>) -> [String; 3] {
+    fn server_row(&self, address: Ipv4Addr, dhcp: &SortedSet<Ipv4Addr>) -> [String; 3] {
         let (machine, wins) = (&self.machines[&address], self.servers.get(&address));
         let asks_wins = self.zones.values().any(|it| it.wins.is_some());
         let roles = [

@@ -8,9 +8,8 @@ use super::templates::templates;
 use crate::audit::fits_dns;
 use crate::model::{ImportedNetwork, ImportedSubnet};
 use crate::traffic::is_host_name;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 
 const HOUR: SimDuration = SimDuration::from_hours(1);
 /// Time needed to replace one server with another.
@@ -183,7 +182,7 @@ impl ImportedNetwork {
     }
 
     fn write_short_leases(&self, page: &mut TomlWriter) {
-        let mut counts: BTreeMap<Ipv4Addr, u32> = BTreeMap::new();
+        let mut counts: SortedMap<Ipv4Addr, u32> = SortedMap::new();
         for (_, server, _) in self.scopes() {
             if counts.is_empty() {
                 page.comment("Leases are shortened beforehand; else wait for half of the longest.");
@@ -214,7 +213,7 @@ impl ImportedNetwork {
     /// A name that is missing from a zone is added to the GlobalNames zone if the DNS server
     /// supports it. Otherwise it is added to each zone that lacks it.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
-        let mut wanted = BTreeMap::new();
+        let mut wanted = SortedMap::new();
         let names = self.demands.iter().flat_map(|it| &it.names);
         for name in names.filter(|it| is_host_name(it) && fits_microsoft_dns(it.base())) {
             let label = String::from_utf8_lossy(name.base()).to_lowercase();

@@ -7,9 +7,8 @@ use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::model::{
     ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, merge_ranges, subtract_ranges,
 };
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_netbios::wins::NameKind;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::{CodePage, Suffix};
@@ -31,7 +30,7 @@ impl ImportedNetwork {
         }
         let is_plain = |other: &Ipv4Addr| {
             let both = [&server.pull_from, &server.push_to];
-            both.iter().all(|it| it.get(other).is_some_and(BTreeMap::is_empty))
+            both.iter().all(|it| it.get(other).is_some_and(SortedMap::is_empty))
         };
         let plain = server.pull_from.keys().filter(|it| is_plain(it));
         page.list("partners", plain.map(|it| self.reference(it)));
@@ -134,7 +133,7 @@ fn bounded(time: SimDuration) -> String {
     FOREVER.min(time).to_exact_string()
 }
 
-fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut TomlWriter) {
+fn write_records(key: &str, records: &SortedMap<String, ImportedName>, page: &mut TomlWriter) {
     for (name, (_, data)) in records {
         let key = format!("{key}.{}", quoted_key(name));
         match data.first().filter(|_| data.len() == 1) {

@@ -1,8 +1,8 @@
 //! Compresses lists of host names into templates such as `desk-{01..20,23}` and `{anna,bert,carl}`.
 
 use crate::model::ImportedNetwork;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 
 /// The maximum number of characters between the braces of a host name template such as
 /// `desk-{01..20,23}`. The limit lets a template fit into a cell of the result table.
@@ -22,7 +22,7 @@ pub(super) fn templates(
     network: &ImportedNetwork,
     hosts: impl IntoIterator<Item = Ipv4Addr>,
 ) -> Vec<HostTemplate> {
-    let mut by_stem: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut by_stem: SortedMap<_, Vec<_>> = SortedMap::new();
     for address in hosts {
         let id = &network.machines[&address].id;
         let (head, tail) =

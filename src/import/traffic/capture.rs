@@ -14,10 +14,9 @@ use pcap_file::pcapng::blocks::{
     SIMPLE_PACKET_BLOCK,
 };
 use pcap_file::{DataLink, Endianness, PcapError, TsResolution};
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read};
 use thiserror::Error;
-use winstorm_base::WallTime;
+use winstorm_base::{SortedMap, WallTime};
 use winstorm_wire::SniffedPacket;
 
 const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
@@ -59,7 +58,7 @@ pub struct CaptureSummary {
     /// The number of complete frames of any protocol.
     pub packets: u64,
     /// The number of skipped frames, by reason.
-    pub skipped: BTreeMap<FrameSkipReason, u64>,
+    pub skipped: SortedMap<FrameSkipReason, u64>,
     /// Whether the file is truncated or damaged after the last complete frame.
     pub is_broken: bool,
 }

@@ -6,9 +6,8 @@ use super::seen::{SeenAnswers, is_host_name, short_name};
 use super::tables::{DNS_QUESTIONS, SeenTables};
 use hickory_proto::op::{Message, MessageType, OpCode, ResponseCode};
 use hickory_proto::rr::{Name, RData, Record, RecordType};
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimDuration, WallTime, hash_bytes};
+use winstorm_base::{SimDuration, SortedMap, WallTime, hash_bytes};
 pub(super) use winstorm_dns::{LLMNR_PORT, MDNS_PORT};
 use winstorm_wire::{NetbiosName, SniffedPacket, Suffix};
 
@@ -53,7 +52,7 @@ pub(super) struct FullQuestion {
 
 #[derive(Debug)]
 pub(super) struct DnsListener {
-    pub questions: BTreeMap<FullQuestionKey, FullQuestion>,
+    pub questions: SortedMap<FullQuestionKey, FullQuestion>,
     /// Recent queries for short names, by client and name.
     short_names: RecentKeys,
     /// Unanswered DNS queries, by server and first label.
@@ -64,7 +63,7 @@ pub(super) struct DnsListener {
 impl Default for DnsListener {
     fn default() -> DnsListener {
         let (short_names, waiting) = (RecentKeys::new(RECENT_KEPT), RecentKeys::new(RECENT_KEPT));
-        DnsListener { questions: BTreeMap::new(), short_names, waiting, since_pruning: 0 }
+        DnsListener { questions: SortedMap::new(), short_names, waiting, since_pruning: 0 }
     }
 }
 

@@ -7,15 +7,15 @@
 use super::dns::{ANY_CLIENT, FullQuestion, FullQuestionKey, QueryProtocol};
 use super::seen::{SeenAnswers, SeenQuestion};
 use super::tables::{DNS_NAMES, QUESTIONS, SeenTables};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The names that Windows automatically queries under each of its DNS suffixes.
 const SEARCHED: [&[u8]; 2] = [b"WPAD", b"ISATAP"];
 
 /// Adds the answers to `questions` to the matching queries for short names in `tables`.
-pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
+pub(super) fn add(questions: &SortedMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
     let mut of_dns = Vec::new();
     for (&(client, short, protocol), full) in questions {
         match protocol {

@@ -1,6 +1,6 @@
 //! Reassembles one direction of a TCP connection from its segments.
 
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// The memory overhead of a buffered segment in bytes, in addition to its payload.
 const SEGMENT_COST: usize = 96;
@@ -15,7 +15,7 @@ pub struct TcpFlow {
     first: Option<u32>,
     delivered: i64,
     /// Segments that follow a gap, by stream offset.
-    early: BTreeMap<i64, Vec<u8>>,
+    early: SortedMap<i64, Vec<u8>>,
     waiting: usize,
 }
 

@@ -5,9 +5,8 @@
 
 use super::recent::apart;
 use super::seen::{NoiseRule, SeenQuestion, SeenTraffic, is_host_name, short_name};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 
@@ -31,9 +30,9 @@ const LETTER_WEIGHTS: [i32; 26] = [
 /// stored with the suffix `<00>`.
 #[derive(Default)]
 struct NameKinds {
-    computers: BTreeSet<NetbiosName>,
-    groups: BTreeSet<NetbiosName>,
-    domains: BTreeSet<NetbiosName>,
+    computers: SortedSet<NetbiosName>,
+    groups: SortedSet<NetbiosName>,
+    domains: SortedSet<NetbiosName>,
 }
 
 impl NoiseRule {
@@ -158,7 +157,7 @@ fn is_default_computer_name(name: &[u8]) -> bool {
 fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)> {
     let has_shape =
         |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);
-    let (mut askers, mut maybe) = (BTreeMap::<_, u32>::new(), Vec::new());
+    let (mut askers, mut maybe) = (SortedMap::<_, u32>::new(), Vec::new());
     for (&(client, name), question) in seen.questions.iter().filter(|it| has_shape(it.0.1.base())) {
         *askers.entry(name.with_suffix(Suffix::WORKSTATION)).or_default() +=
             u32::from(!question.is_for_dns);

@@ -8,9 +8,9 @@ use super::flow::TcpFlow;
 use super::recent::apart;
 use super::seen::{SeenPartner, SeenRecord};
 use super::tables::{PARTNERS, RECORDS, SeenTables};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::WallTime;
+use winstorm_base::{SortedMap, WallTime};
 use winstorm_netbios::wire::replication::{
     FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaRecord, ReplicationBody,
 };
@@ -36,7 +36,7 @@ type StreamEnds = (SocketAddrV4, SocketAddrV4);
 
 #[derive(Default, Debug)]
 pub(super) struct ReplicationListener {
-    streams: BTreeMap<StreamEnds, SniffedStream>,
+    streams: SortedMap<StreamEnds, SniffedStream>,
     held: usize,
     records: usize,
     /// Whether any message was incomplete.

@@ -3,9 +3,8 @@
 //!
 //! A host is identified by its IPv4 address. Lists are in order of first appearance.
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, WallTime};
+use winstorm_base::{SimDuration, SortedMap, WallTime};
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wire::replication::ReplicaRecord;
 use winstorm_wire::name_service::NodeType;
@@ -19,19 +18,19 @@ pub struct SeenTraffic {
     /// The total time that the files cover, excluding clock jumps.
     pub span: SimDuration,
     /// The hosts that used NetBIOS, queried DNS or received a lease.
-    pub hosts: BTreeMap<Ipv4Addr, Box<SeenHost>>,
+    pub hosts: SortedMap<Ipv4Addr, Box<SeenHost>>,
     /// The hosts that were addressed as WINS servers or that replicated, even if they never
     /// answered.
-    pub servers: BTreeMap<Ipv4Addr, SeenServer>,
+    pub servers: SortedMap<Ipv4Addr, SeenServer>,
     /// The queries, by client and name. A local name that was queried only through DNS is stored
     /// with suffix `<00>`.
-    pub questions: BTreeMap<(Ipv4Addr, NetbiosName), Box<SeenQuestion>>,
+    pub questions: SortedMap<(Ipv4Addr, NetbiosName), Box<SeenQuestion>>,
     /// The full names, in lower case, that DNS resolved to addresses in this network.
-    pub dns_names: BTreeMap<String, SeenAnswers>,
+    pub dns_names: SortedMap<String, SeenAnswers>,
     /// The replication partners, by pulling server and source server.
-    pub partners: BTreeMap<(Ipv4Addr, Ipv4Addr), SeenPartner>,
+    pub partners: SortedMap<(Ipv4Addr, Ipv4Addr), SeenPartner>,
     /// The latest replicated record of each name.
-    pub records: BTreeMap<(NetbiosName, ScopeId), SeenRecord>,
+    pub records: SortedMap<(NetbiosName, ScopeId), SeenRecord>,
     /// Sentences that describe what could not be read or kept. Any report of the results must show
     /// them.
     pub notes: Vec<String>,
@@ -59,7 +58,7 @@ pub struct SeenHost {
     pub file: usize,
     /// The names that the host registered, announced or listed as its own. A name with suffix
     /// `<03>` may be a person's.
-    pub names: BTreeMap<NetbiosName, SeenName>,
+    pub names: SortedMap<NetbiosName, SeenName>,
     /// The NetBIOS scope ID in the host's name service requests. It is usually empty.
     pub scope: ScopeId,
     /// The configured node type, which may differ from the host's actual behaviour.

@@ -2,10 +2,9 @@
 //! rows and continues to update them.
 
 use super::seen::{SeenAnswers, SeenHost, SeenName, SeenQuestion, SeenServer, SeenTraffic};
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::WallTime;
+use winstorm_base::sorted_map::Entry;
+use winstorm_base::{SortedMap, SortedSet, WallTime};
 use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 
 /// The size limit of a table of observations from captured traffic, as
@@ -39,7 +38,7 @@ const ADDRESSES_MAX: usize = 25;
 
 /// The tables that became full while the captures were read, each identified by its size limit.
 #[derive(Default, Debug)]
-pub(super) struct FullTables(pub BTreeSet<TableBound>);
+pub(super) struct FullTables(pub SortedSet<TableBound>);
 
 #[derive(Default, Debug)]
 pub(super) struct SeenTables {
@@ -60,7 +59,7 @@ impl FullTables {
     pub(super) fn row<'t, K: Ord, V>(
         &mut self,
         bound: TableBound,
-        table: &'t mut BTreeMap<K, V>,
+        table: &'t mut SortedMap<K, V>,
         key: K,
         new: impl FnOnce() -> V,
     ) -> Option<&'t mut V> {

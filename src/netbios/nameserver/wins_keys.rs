@@ -9,9 +9,8 @@ use crate::wins::{
     MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push, ReplicationScope,
     WinsConfig,
 };
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedSet};
 use winstorm_registry::services::wins::{
     ConsistencyCheck, PartnerRules, PullPartner, PullRules, PushPartner, WinsParameters,
     WinsSettings,
@@ -257,7 +256,7 @@ fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
 /// Returns the replication partners listed in the registry. If the registry lacks a setting for a
 /// partner, it is taken from the same partner in `installed`, or failing that from the defaults.
 fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
-    let all = BTreeSet::from_iter(settings.pull_from.keys().chain(settings.push_to.keys()));
+    let all = SortedSet::from_iter(settings.pull_from.keys().chain(settings.push_to.keys()));
     let kind = |own: Option<u32>, all: Option<u32>| own.or(all).unwrap_or(0);
     let partner = |&address: &Ipv4Addr| {
         let old = installed.iter().find(|partner| partner.address == address);

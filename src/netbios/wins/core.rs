@@ -13,9 +13,8 @@ use super::names::NameTable;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId};
 use super::versions::VersionCounter;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SimTime};
+use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// State shared by the parts of a WINS server.
@@ -52,13 +51,13 @@ pub struct Core {
     store_ops: u64,
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
     /// challenge or for a version.
-    undecided: BTreeSet<(Owner, VersionId)>,
+    undecided: SortedSet<(Owner, VersionId)>,
     /// The highest version pulled from each owner, for owners that still have replicas in
     /// `undecided`.
     ///
     /// Writing this version to the database is postponed until all of those replicas are stored or
     /// rejected. If the server restarts in the meantime, it therefore pulls the replicas again.
-    held_back: BTreeMap<Owner, VersionId>,
+    held_back: SortedMap<Owner, VersionId>,
 }
 
 /// The context that each part of the server receives while handling an input.
@@ -140,8 +139,8 @@ impl Core {
             paused: false,
             changes: OwnChanges::default(),
             challenges_wanted: Vec::new(),
-            undecided: BTreeSet::new(),
-            held_back: BTreeMap::new(),
+            undecided: SortedSet::new(),
+            held_back: SortedMap::new(),
             demands_wanted: Vec::new(),
             verifications_wanted: Vec::new(),
             counters: Counters::default(),

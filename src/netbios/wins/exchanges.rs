@@ -3,9 +3,8 @@
 use super::core::{ReleaseDemand, ReplicaChallenge};
 use super::record::{Owner, VersionId};
 use super::reply::NameRequest;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{RngStream, SimTime};
+use winstorm_base::{RngStream, SimTime, SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The reason why the server is contacting the holder of a name.
@@ -45,10 +44,10 @@ pub(super) struct Exchange {
 /// The challenges and release demands in progress, indexed by transaction ID and by deadline.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Challenges {
-    pub(super) by_id: BTreeMap<u16, Exchange>,
-    pub(super) by_deadline: BTreeSet<(SimTime, u16)>,
+    pub(super) by_id: SortedMap<u16, Exchange>,
+    pub(super) by_deadline: SortedSet<(SimTime, u16)>,
     /// The requests that wait for an outcome, as `(source, transaction ID, opcode)`.
-    waiting: BTreeSet<(SocketAddrV4, u16, u8)>,
+    waiting: SortedSet<(SocketAddrV4, u16, u8)>,
     /// The number of entries in `by_id` that are release demands.
     pub(super) demands: usize,
     last_id: u16,

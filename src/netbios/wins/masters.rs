@@ -5,9 +5,8 @@
 //! that long.
 
 use super::core::Core;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, SimDuration, SimTime};
+use winstorm_base::{Now, SimDuration, SimTime, SortedMap};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// How long the server caches its list of domain master browsers (RAIW 3.1.1).
@@ -17,7 +16,7 @@ const CACHE_LIFETIME: SimDuration = SimDuration::from_mins(3);
 #[derive(Clone, Debug, Default)]
 pub(super) struct DomainMasters {
     built_at: Option<SimTime>,
-    by_scope: BTreeMap<ScopeId, Vec<(NetbiosName, Ipv4Addr)>>,
+    by_scope: SortedMap<ScopeId, Vec<(NetbiosName, Ipv4Addr)>>,
 }
 
 impl DomainMasters {
@@ -30,7 +29,7 @@ impl DomainMasters {
         now: Now,
     ) -> &[(NetbiosName, Ipv4Addr)] {
         if self.built_at.is_none_or(|built| now.time.since(built) >= CACHE_LIFETIME) {
-            *self = DomainMasters { built_at: Some(now.time), by_scope: BTreeMap::new() };
+            *self = DomainMasters { built_at: Some(now.time), by_scope: SortedMap::new() };
             for record in core.names.iter().filter(|it| it.name.suffix() == Suffix::DOMAIN_MASTER) {
                 let holder = record.holder(core.own, now.wall);
                 let list = self.by_scope.entry(record.scope.clone()).or_default();

@@ -21,9 +21,8 @@ use self::slots::RecordSlots;
 use self::sorted::SortedIndex;
 use super::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-use winstorm_base::{HashIndex, NameHash, WallTime};
+use winstorm_base::{HashIndex, NameHash, SortedMap, SortedSet, WallTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Every record a WINS server knows.
@@ -35,9 +34,9 @@ pub struct NameTable {
     by_version: SortedIndex<VersionKey>,
     /// The index of records by expiry time. Static records never expire and are not included.
     by_stamp: SortedIndex<StampKey>,
-    maxima: BTreeMap<Owner, VersionId>,
+    maxima: SortedMap<Owner, VersionId>,
     /// The keys of the records that have a scope, which are rare.
-    scoped: BTreeSet<(NetbiosName, ScopeId)>,
+    scoped: SortedSet<(NetbiosName, ScopeId)>,
 }
 
 /// A 16-byte index key that sorts by owner, version and slot.

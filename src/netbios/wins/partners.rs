@@ -3,9 +3,8 @@
 use super::profile::WinsProfile;
 use super::record::Owner;
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedSet};
 
 /// The default time between two pulls, as proposed by the administration tools.
 pub const PULL_INTERVAL: SimDuration = SimDuration::from_mins(30);
@@ -114,7 +113,7 @@ pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
 /// versions, it also happens if the list has more than 99 entries and contains a duplicate.
 pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
     let list = &profile.persona_non_grata;
-    let has_duplicate = || BTreeSet::from_iter(list).len() < list.len();
+    let has_duplicate = || SortedSet::from_iter(list).len() < list.len();
     list.len() > profile.persona_max
         || (profile.persona_twice_fails && list.len() > PERSONA_BUFFER && has_duplicate())
 }

@@ -16,8 +16,8 @@ use super::core::{Core, Ctx};
 use super::io::{Observation, WinsEvent};
 use super::names::StampKey;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
-use std::collections::{BTreeMap, VecDeque};
-use winstorm_base::{Now, SimTime, WallTime, earliest};
+use std::collections::VecDeque;
+use winstorm_base::{Now, SimTime, SortedMap, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The maximum number of queued administrator requests for a scavenging pass. Further requests are
@@ -50,7 +50,7 @@ struct Pass {
     tombstoned: u32,
     deleted_own: u32,
     deleted_replicas: u32,
-    to_verify: BTreeMap<Owner, u32>,
+    to_verify: SortedMap<Owner, u32>,
 }
 
 /// The scheduler of scavenging passes.

@@ -13,9 +13,8 @@ use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId
 use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, WallTime};
+use winstorm_base::{Now, Outbox, SortedMap, WallTime};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -194,7 +193,7 @@ impl Ctx<'_> {
 /// order.
 pub fn mappings_from_lmhosts(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
     let mut list: Vec<StaticMapping> = Vec::new();
-    let mut places = BTreeMap::new();
+    let mut places = SortedMap::new();
     for entry in entries {
         let joins = entry.kind.kind().has_member_list();
         let place = *places.entry((entry.name, entry.kind, entry.exact)).or_insert(list.len());

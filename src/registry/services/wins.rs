@@ -10,8 +10,8 @@ use super::{
     put, subkeys,
 };
 use crate::{KeyPath, Registry, RegistryError};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 
 pub const SERVICE: &str = "Wins";
 /// The key that holds the WINS server's intervals, paths and switches.
@@ -219,11 +219,11 @@ pub struct WinsSettings {
     /// The values in `Partners\Pull`.
     pub pull: PullRules,
     /// The pull partners, from the `Partners\Pull\<address>` keys.
-    pub pull_from: BTreeMap<Ipv4Addr, PullPartner>,
+    pub pull_from: SortedMap<Ipv4Addr, PullPartner>,
     /// The values in `Partners\Push`.
     pub push: PushRules,
     /// The push partners, from the `Partners\Push\<address>` keys.
-    pub push_to: BTreeMap<Ipv4Addr, PushPartner>,
+    pub push_to: SortedMap<Ipv4Addr, PushPartner>,
 }
 
 impl WinsSettings {
@@ -283,8 +283,8 @@ fn read_partners<T>(
     reader: &mut SettingsReader<'_>,
     path: &KeyPath,
     read: impl Fn(&mut SettingsReader<'_>, &KeyPath) -> T,
-) -> BTreeMap<Ipv4Addr, T> {
-    let mut partners = BTreeMap::new();
+) -> SortedMap<Ipv4Addr, T> {
+    let mut partners = SortedMap::new();
     for subkey in subkeys(reader.registry, path) {
         match subkey.name().parse() {
             Ok(address) => _ = partners.insert(address, read(reader, &subkey)),
@@ -298,7 +298,7 @@ fn read_partners<T>(
 fn write_partners<T>(
     registry: &mut Registry,
     path: &KeyPath,
-    partners: &BTreeMap<Ipv4Addr, T>,
+    partners: &SortedMap<Ipv4Addr, T>,
     write: impl Fn(&T, &mut Registry, &KeyPath) -> Result<(), RegistryError>,
 ) -> Result<(), RegistryError> {
     for subkey in subkeys(registry, path) {

@@ -3,7 +3,7 @@
 
 use super::*;
 use proptest::prelude::*;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// Names chosen to collide: two spellings of one name, one that extends another, and non-ASCII
 /// names.
@@ -13,7 +13,7 @@ const NAMES: [&str; 6] = ["a", "A", "ab", "ä", "Ä", "b c"];
 #[derive(Clone, Default, PartialEq, Debug)]
 struct ModelKey {
     spelling: String,
-    values: BTreeMap<String, (String, Value)>,
+    values: SortedMap<String, (String, Value)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -27,7 +27,7 @@ struct ModelWatch {
 
 #[derive(Clone, Default, Debug)]
 struct Model {
-    keys: BTreeMap<Vec<String>, ModelKey>,
+    keys: SortedMap<Vec<String>, ModelKey>,
     watches: Vec<ModelWatch>,
 }
 
@@ -51,7 +51,7 @@ impl Model {
             let path = upper(&names[..end]);
             if !self.keys.contains_key(&path) {
                 let spelling = names[end - 1].clone();
-                self.keys.insert(path.clone(), ModelKey { spelling, values: BTreeMap::new() });
+                self.keys.insert(path.clone(), ModelKey { spelling, values: SortedMap::new() });
                 self.change(&path[..end - 1], WatchFilter::NAME);
             }
         }
@@ -107,7 +107,7 @@ impl Model {
 }
 
 /// Flattens the subtree of `key` into the model's representation.
-fn flat(key: &RegKey, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>) {
+fn flat(key: &RegKey, path: &[String], out: &mut SortedMap<Vec<String>, ModelKey>) {
     for (name, key) in key.keys() {
         let path = [path, &[name.to_uppercase()]].concat();
         let entry = |(name, it): (&str, &Value)| (name.to_uppercase(), (name.into(), it.clone()));
@@ -240,7 +240,7 @@ impl Pair {
     }
 
     fn compare(&self) {
-        let mut found = BTreeMap::new();
+        let mut found = SortedMap::new();
         let root = self.registry.key(&KeyPath::root()).expect("the root");
         flat(root, &[], &mut found);
         assert_eq!(found, self.model.keys);

@@ -4,14 +4,13 @@ use crate::command::replay_command;
 use crate::format::{clock, escape, sorted_by_key};
 use crate::html::Html;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use winstorm_base::{ActorId, SimTime};
+use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery, RunResult};
 use winstorm_scenario::{HostRef, Plan};
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
 #[derive(Default)]
-struct Interner<T>(BTreeMap<T, usize>);
+struct Interner<T>(SortedMap<T, usize>);
 
 impl<T: Ord> Interner<T> {
     fn intern(&mut self, value: T) -> usize {
@@ -27,7 +26,7 @@ struct DiagramData<'a> {
     /// The hosts that appear in the diagram, keyed by host index. Each value holds the host's name
     /// and the name of the scenario entry that defines the host. The entry's name is stored as an
     /// index into `texts`.
-    hosts: BTreeMap<u32, (&'a str, usize)>,
+    hosts: SortedMap<u32, (&'a str, usize)>,
     rows: Vec<Value>,
     micros: u64,
 }

@@ -96,7 +96,7 @@ pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
     // List each run once, because an outlier in one metric is usually one in others too.
-    let mut runs = std::collections::BTreeSet::new();
+    let mut runs = winstorm_base::SortedSet::new();
     all.filter(|it| runs.insert((it.combination, it.seed))).take(OUTLIERS_MAX).collect()
 }
 

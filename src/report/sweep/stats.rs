@@ -2,7 +2,7 @@
 
 use crate::format::{ascending, grouped, metric_label, pluralize, quantile, sorted_by_key};
 use serde::Serialize;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Rank};
@@ -60,7 +60,7 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let worst = if better[*id as usize] == Better::More { f.min } else { f.max };
         single[*id as usize] &= f.p50 == worst;
     }
-    let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+    let mut groups: SortedMap<String, Vec<u32>> = SortedMap::new();
     for (id, (name, _)) in (0..).zip(&sweep.metrics) {
         groups.entry(without_occurrence(name)).or_default().push(id);
     }
@@ -193,7 +193,7 @@ impl ComparedMetric {
     /// combination, for each seed that has a value under both. The differences are in ascending
     /// order.
     pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
-        let first = BTreeMap::from_iter(self.by_seed(sweep, 0));
+        let first = SortedMap::from_iter(self.by_seed(sweep, 0));
         let own = self.by_seed(sweep, combination);
         ascending(own.iter().filter_map(|(seed, new)| Some(new - first.get(seed)?)))
     }

@@ -3,8 +3,8 @@
 use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use crate::world_plan::WorldPlan;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_sim::net::SubnetId;
 
 /// Describes the hosts and subnets of one plan for users.
@@ -29,10 +29,10 @@ impl Describer<'_> {
         if hosts.len() > 1 && hosts.iter().all(is_client) && hosts.len() == clients() {
             return "all clients".to_string();
         }
-        let set: BTreeSet<HostRef> = hosts.iter().copied().collect();
+        let set: SortedSet<HostRef> = hosts.iter().copied().collect();
         let template = |h: HostRef| plan.group_of(h).template.as_str();
         let mut names: Vec<String> = Vec::new();
-        let mut done: BTreeSet<&str> = BTreeSet::new();
+        let mut done: SortedSet<&str> = SortedSet::new();
         for &host in hosts {
             let own = template(host);
             if done.contains(own) {

@@ -6,7 +6,7 @@ use crate::registry_file::RegistryFile;
 use crate::setup::Cells;
 use crate::types::{GroupRef, HostRef, ParameterOverride};
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_sim::AdapterSpec;
 use winstorm_sim::disk::DiskParams;
 
@@ -23,7 +23,7 @@ pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
 
 /// Returns a table row for each group of hosts in the scenario. Individually configured hosts and
 /// hosts that are part of a router are omitted.
-pub(super) fn groups(plan: &Plan, mut text: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
+pub(super) fn groups(plan: &Plan, mut text: SortedMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
         let (first, group) = (&hosts[0], plan.group_of(host));

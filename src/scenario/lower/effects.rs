@@ -7,7 +7,7 @@ use crate::document::Item;
 use crate::facts::{Boots, Moves};
 use crate::types::HostRef;
 use crate::world_plan::Boot;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_sim::net::LinkId;
 
 impl PlanBuilder<'_> {
@@ -36,7 +36,7 @@ impl PlanBuilder<'_> {
     pub(super) fn report_no_effect(&mut self) {
         // If there are several reasons for one location, report the last.
         let all = self.no_effect_checks.iter().filter_map(|(span, why)| Some((*span, why(self)?)));
-        for (span, (message, hint)) in all.collect::<BTreeMap<_, _>>() {
+        for (span, (message, hint)) in all.collect::<SortedMap<_, _>>() {
             self.out.warn(Diagnostic::new(span, message).hint(hint));
         }
     }

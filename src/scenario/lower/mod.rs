@@ -38,8 +38,7 @@ use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
 use crate::plugins::Plugins;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{Digest, SimDuration};
+use winstorm_base::{Digest, SimDuration, SortedMap, SortedSet};
 
 /// Converts a scenario document into a plan. All errors are added to `out`, including errors that
 /// are only consequences of other errors.
@@ -71,19 +70,19 @@ pub(crate) fn lower(
         files: read_file,
         source_digest: Digest::default(),
         plan,
-        entity_kinds: BTreeMap::new(),
-        hosts_by_name: BTreeMap::new(),
-        hosts_by_computer: BTreeMap::new(),
-        addresses: BTreeMap::new(),
-        reserved: BTreeSet::new(),
+        entity_kinds: SortedMap::new(),
+        hosts_by_name: SortedMap::new(),
+        hosts_by_computer: SortedMap::new(),
+        addresses: SortedMap::new(),
+        reserved: SortedSet::new(),
         address_pools: Vec::new(),
         next_address: Vec::new(),
         islands: Vec::new(),
         group_entries: Vec::new(),
         installing: Vec::new(),
-        fault_labels: BTreeMap::new(),
-        plain_labels: BTreeMap::new(),
-        step_labels: BTreeMap::new(),
+        fault_labels: SortedMap::new(),
+        plain_labels: SortedMap::new(),
+        step_labels: SortedMap::new(),
         current_span: Span::default(),
         no_effect_checks: Vec::new(),
     };

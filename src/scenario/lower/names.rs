@@ -6,8 +6,8 @@ use crate::document::{Item, Span, Table, text_node};
 use crate::expand;
 use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -18,7 +18,7 @@ const LISTED: usize = 24;
 impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
-        let mut hosts = BTreeSet::new();
+        let mut hosts = SortedSet::new();
         let mut selection = Selection::All;
         let mut failed = false;
         let items = node.items();

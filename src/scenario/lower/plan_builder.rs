@@ -7,9 +7,8 @@ use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
 use crate::values::{self, is_article};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::{Digest, SimTime};
+use winstorm_base::{Digest, SimTime, SortedMap, SortedSet};
 
 /// Reads a file named by a scenario, returning its contents or an error message.
 pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
@@ -31,15 +30,15 @@ pub struct PlanBuilder<'a> {
     /// The plan built so far.
     pub plan: Plan,
     /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
-    pub entity_kinds: BTreeMap<String, &'static str>,
+    pub entity_kinds: SortedMap<String, &'static str>,
     /// The hosts by their names in the scenario.
-    pub hosts_by_name: BTreeMap<String, HostRef>,
+    pub hosts_by_name: SortedMap<String, HostRef>,
     /// The hosts by their NetBIOS computer names, in uppercase.
-    pub hosts_by_computer: BTreeMap<String, HostRef>,
+    pub hosts_by_computer: SortedMap<String, HostRef>,
     /// The owner of each assigned address.
-    pub(super) addresses: BTreeMap<Ipv4Addr, String>,
+    pub(super) addresses: SortedMap<Ipv4Addr, String>,
     /// Addresses reserved by protocols, which are never assigned automatically.
-    pub reserved: BTreeSet<Ipv4Addr>,
+    pub reserved: SortedSet<Ipv4Addr>,
     /// The address ranges that servers lease to clients, each given by its first and last address.
     pub(super) address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The position at which the search for a free address resumes, by subnet.
@@ -52,12 +51,12 @@ pub struct PlanBuilder<'a> {
     /// installed.
     pub installing: Vec<HostRef>,
     /// The faults by label. A fault that has an error is not in the plan, and maps to `None`.
-    pub(super) fault_labels: BTreeMap<String, Option<FaultRef>>,
+    pub(super) fault_labels: SortedMap<String, Option<FaultRef>>,
     /// The steps by label. A step that has an error is not in the plan, and maps to `None`.
-    pub(super) step_labels: BTreeMap<String, Option<StepRef>>,
+    pub(super) step_labels: SortedMap<String, Option<StepRef>>,
     /// The labels of faults and steps. Each key is the label as it appears in metric names, where
     /// case and punctuation are ignored.
-    pub(super) plain_labels: BTreeMap<String, String>,
+    pub(super) plain_labels: SortedMap<String, String>,
     /// The location of the fault or step being read.
     pub(super) current_span: Span,
     /// The deferred checks that warn about faults and steps without an effect. The checks run once

@@ -3,8 +3,7 @@
 
 use super::{Histogram, Metric, Series};
 use std::any::Any;
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostEvent;
 
 /// Collects the metrics of one protocol from host events.
@@ -78,9 +77,9 @@ pub struct Caption {
 #[derive(Default, Debug)]
 pub struct Readings {
     /// The metrics, grouped by display section.
-    pub metrics: BTreeMap<Heading, Vec<Metric>>,
+    pub metrics: SortedMap<Heading, Vec<Metric>>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     /// The time series for the charts.
     pub series: Vec<Series>,
     /// The distributions for the charts.

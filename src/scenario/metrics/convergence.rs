@@ -11,9 +11,8 @@ use super::Readings;
 use super::definition::metrics;
 use super::distribution::Distribution;
 use super::values::Metric;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
     LAG = each "replication.lag", "s", Less, has_two_servers,
@@ -50,10 +49,10 @@ pub struct Convergence {
     /// The time at which each WINS server assigned each version ID. The times are stored in blocks
     /// of `VERSIONS_PER_ROW` consecutive versions. The map's key is the server's address and the
     /// block number.
-    assigned: BTreeMap<(u32, u64), Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
+    assigned: SortedMap<(u32, u64), Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
     /// The distribution of replication lag for each pair of servers. The key is the address of the
     /// record's owner and the index of the receiving server.
-    lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
+    lag: SortedMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
     /// Whether the databases of the running servers currently differ.
     disagree: bool,

@@ -2,8 +2,8 @@
 //! ignoring numbers, count as one finding.
 
 use super::sweep::{INTERNAL_EXPECTATION, Sweep};
-use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::figures::seconds_per;
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum length of a failure signature, in characters.
 const SIGNATURE_LEN_MAX: usize = 160;
@@ -86,10 +86,10 @@ impl Sweep {
         let mut groups = Vec::new();
         for combination in 0..self.combinations.len() {
             let rows = self.rows_of(combination);
-            let mut found = BTreeMap::new();
+            let mut found = SortedMap::new();
             for row in rows {
                 // A run counts once per group, however often it fails in that way.
-                let mut counted = BTreeSet::new();
+                let mut counted = SortedSet::new();
                 for (id, detail) in &row.failures {
                     let key = (*id, failure_signature(detail));
                     let group = found.entry(key.clone()).or_insert_with(|| FailureGroup {

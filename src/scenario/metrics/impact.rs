@@ -8,7 +8,7 @@
 use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 
 metrics! {
     CUT_OFF = latest "impact.cut_off", "hosts", Less, has_impact,
@@ -162,7 +162,7 @@ impl Impact {
     pub fn worst_of<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {
         let Impact { since_ns, caveats, .. } = runs.clone().next()?;
         let mut all = Impact { since_ns: *since_ns, caveats: caveats.clone(), ..Impact::default() };
-        let mut needs: BTreeMap<(&str, &str), (usize, NameNeed)> = BTreeMap::new();
+        let mut needs: SortedMap<(&str, &str), (usize, NameNeed)> = SortedMap::new();
         for run in runs.clone() {
             all.lookups = all.lookups.saturating_add(run.lookups);
             (all.cut_off, all.slowed) = (all.cut_off.max(run.cut_off), all.slowed.max(run.slowed));
@@ -179,7 +179,7 @@ impl Impact {
         all.needs = open.map(|(_, need)| need).collect();
         // Keep the total consistent with the rows, because each run may have affected different
         // entries.
-        let mut entries: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut entries: SortedMap<&str, u64> = SortedMap::new();
         for need in all.lost() {
             let most = entries.entry(&need.who).or_default();
             *most = need.hosts().max(*most);
@@ -194,7 +194,7 @@ impl Impact {
     /// Groups are ordered by effect. Among groups with the same effect, domain names come first,
     /// then the groups with the most hosts, then those with the most missed lookups.
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
-        let mut alike: BTreeMap<_, Vec<&NameNeed>> = BTreeMap::new();
+        let mut alike: SortedMap<_, Vec<&NameNeed>> = SortedMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
             let way = need.worst.as_ref().map(|it| &it.way);
             alike.entry((harm, &need.name, way)).or_default().push(need);
@@ -213,7 +213,7 @@ impl Impact {
 
     /// Returns the number of names from which at least one host is cut off.
     pub fn names_lost(&self) -> usize {
-        BTreeSet::from_iter(self.lost().map(|need| &need.name)).len()
+        SortedSet::from_iter(self.lost().map(|need| &need.name)).len()
     }
 
     fn lost(&self) -> impl Iterator<Item = &NameNeed> {

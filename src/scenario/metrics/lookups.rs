@@ -4,9 +4,8 @@
 use super::definition::metrics;
 use super::distribution::Distribution;
 use super::values::{Histogram, Metric, Series};
-use std::collections::BTreeMap;
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
     SUCCESS = latest "lookup.success", "%", More, has_lookups,
@@ -129,7 +128,7 @@ pub struct Lookups {
     slow: u64,
     time: Distribution,
     /// The ongoing outages, keyed by `(client, target)`.
-    unresolved: BTreeMap<(u32, u32), OpenOutage>,
+    unresolved: SortedMap<(u32, u32), OpenOutage>,
     outages: Distribution,
 }
 

@@ -16,8 +16,7 @@
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};
 use super::values::Metric;
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 metrics! {
@@ -50,7 +49,7 @@ struct Client {
 /// A running total, over all clients, of the time during which their name lookups were failing.
 #[derive(Clone, Debug, Default)]
 pub struct Losses {
-    clients: BTreeMap<u32, Client>,
+    clients: SortedMap<u32, Client>,
     unresolved: SimDuration,
 }
 
@@ -103,7 +102,7 @@ impl Losses {
 pub struct LostNames {
     /// The names that no running server has a record of, each with the time at which it went
     /// missing.
-    unknown: BTreeMap<NetbiosName, SimTime>,
+    unknown: SortedMap<NetbiosName, SimTime>,
     lost: u64,
 }
 

@@ -7,8 +7,7 @@ use super::outcomes::{
 };
 use super::picture::{Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
-use std::collections::BTreeMap;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
 
 /// The complete result of a finished run.
@@ -42,7 +41,7 @@ pub struct RunResult {
     /// Distributions and counts, in a fixed order.
     pub metrics: Vec<Metric>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     /// The time series for the charts.
     pub series: Vec<Series>,
     /// The distributions for the charts.

@@ -11,9 +11,8 @@ use super::outcomes::{FaultSpan, Verdict};
 use super::result::RunResult;
 use super::sampled::SampledSeries;
 use super::values::{Dispersion, Metric};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 
 /// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
@@ -52,7 +51,7 @@ pub struct Sweep {
     /// The total is stored because such sweeps need not share a seed range. In a comparison, the
     /// first axis identifies the sweep that each combination came from.
     pub compared: Option<u64>,
-    ids: BTreeMap<String, u32>,
+    ids: SortedMap<String, u32>,
 }
 
 /// A combination of settings in a sweep.
@@ -189,7 +188,7 @@ impl Sweep {
             metrics: Vec::new(),
             rows: Vec::new(),
             compared: None,
-            ids: BTreeMap::new(),
+            ids: SortedMap::new(),
         }
     }
 
@@ -313,7 +312,7 @@ impl Sweep {
         if (1..self.combinations.len()).all(|c| seeds(c).eq(seeds(0))) {
             return (self.rows_of(0).len() as u64, true);
         }
-        let all: BTreeSet<u64> = self.rows.iter().map(|row| row.seed).collect();
+        let all: SortedSet<u64> = self.rows.iter().map(|row| row.seed).collect();
         (all.len() as u64, false)
     }
 
@@ -321,7 +320,7 @@ impl Sweep {
     /// when.
     pub fn finish(&mut self) {
         self.fill_unseen_counts();
-        let places: BTreeMap<u32, u32> =
+        let places: SortedMap<u32, u32> =
             self.ids.values().enumerate().map(|(place, &id)| (id, place as u32)).collect();
         self.metrics.sort();
         for (place, id) in self.ids.values_mut().enumerate() {
@@ -462,7 +461,7 @@ impl CommonFaults {
 
 /// Makes names unique by appending a number to repeated ones, as in `a (2)`.
 pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut seen: SortedMap<&str, usize> = SortedMap::new();
     names
         .map(|name| {
             let count = seen.entry(name).or_default();

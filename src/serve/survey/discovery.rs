@@ -5,10 +5,9 @@ use super::SurveyOptions;
 use super::findings::SurveyedHost;
 use crate::client::duration;
 use crate::clock::{RealClock, time_of_day};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
-use winstorm_base::Prefix;
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame, to_netbios_name};
 use winstorm_browser::wire::datagram::{
     self, DataSection, DatagramBody, DatagramFlags, DatagramKind, DatagramPacket,
@@ -49,10 +48,10 @@ pub(super) struct HostDiscovery<'a> {
     id: u16,
     wins_responded: bool,
     /// The remaining attempts for each query and destination.
-    queries: BTreeMap<(Query, Ipv4Addr), u8>,
-    hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
+    queries: SortedMap<(Query, Ipv4Addr), u8>,
+    hosts: SortedMap<Ipv4Addr, SurveyedHost>,
     /// The browser names in each master's backup list.
-    backups: BTreeMap<Ipv4Addr, BTreeSet<NetbiosName>>,
+    backups: SortedMap<Ipv4Addr, SortedSet<NetbiosName>>,
 }
 
 impl<'a> HostDiscovery<'a> {

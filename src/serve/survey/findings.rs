@@ -2,9 +2,8 @@
 //! server, and what is wrong.
 
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::Prefix;
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_browser::fetch::{FetchFailure, FetchedList};
 use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
 use winstorm_wire::name_service::NodeStatusName;
@@ -68,7 +67,7 @@ pub(super) struct SurveyedHost {
 /// The lists that a browser returned.
 #[derive(Default)]
 pub(super) struct BrowserLists {
-    servers: BTreeMap<NetbiosName, (ServerType, String)>,
+    servers: SortedMap<NetbiosName, (ServerType, String)>,
     workgroups: Vec<String>,
     is_truncated: bool,
 }
@@ -150,7 +149,7 @@ impl SurveyedHost {
 pub(super) fn mark_backups(hosts: &mut [SurveyedHost]) {
     let listed = hosts.iter().flat_map(SurveyedHost::listed);
     let backups = listed.filter(|(_, (bits, _))| bits.contains(ServerType::BACKUP_BROWSER));
-    let backups = BTreeSet::from_iter(backups.map(|(name, _)| *name));
+    let backups = SortedSet::from_iter(backups.map(|(name, _)| *name));
     hosts.iter_mut().for_each(|host| host.is_backup |= backups.contains(&host.name));
 }
 
@@ -169,7 +168,7 @@ pub(super) fn workgroups(
             members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser(page));
         Workgroup { name: name.text_in(page), browsers: browsers.collect(), servers, problems }
     };
-    let names = BTreeSet::from_iter(hosts.iter().map(|host| host.workgroup));
+    let names = SortedSet::from_iter(hosts.iter().map(|host| host.workgroup));
     names.into_iter().map(workgroup).collect()
 }
 
@@ -180,7 +179,7 @@ fn master_count_problem(
 ) -> Option<String> {
     let there = || members.iter().filter(|host| subnet.contains(host.address));
     let masters = there().filter(|host| host.is_master).map(|host| host.name.text_in(page));
-    let masters = Vec::from_iter(BTreeSet::from_iter(masters));
+    let masters = Vec::from_iter(SortedSet::from_iter(masters));
     match masters.len() {
         0 => there().next().map(|_| format!("nobody is master browser on {subnet}")),
         1 => None,
@@ -202,7 +201,7 @@ fn servers(
     subnets: &[Prefix],
     problems: &mut Vec<String>,
 ) -> Vec<SurveyedServer> {
-    let mut all: BTreeMap<NetbiosName, SurveyedServer> = BTreeMap::new();
+    let mut all: SortedMap<NetbiosName, SurveyedServer> = SortedMap::new();
     let spans = members.iter().any(|host| host.is_domain_master);
     let subnet_of = |host: &SurveyedHost| subnets.iter().position(|on| on.contains(host.address));
     for host in members {
@@ -225,7 +224,7 @@ fn servers(
         let known =
             near().filter(|it| it.is_master).flat_map(|it| it.listed()).map(|(name, _)| *name);
         let due = near().filter(|it| it.is_server).map(|it| it.name).chain(known);
-        let missing = BTreeSet::from_iter(due.filter(|name| !lists.servers.contains_key(name)));
+        let missing = SortedSet::from_iter(due.filter(|name| !lists.servers.contains_key(name)));
         for name in &missing {
             all.entry(*name).or_default().missing_from.push(browser.clone());
         }

@@ -102,8 +102,8 @@ impl AddressTable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeMap;
     use std::net::Ipv4Addr;
+    use winstorm_base::SortedMap;
 
     #[test]
     fn a_subnet_is_found_by_arithmetic() {
@@ -123,7 +123,7 @@ mod tests {
         #[test]
         fn the_address_table_is_a_map(changes in proptest::collection::vec(
             (0u32..100_000, proptest::option::of(0u32..1000)), 0..200)) {
-            let (mut table, mut model) = (AddressTable::default(), BTreeMap::new());
+            let (mut table, mut model) = (AddressTable::default(), SortedMap::new());
             for (offset, index) in changes {
                 table.set(offset, index);
                 model.insert(offset, index);

@@ -16,11 +16,11 @@ use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
 };
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{
-    ActorId, ChannelId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, prefetch,
+    ActorId, ChannelId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, SortedMap,
+    prefetch,
 };
 
 /// The payload bit that marks events scheduled by the network. All other events must leave it
@@ -84,11 +84,11 @@ pub struct Network {
     rules: Rules,
     outages: Outages,
     /// The event channel for each distinct fixed delay.
-    channels: BTreeMap<SimDuration, ChannelId>,
+    channels: SortedMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
-    missed: BTreeMap<ActorId, u64>,
+    missed: SortedMap<ActorId, u64>,
     /// Whether any host might have more than one interface. If `false`, every host has at most one.
     /// The flag can be `true` even though no host has several.
     multihomed: bool,
@@ -115,10 +115,10 @@ impl Network {
             routes: Routes::default(),
             rules: Rules::default(),
             outages: Outages::default(),
-            channels: BTreeMap::new(),
+            channels: SortedMap::new(),
             capture: None,
             packet_events: PacketEventLog::default(),
-            missed: BTreeMap::new(),
+            missed: SortedMap::new(),
             multihomed: false,
             started: false,
             prefetch_history: PrefetchHistory::default(),

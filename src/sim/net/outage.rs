@@ -8,7 +8,7 @@
 use super::medium::Medium;
 use super::topology::{Link, LinkId, Router, RouterId, Subnet, SubnetId};
 use petgraph::unionfind::UnionFind;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// A link or router, which carries packets between subnets.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -30,7 +30,7 @@ pub(super) struct Outages {
     /// label for every subnet, followed by a label for every router. Subnets and routers with the
     /// same label can reach each other.
     components: Vec<Vec<usize>>,
-    stopped: BTreeMap<Carrier, u64>,
+    stopped: SortedMap<Carrier, u64>,
 }
 
 impl Outages {

@@ -17,8 +17,7 @@ use super::{
     MountPhase, MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
 use crate::disk::SECTOR_BYTES;
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 
 /// The file system state stored on the platter.
 #[derive(Debug, Default)]
@@ -29,7 +28,7 @@ pub(super) struct Volume {
     pub(super) dirty: bool,
     pub(super) damage: VolumeDamage,
     /// The files with an unreadable sector, each with that sector's offset.
-    pub(super) unreadable: BTreeMap<String, u64>,
+    pub(super) unreadable: SortedMap<String, u64>,
     /// The node that mounted the volume most recently, or `None` if it has never been mounted.
     user: Option<Initiator>,
     /// The time at which the dismount by `user` is durable, or `None` if there was no dismount.

@@ -33,7 +33,7 @@ fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
         (tempfile::tempdir().expect("a temporary folder"), NoteCounts::new());
     let capture = capture_of("every-frame", &[], folder.path());
     assert_eq!(check(&capture, &mut warnings), [""; 0]);
-    for kind in FrameKind::ALL {
+    for kind in FrameKind::VALUES {
         assert!(warnings.contains_key(&(138, format!("frames: {kind:?}"))), "no {kind:?} was sent");
     }
     for part in by_interface(&capture) {

@@ -8,8 +8,7 @@
 use super::violation::{Invariant, Violation};
 use crate::model::events::BrowserId;
 use crate::model::service::list_as_master;
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime, earliest};
+use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
 use winstorm_scenario::HostRef;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
@@ -25,7 +24,7 @@ const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 #[derive(Default)]
 pub(super) struct ListAges {
     /// The last announcement, keyed by master and server.
-    last_announced: BTreeMap<BrowserId, BTreeMap<NetbiosName, Announcement>>,
+    last_announced: SortedMap<BrowserId, SortedMap<NetbiosName, Announcement>>,
     /// The time of the next check for list entries that should have expired. No entry becomes
     /// overdue earlier.
     due: Option<SimTime>,
@@ -107,7 +106,7 @@ impl ListAges {
                 }
             }
         }
-        let remaining = self.last_announced.values().flat_map(BTreeMap::values);
+        let remaining = self.last_announced.values().flat_map(SortedMap::values);
         self.due = remaining.map(Announcement::gone_by).min();
     }
 }

@@ -9,8 +9,7 @@ use crate::ElectionStep;
 use crate::model::descriptions::describe_electorate;
 use crate::model::events::Electorate;
 use crate::model::plan::BrowserPlanExt;
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_wire::NetbiosName;
 
@@ -30,7 +29,7 @@ const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
 const PAIRS_MAX: usize = 4096;
 
 #[derive(Default)]
-pub(super) struct OpenElections(BTreeMap<Electorate, OpenElection>);
+pub(super) struct OpenElections(SortedMap<Electorate, OpenElection>);
 
 #[derive(Default)]
 struct OpenElection {
@@ -40,7 +39,7 @@ struct OpenElection {
     /// The cases in the current round in which a candidate ranked itself above a rival. Maps
     /// `[candidate's name, rival's name]` to the candidate's host. Entries are recorded only once
     /// the election is overdue.
-    outranks: BTreeMap<[NetbiosName; 2], HostRef>,
+    outranks: SortedMap<[NetbiosName; 2], HostRef>,
     is_reported: bool,
 }
 

@@ -7,8 +7,7 @@ use super::violation::{Invariant, Violation};
 use crate::model::events::{BrowserId, BrowserStatus};
 use crate::model::plan::BrowserPlanExt;
 use crate::{BrowserRole, ElectionStep};
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::World;
 use winstorm_sim::net::InterfaceId;
@@ -16,7 +15,7 @@ use winstorm_wire::Suffix;
 
 /// All browsers that have won an election since they started.
 #[derive(Default)]
-pub(super) struct PastWinners(BTreeMap<BrowserId, Tenure>);
+pub(super) struct PastWinners(SortedMap<BrowserId, Tenure>);
 
 #[derive(Copy, Clone)]
 enum Tenure {

@@ -17,10 +17,9 @@ use super::frames::SentFrames;
 use super::service::browser_status;
 use crate::ListKind;
 use crate::model::plan::BrowserPlanExt;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use violation::{Invariant, Violation};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, World};
@@ -44,7 +43,7 @@ pub(super) struct BrowserOracle {
     /// Violations that have not been reported yet.
     found: Vec<Violation>,
     /// The first violation of each invariant that the scenario does not expect.
-    broken: BTreeMap<Invariant, ExpectationResult>,
+    broken: SortedMap<Invariant, ExpectationResult>,
 }
 
 impl Oracle for BrowserOracle {

@@ -14,8 +14,7 @@ use crate::model::descriptions::describe_electorate;
 use crate::model::events::{BrowserId, BrowserStatus, EventKind};
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::wire::browse::FrameKind;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::{ExpectKind, HostRef, Plan};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
@@ -31,15 +30,15 @@ pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
 
 #[derive(Default)]
 pub(super) struct RivalMasters {
-    masters: BTreeMap<BrowserId, BrowserStatus>,
+    masters: SortedMap<BrowserId, BrowserStatus>,
     /// Pairs of master browsers that have learned of each other from a received frame. The value is
     /// the deadline by which one of the two must step down.
-    met: BTreeMap<[BrowserId; 2], SimTime>,
+    met: SortedMap<[BrowserId; 2], SimTime>,
     /// Pairs of domain masters in which the first has received an election frame from the second.
-    heard: BTreeSet<[BrowserId; 2]>,
+    heard: SortedSet<[BrowserId; 2]>,
     /// Pairs of master browsers that have already been reported for both staying master. Each pair
     /// is reported only once.
-    reported: BTreeSet<[BrowserId; 2]>,
+    reported: SortedSet<[BrowserId; 2]>,
 }
 
 impl RivalMasters {

@@ -1,8 +1,7 @@
 //! Metrics for the datagrams that steps send.
 
 use crate::datagram::{DatagramDiscarded, DatagramNotSent};
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Collector, Heading, Readings};
 use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
@@ -48,7 +47,7 @@ impl ProtocolEvent for DatagramEvent {}
 #[derive(Default)]
 pub(super) struct DatagramCollector {
     /// The sender and destination name of each message, keyed by receiving host.
-    received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
+    received: SortedMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
     not_sent: usize,
     discarded: usize,
 }

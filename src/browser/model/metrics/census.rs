@@ -4,8 +4,7 @@ use super::lists::ListAudit;
 use super::masters::Mastership;
 use crate::model::events::{BrowserId, BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
@@ -30,11 +29,11 @@ pub(in crate::model) struct BrowserCensus {
     /// The computer names of all hosts that run the browser service, sorted. Elsewhere in the
     /// metrics, a server is identified by its index in this vector.
     pub names: Vec<NetbiosName>,
-    server_of: BTreeMap<HostId, usize>,
+    server_of: SortedMap<HostId, usize>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
-    domains: BTreeSet<NetbiosName>,
+    domains: SortedSet<NetbiosName>,
     /// The status of each browser, with the index of its electorate.
-    statuses: BTreeMap<BrowserId, (BrowserStatus, usize)>,
+    statuses: SortedMap<BrowserId, (BrowserStatus, usize)>,
     pub electorates: Vec<ElectorateState>,
     /// The time at which each server last stopped announcing itself.
     left_at: Vec<Option<SimTime>>,
@@ -60,14 +59,15 @@ impl ElectorateState {
 
 impl BrowserCensus {
     pub(super) fn new(plan: &Plan) -> BrowserCensus {
-        let names = Vec::from_iter(BTreeSet::from_iter(plan.browsers().map(|h| plan.listed_as(h))));
+        let names =
+            Vec::from_iter(SortedSet::from_iter(plan.browsers().map(|h| plan.listed_as(h))));
         let number = |host| names.partition_point(|name| *name < plan.listed_as(host));
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
             run: plan.duration,
             server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
             domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
-            statuses: BTreeMap::new(),
+            statuses: SortedMap::new(),
             electorates: Vec::new(),
             left_at: vec![None; names.len()],
             stale_times: Distribution::default(),

@@ -6,13 +6,12 @@
 
 use super::gauge::ShareGauge;
 use crate::model::events::BrowserId;
-use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 #[derive(Debug, Default)]
 pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
-    lists: BTreeMap<BrowserId, Vec<bool>>,
+    lists: SortedMap<BrowserId, Vec<bool>>,
     servers: Vec<AuditedServer>,
     /// The number of servers that should currently appear in each browse list.
     wanted: u64,
@@ -165,7 +164,7 @@ impl ListAudit {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use std::collections::BTreeSet;
+    use winstorm_base::SortedSet;
     use winstorm_sim::HostId;
 
     proptest! {
@@ -174,7 +173,7 @@ mod tests {
             steps in prop::collection::vec((0..4u8, 0..3u32, 0..5usize, any::<bool>()), 0..60),
         ) {
             let mut audit = ListAudit::new(5, SimDuration::from_secs(1));
-            let (mut lists, mut on) = (BTreeMap::<u32, BTreeSet<usize>>::new(), BTreeSet::new());
+            let (mut lists, mut on) = (SortedMap::<u32, SortedSet<usize>>::new(), SortedSet::new());
             for (what, browser, server, yes) in steps {
                 let id = (HostId(browser), 0);
                 match what {
@@ -189,7 +188,7 @@ mod tests {
                         }
                     }
                 }
-                let lacks = |list: &BTreeSet<usize>| on.range(1..).filter(|s| !list.contains(s)).count();
+                let lacks = |list: &SortedSet<usize>| on.range(1..).filter(|s| !list.contains(s)).count();
                 let missing = lists.values().map(lacks).reduce(|a, b| a + b);
                 prop_assert_eq!(audit.missing() as usize, missing.unwrap_or(on.range(1..).count()));
                 let stale = lists.values().flatten().filter(|server| !on.contains(server));

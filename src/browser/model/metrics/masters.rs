@@ -1,8 +1,7 @@
 //! The masters of one electorate over time, and its elections.
 
 use crate::model::events::BrowserId;
-use std::collections::BTreeSet;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_sim::HostId;
 
 /// The silence after which an election counts as over. No candidate waits more than three seconds
@@ -15,7 +14,7 @@ pub(in crate::model) struct Mastership {
     /// running hosts count, once per adapter.
     pub members: u32,
     /// The masters that are not paused.
-    pub masters: BTreeSet<BrowserId>,
+    pub masters: SortedSet<BrowserId>,
     /// The intervals in which hosts that take part in this election were running, but none of them
     /// was master.
     pub(super) vacant: Intervals,

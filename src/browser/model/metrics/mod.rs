@@ -19,9 +19,8 @@ use crate::wire::browse::FrameKind;
 use census::{BrowserCensus, ElectorateState};
 use gauge::ShareGauge;
 use requests::BrowseRequests;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::{SimTime, keyword_of};
+use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -90,11 +89,11 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
         plan: plan.clone(),
         census: BrowserCensus::new(plan),
         requests: BrowseRequests::new(plan),
-        elections: BTreeMap::new(),
-        sent: BTreeMap::new(),
+        elections: SortedMap::new(),
+        sent: SortedMap::new(),
         fetch_bytes: 0,
         failed_fetches: 0,
-        failing: BTreeSet::new(),
+        failing: SortedSet::new(),
         violations: 0,
     }))
 }
@@ -103,14 +102,14 @@ pub(super) struct BrowserCollector {
     plan: Arc<Plan>,
     pub census: BrowserCensus,
     pub requests: BrowseRequests,
-    elections: BTreeMap<&'static str, u64>,
+    elections: SortedMap<&'static str, u64>,
     /// The number of frames and of bytes sent, by frame kind.
-    sent: BTreeMap<FrameKind, (u64, u64)>,
+    sent: SortedMap<FrameKind, (u64, u64)>,
     fetch_bytes: u64,
     failed_fetches: u64,
     /// The failed list fetches that the timeline has already reported, as pairs of the fetching
     /// browser and the name it tried to fetch from. A successful fetch removes the pair.
-    failing: BTreeSet<(BrowserId, NetbiosName)>,
+    failing: SortedSet<(BrowserId, NetbiosName)>,
     violations: u64,
 }
 

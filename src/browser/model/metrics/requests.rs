@@ -3,8 +3,7 @@
 use crate::BrowseFailure;
 use crate::model::events::BrowseRequestEvent;
 use crate::model::plan::BrowsingHosts;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -33,11 +32,11 @@ pub(in crate::model) struct ExpectedServers(pub Vec<NetbiosName>);
 pub(in crate::model) struct BrowseRequests {
     /// The server names that the scenario's conditions look for in browse results. Only these names
     /// are stored from each result, because thousands of hosts can each see thousands of names.
-    looked_for: BTreeSet<NetbiosName>,
-    open: BTreeMap<(HostId, u32), SimTime>,
+    looked_for: SortedSet<NetbiosName>,
+    open: SortedMap<(HostId, u32), SimTime>,
     /// The result of each host's latest browse request. A successful result contains only the
     /// server names that are also in `looked_for`.
-    pub latest: BTreeMap<HostRef, Result<BTreeSet<NetbiosName>, BrowseFailure>>,
+    pub latest: SortedMap<HostRef, Result<SortedSet<NetbiosName>, BrowseFailure>>,
     times: Distribution,
     ended: u64,
     succeeded: u64,

@@ -1,8 +1,7 @@
 //! Tests of polls, timeouts, restarts, thresholds, monitors and limits.
 
 use super::setup::*;
-use std::collections::BTreeMap;
-use winstorm_base::{RngFactory, SimTime};
+use winstorm_base::{RngFactory, SimTime, SortedMap};
 
 fn profile() -> ClusterProfile {
     ClusterProfile::w2k(2)
@@ -290,7 +289,7 @@ impl Model {
 
 #[test]
 fn thresholds_and_periods_are_those_of_the_model() {
-    let mut ends = BTreeMap::new();
+    let mut ends = SortedMap::new();
     for seed in 0..300 {
         let mut rng = RngFactory::new(seed).stream("thresholds");
         let mut profile = profile();

@@ -7,8 +7,7 @@ use crate::context::{Context, Notice, Proposer};
 use crate::failover::Failover;
 use crate::unit_tests::lab::{Harness, Lab, millis, secs};
 use crate::*;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The actual state of a resource on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -54,7 +53,7 @@ pub(crate) struct Node {
     pub up: bool,
     /// The number of entries of the global update order applied so far.
     pub applied: usize,
-    pub real: BTreeMap<ResourceId, ActualState>,
+    pub real: SortedMap<ResourceId, ActualState>,
     pub owns: Vec<GroupId>,
     pub stopped: bool,
 }
@@ -63,27 +62,27 @@ pub(super) type FailoverLab = Lab<Environment>;
 
 #[derive(Default)]
 pub(crate) struct Environment {
-    pub nodes: BTreeMap<NodeId, Node>,
+    pub nodes: SortedMap<NodeId, Node>,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Proposer, Update)>,
     /// The indices in `order` of the updates whose result has been reported to the proposer.
-    answered: BTreeSet<usize>,
+    answered: SortedSet<usize>,
     /// The upper bound of each delay in milliseconds, or zero for no delays.
     pub delay_ms: u64,
     /// The number of upcoming Online calls that fail, by resource.
-    pub fail_online: BTreeMap<ResourceId, u32>,
+    pub fail_online: SortedMap<ResourceId, u32>,
     /// The resources that never answer Online or Offline calls.
     pub silent: Vec<ResourceId>,
     /// The duration of the Offline call, by resource.
-    pub offline_takes: BTreeMap<ResourceId, SimDuration>,
+    pub offline_takes: SortedMap<ResourceId, SimDuration>,
     /// The number of upcoming proposals that fail.
     pub refuse: u32,
-    pub answers: BTreeMap<u32, Result<(), ClusterError>>,
+    pub answers: SortedMap<u32, Result<(), ClusterError>>,
     pub calls: Vec<Call>,
     /// Notices about keys and disks, in order, as short texts.
     pub notes: Vec<(NodeId, String)>,
     /// The node that holds each disk.
-    pub disks: BTreeMap<DiskId, NodeId>,
+    pub disks: SortedMap<DiskId, NodeId>,
     pub updates: usize,
     requests: u32,
     /// The node that currently owns the quorum, if any.

@@ -128,7 +128,7 @@ fn the_cluster_group_follows_the_quorum() {
 #[test]
 fn in_2003_groups_without_preferred_owners_are_scattered_but_alike_everywhere() {
     let mut profile = ClusterProfile::w2k3(0);
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = winstorm_base::SortedSet::new();
     for random in [true, false] {
         profile.random_owner_on_node_failure = random;
         for name in ["a", "b", "c", "d", "e", "f"] {

@@ -6,8 +6,7 @@
 
 use super::harness::{ActualState, Node};
 use super::setup::*;
-use std::collections::BTreeMap;
-use winstorm_base::{RngFactory, RngStream, seeds};
+use winstorm_base::{RngFactory, RngStream, SortedMap, seeds};
 
 const STEPS: usize = 60;
 
@@ -62,8 +61,8 @@ struct RandomRun {
     chance: RngStream,
     /// The requests made so far, keyed by request number. Each value holds the node that received
     /// the request and that node's incarnation number at the time.
-    asked: BTreeMap<u32, (NodeId, u32)>,
-    step_counts: BTreeMap<&'static str, usize>,
+    asked: SortedMap<u32, (NodeId, u32)>,
+    step_counts: SortedMap<&'static str, usize>,
 }
 
 impl RandomRun {
@@ -72,7 +71,7 @@ impl RandomRun {
         let config = random_config(&mut rng);
         let delay = rng.below(300);
         let lab = FailoverLab::with_delays(config, delay, seed);
-        RandomRun { lab, chance: rng, asked: BTreeMap::new(), step_counts: BTreeMap::new() }
+        RandomRun { lab, chance: rng, asked: SortedMap::new(), step_counts: SortedMap::new() }
     }
 
     fn node(&mut self, up: bool) -> Option<NodeId> {
@@ -220,7 +219,7 @@ impl RandomRun {
 }
 
 /// Runs one seed, and returns how often each kind of step occurred.
-fn run_seed(seed: u64) -> BTreeMap<&'static str, usize> {
+fn run_seed(seed: u64) -> SortedMap<&'static str, usize> {
     let mut run = RandomRun::new(seed);
     (0..STEPS).for_each(|_| run.step());
     run.heal();
@@ -229,7 +228,7 @@ fn run_seed(seed: u64) -> BTreeMap<&'static str, usize> {
 }
 
 fn run_seeds(seeds: std::ops::Range<u64>) {
-    let (mut totals, runs) = (BTreeMap::new(), seeds.end as usize);
+    let (mut totals, runs) = (SortedMap::new(), seeds.end as usize);
     for seed in seeds {
         let counted = std::panic::catch_unwind(|| run_seed(seed));
         let Ok(counted) = counted else { panic!("seed {seed}") };

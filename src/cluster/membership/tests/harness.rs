@@ -10,9 +10,9 @@ use crate::unit_tests::lab::{Harness, Lab, address, cluster};
 pub(super) use crate::unit_tests::lab::{millis, secs};
 use crate::wire::RpcKind;
 use crate::*;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
-use winstorm_base::{Outbox, SimDuration, SimTime};
+use winstorm_base::{Outbox, SimDuration, SimTime, SortedMap};
 
 /// An event in the harness's queue.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ pub(super) type MembershipLab = Lab<MembershipHarness>;
 #[derive(Default)]
 pub(crate) struct MembershipHarness {
     /// Nodes whose configuration differs from the common one.
-    pub config_overrides: BTreeMap<NodeId, Arc<ClusterConfig>>,
+    pub config_overrides: SortedMap<NodeId, Arc<ClusterConfig>>,
     /// An injected failure of proposed joins, as `(number of joins still to fail, error code)`.
     pub failing: Option<(u32, u32)>,
     pub nodes: Vec<LabNode>,

@@ -5,8 +5,7 @@ use super::super::channel::Channel;
 use super::harness::*;
 use crate::wire::Segment;
 use crate::{ClusterProfile, NodeId};
-use std::collections::BTreeMap;
-use winstorm_base::{RngFactory, SimTime, seeds};
+use winstorm_base::{RngFactory, SimTime, SortedMap, seeds};
 
 /// Builds a message that encodes its sender, its receiver, their generations and a sequence number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
@@ -42,7 +41,7 @@ fn messages_come_once_and_in_order_whatever_the_network_does() {
         lab.run(secs(5));
         assert!(all(&lab), "seed {seed}: some came twice");
         for node in &lab.nodes {
-            let mut last: BTreeMap<NodeId, u32> = BTreeMap::new();
+            let mut last: SortedMap<NodeId, u32> = SortedMap::new();
             for (from, _, body) in &node.received {
                 let number = u32::from_le_bytes(body[4..8].try_into().expect("four"));
                 assert!(body[8..].iter().all(|&byte| byte == number as u8));
@@ -107,7 +106,7 @@ fn channels_deliver_once_and_in_order() {
     for seed in seeds(120) {
         let mut rng = RngFactory::new(seed).stream("channel");
         let mut ends = [Channel::default(), Channel::default()];
-        let mut wire: BTreeMap<(u64, u64), (usize, Vec<u8>, Segment<'static>)> = BTreeMap::new();
+        let mut wire: SortedMap<(u64, u64), (usize, Vec<u8>, Segment<'static>)> = SortedMap::new();
         let (mut sent, mut got) = ([0u32; 2], [0u32; 2]);
         let mut order = 0;
         let loss = rng.below(400);

@@ -4,7 +4,7 @@
 use super::draft::Draft;
 use crate::model::explain::describe_profile;
 use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
@@ -91,7 +91,7 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// Reports each dependency cycle once, as a path.
 fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (start, own) in draft.numbered() {
         // Depth-first search: each stack entry is a resource and its dependencies that remain to be
         // visited.
@@ -255,7 +255,7 @@ fn check_program(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceI
 /// Checks that single-instance resource types occur only once, and that no disk belongs to more
 /// than one resource.
 fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
-    let mut first = BTreeMap::new();
+    let mut first = SortedMap::new();
     for (id, resource) in draft.numbered() {
         let (key, what) = match resource.kind {
             ResourceKind::TimeService => ("type", "Time Service"),

@@ -4,7 +4,7 @@
 use super::draft::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::model::lowering::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::metrics::definition::slug;
@@ -22,7 +22,7 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
     let entries = &draft.table.inner("group").entries;
     let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
     draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
-    let mut by_slug = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
+    let mut by_slug = SortedMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
     for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
         if draft.groups.len() >= OBJECTS_MAX {
             let message = format!("a cluster has {OBJECTS_MAX} groups at most");

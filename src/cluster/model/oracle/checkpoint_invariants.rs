@@ -11,8 +11,7 @@ use crate::checkpoint::RETRY;
 use crate::model::events::KeyEvent;
 use crate::model::metrics::rule;
 use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
@@ -27,7 +26,7 @@ struct TrackedFile {
     /// The digest of the last content known to be on disk.
     completed: Option<u64>,
     /// The digests of the writes that each node has started but not completed.
-    open: BTreeMap<NodeId, Vec<u64>>,
+    open: SortedMap<NodeId, Vec<u64>>,
     /// Whether the file's key is no longer watched.
     closed: bool,
     /// The final save that a node completed after it stopped watching the key, as the node and the
@@ -53,23 +52,23 @@ enum StartPrecondition {
 #[derive(Debug, Default)]
 pub(super) struct CheckpointChecker {
     /// For each registry key, the digests of all contents that have been saved.
-    saved: BTreeMap<u64, BTreeSet<u64>>,
-    files: BTreeMap<(ResourceId, u32), TrackedFile>,
-    starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, StartPrecondition>>,
+    saved: SortedMap<u64, SortedSet<u64>>,
+    files: SortedMap<(ResourceId, u32), TrackedFile>,
+    starting: SortedMap<(NodeId, ResourceId), SortedMap<u32, StartPrecondition>>,
     /// The last reported digest of each key on each node.
-    content: BTreeMap<(NodeId, u64), u64>,
+    content: SortedMap<(NodeId, u64), u64>,
     /// For each changed key on each node, the time by which the node must have begun to save the
     /// key by reading it.
-    unsaved: BTreeMap<(NodeId, u64), SimTime>,
+    unsaved: SortedMap<(NodeId, u64), SimTime>,
     /// The keys that still had unsaved changes when their node stopped watching them. The node must
     /// save each of these keys before the key's resource goes offline.
-    owed: BTreeSet<(NodeId, u64)>,
+    owed: SortedSet<(NodeId, u64)>,
     /// Failed resources, whose keys need not be saved.
-    failed: BTreeSet<(NodeId, ResourceId)>,
+    failed: SortedSet<(NodeId, ResourceId)>,
     /// The time until which a node's saves are postponed after a failed write.
-    retries: BTreeMap<NodeId, SimTime>,
+    retries: SortedMap<NodeId, SimTime>,
     /// The checkpoint files being written.
-    writing: BTreeSet<(NodeId, ResourceId, u32)>,
+    writing: SortedSet<(NodeId, ResourceId, u32)>,
 }
 
 impl CheckpointChecker {

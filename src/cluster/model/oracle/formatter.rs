@@ -10,10 +10,9 @@ use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::model::metrics::nodes_of;
 use crate::model::plan::ClusterPlanExt;
 use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::{Annotation, EventFormatter, Plan};
@@ -29,23 +28,23 @@ struct ClusterFormatter {
     nodes: Vec<Option<(usize, NodeId)>>,
     /// The node names of each cluster.
     names: Vec<Vec<String>>,
-    known: BTreeMap<HostId, NodeMemory>,
+    known: SortedMap<HostId, NodeMemory>,
 }
 
 /// The formatter's record of what a node last reported.
 #[derive(Default)]
 struct NodeMemory {
-    keys: BTreeMap<u64, RegKey>,
+    keys: SortedMap<u64, RegKey>,
     /// The resources whose checkpoint files are being written.
     writing: Vec<ResourceId>,
     /// The keys that were restored and whose resources have not started since.
-    restored: BTreeSet<u64>,
+    restored: SortedSet<u64>,
     challenge_start: Option<SimTime>,
 }
 
 pub(in crate::model) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
     let (nodes, names) = (nodes_of(plan)?, super::inspector::names_of_nodes(plan));
-    Some(Box::new(ClusterFormatter { plan: plan.clone(), nodes, names, known: BTreeMap::new() }))
+    Some(Box::new(ClusterFormatter { plan: plan.clone(), nodes, names, known: SortedMap::new() }))
 }
 
 impl EventFormatter for ClusterFormatter {

@@ -15,8 +15,7 @@ use crate::model::events::ClusterProtocolEvent;
 use crate::model::metrics::rule;
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId};
-use std::collections::BTreeMap;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostEventKind;
 use winstorm_sim::shared::BusViolation;
 
@@ -51,23 +50,23 @@ struct SequenceReuse {
 pub(super) struct Invariants {
     pub violations: Vec<ClusterViolation>,
     /// The digest of each recent update, by sequence number.
-    updates: BTreeMap<u64, u64>,
-    last_applied: BTreeMap<NodeId, u64>,
+    updates: SortedMap<u64, u64>,
+    last_applied: SortedMap<NodeId, u64>,
     /// The digests of the confirmed changes that must be in the quorum log, by sequence number.
     ///
     /// Only changes that were confirmed while a node was down are included, because nothing is
     /// logged while all nodes are up. In every version, unlogged changes can be lost if all nodes
     /// lose power at once (Q216064, Q217147).
-    committed: BTreeMap<u64, u64>,
+    committed: SortedMap<u64, u64>,
     /// The quorum log that each node replayed when it formed the cluster.
     ///
     /// Each value holds the sequence number at which the replay began, and the digests of the
     /// replayed changes by sequence number.
-    replayed: BTreeMap<NodeId, (u64, BTreeMap<u64, u64>)>,
-    members: BTreeMap<NodeId, NodeSet>,
+    replayed: SortedMap<NodeId, (u64, SortedMap<u64, u64>)>,
+    members: SortedMap<NodeId, NodeSet>,
     /// For each update, by sequence number, whether at least one node was down when the update was
     /// first applied. Only such updates are checked for loss.
-    logged: BTreeMap<u64, bool>,
+    logged: SortedMap<u64, bool>,
     /// The pending deadlines, earliest first.
     release_deadlines: Vec<ReleaseDeadline>,
     /// The nodes that believe they hold the quorum disk.
@@ -80,14 +79,14 @@ pub(super) struct Invariants {
     /// challenge began, including its own reset.
     ///
     /// After more than one reset, a running holder may have lost its reservation without noticing.
-    resets: BTreeMap<NodeId, u32>,
+    resets: SortedMap<NodeId, u32>,
     /// The time until which the holder of the quorum disk may not know that a bus reset broke its
     /// reservation. Each entry is keyed by the node that reset the bus, or by `None` for a reset
     /// caused by a fault.
     ///
     /// The holder notices the reset when it next renews the reservation. Until then, a node that is
     /// chosen as the new owner can take the disk without a challenge.
-    unaware_until: BTreeMap<Option<NodeId>, SimTime>,
+    unaware_until: SortedMap<Option<NodeId>, SimTime>,
     /// The reuses that have not been judged yet. A reuse is a violation only if its node keeps
     /// running as a member.
     reused: Vec<SequenceReuse>,
@@ -96,7 +95,7 @@ pub(super) struct Invariants {
     /// Whether any node has challenged for or defended the quorum since all nodes last agreed on
     /// the membership. A violation is attributed to unsafe arbitration only while this is `true`.
     disputed: bool,
-    watchers: BTreeMap<(ResourceId, u32), NodeSet>,
+    watchers: SortedMap<(ResourceId, u32), NodeSet>,
     checkpoints: CheckpointChecker,
 }
 
@@ -287,7 +286,7 @@ impl Invariants {
                 }
             }
             ClusterObservation::ReplayBegan { sequence } => {
-                self.replayed.insert(node, (sequence, BTreeMap::new()));
+                self.replayed.insert(node, (sequence, SortedMap::new()));
             }
             ClusterObservation::Replayed { sequence, digest } => {
                 if let Some((_, changes)) = self.replayed.get_mut(&node) {

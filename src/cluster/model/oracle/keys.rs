@@ -17,8 +17,7 @@ use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::model::metrics::ClusterFinding;
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, ResourceId, SaveCause};
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_sim::HostEventKind;
 
@@ -90,22 +89,22 @@ pub struct KeyLoss {
 /// The tracker of one cluster's checkpointed keys.
 #[derive(Debug, Default)]
 pub(super) struct KeyTracker {
-    listed: BTreeMap<CheckpointId, KeyPath>,
+    listed: SortedMap<CheckpointId, KeyPath>,
     /// The sequence number that the cluster database had when `listed` was read from it.
     sequence: u64,
-    copies: BTreeMap<(NodeId, KeyPath), KeyCopy>,
-    watched: BTreeSet<(NodeId, CheckpointId)>,
+    copies: SortedMap<(NodeId, KeyPath), KeyCopy>,
+    watched: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
-    read: BTreeMap<(NodeId, u64), SimTime>,
+    read: SortedMap<(NodeId, u64), SimTime>,
     /// The saves in progress, keyed by node and checkpoint. Each value holds the time at which the
     /// registry key was read and the cause of the save.
-    saving: BTreeMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
-    saved: BTreeMap<CheckpointId, SimTime>,
+    saving: SortedMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
+    saved: SortedMap<CheckpointId, SimTime>,
     /// The number of saves of each checkpoint that were caused by a change to its key. The count is
     /// reset when the timeline reports a restore, or a save for any other reason.
-    saves: BTreeMap<CheckpointId, u32>,
+    saves: SortedMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current simulated time.
-    changed_nodes: BTreeSet<NodeId>,
+    changed_nodes: SortedSet<NodeId>,
     pub losses: Vec<KeyLoss>,
     /// Findings about losses that have not been emitted yet.
     pub pending_findings: Vec<ClusterFinding>,
@@ -353,7 +352,7 @@ impl KeyTracker {
                 true => restored,
                 false => is_unwatched && change.owned.contains(&id),
             };
-            let mut parts: BTreeMap<PartPath, Vec<PartChange>> = BTreeMap::new();
+            let mut parts: SortedMap<PartPath, Vec<PartChange>> = SortedMap::new();
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
@@ -437,7 +436,7 @@ impl KeyCopy {
     /// Marks as saved all changes made at or before `read`, the time at which the key was read for
     /// saving. Returns a description of the changes that had not been saved before.
     fn saved_until(&mut self, read: SimTime) -> String {
-        let (mut unsaved, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut unsaved, mut seen) = (Vec::new(), SortedSet::new());
         let mut changes = std::mem::take(&mut self.changes);
         changes.reverse();
         changes.retain_mut(|change| {
@@ -499,7 +498,7 @@ fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option
     now.registry(node)?.key(key)
 }
 
-fn listed(database: &Database) -> BTreeMap<CheckpointId, KeyPath> {
+fn listed(database: &Database) -> SortedMap<CheckpointId, KeyPath> {
     let all = database.all_checkpoints().into_iter();
     all.map(|(resource, number, key)| ((resource, number), key)).collect()
 }

@@ -12,8 +12,8 @@ use crate::wins::{
     LoadedStore, NameRecord, NameTable, Owner, StoreError, StoreOp, VersionId, WinsOutput,
 };
 use redb::StorageBackend;
-use std::collections::{BTreeMap, VecDeque};
-use winstorm_base::Outbox;
+use std::collections::VecDeque;
+use winstorm_base::{Outbox, SortedMap};
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
 /// The number of pages to which each commit writes its commit number.
@@ -32,7 +32,7 @@ const REWRITTEN_MAX: usize = 16;
 pub struct TableStore {
     /// The name table while the server is not running.
     closed_table: NameTable,
-    maxima: BTreeMap<Owner, VersionId>,
+    maxima: SortedMap<Owner, VersionId>,
     reserve: VersionId,
     records: u64,
     /// The operations that undo the changes since the last commit, oldest first.

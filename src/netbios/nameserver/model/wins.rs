@@ -15,9 +15,8 @@ use crate::wins::{
     WinsProfile, WinsServer,
 };
 use crate::wire::replication::PORT as REPLICATION_PORT;
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
@@ -51,10 +50,10 @@ pub(super) struct WinsPart {
     start_at: SimTime,
     /// Maps the server's ID for each stream that it opened to the TCP stack's ID for that stream.
     /// Accepted streams need no entry, because both use the same ID for them.
-    pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
+    pub(super) outgoing: SortedMap<StreamId, TcpStreamId>,
     /// Maps a client to the local address that received its last request. Only clients that used an
     /// adapter other than the first have an entry.
-    reply_adapters: BTreeMap<SocketAddrV4, Ipv4Addr>,
+    reply_adapters: SortedMap<SocketAddrV4, Ipv4Addr>,
     /// Tracks changes to the fingerprint by which observers compare the databases of servers.
     pub(super) fingerprint: FingerprintTracker,
     /// The names whose records may have changed, each with whether the record is new.
@@ -75,8 +74,8 @@ impl WinsPart {
             written_at: SimTime::MAX,
             commit_at: SimTime::MAX,
             start_at: SimTime::MAX,
-            outgoing: BTreeMap::new(),
-            reply_adapters: BTreeMap::new(),
+            outgoing: SortedMap::new(),
+            reply_adapters: SortedMap::new(),
             fingerprint: FingerprintTracker::default(),
             touched: Vec::new(),
             last_was_state_change: false,

@@ -3,8 +3,8 @@
 use super::run::MappingRun;
 use super::table::{FileServer, Lmhosts, LmhostsPart};
 use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsLine, read_lines};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The maximum number of files that loading one LMHOSTS table may try to open. The limit is
@@ -49,7 +49,7 @@ impl Lmhosts {
             include_stack: Vec::new(),
             files: 1,
             lines: 0,
-            preloaded: BTreeMap::new(),
+            preloaded: SortedMap::new(),
             errors: Vec::new(),
         };
         (loader.table(file), loader.errors)
@@ -65,7 +65,7 @@ struct LmhostsLoader<F> {
     /// Total number of lines read from all files.
     lines: usize,
     /// The `#PRE` mappings read so far.
-    preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
+    preloaded: SortedMap<NetbiosName, Ipv4Addr>,
     errors: Vec<LmhostsLineError>,
 }
 

@@ -1,7 +1,7 @@
 //! Consecutive mappings of a file, indexed so that lookups stay fast in a long file.
 
 use crate::wire::lmhosts::LmhostsMapping;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A sequence of name-to-address lines in an LMHOSTS file that is not interrupted by an `#INCLUDE`
@@ -15,7 +15,7 @@ pub(super) struct MappingRun {
     pub preloads: u32,
     /// An index from names to positions in `lines`. Names are stored with the suffix `<20>`
     /// regardless of their actual suffix.
-    index: BTreeSet<(NetbiosName, usize)>,
+    index: SortedSet<(NetbiosName, usize)>,
 }
 
 impl MappingRun {

@@ -20,10 +20,9 @@ use super::plan::NbtPlanExt;
 use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, OwnSubnet, choose_address};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{SimTime, hash_bytes};
+use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, HostRef, Plan};
 use winstorm_sim::World;
@@ -40,7 +39,7 @@ pub(super) struct NameGroundTruth {
     /// The current address of each host, by host index.
     address: Vec<Ipv4Addr>,
     /// The previous addresses of each host, which distinguish a stale answer from a wrong one.
-    past: BTreeMap<u32, Vec<Ipv4Addr>>,
+    past: SortedMap<u32, Vec<Ipv4Addr>>,
 }
 
 impl NameGroundTruth {
@@ -50,15 +49,15 @@ impl NameGroundTruth {
         };
         let (machines, others): (Vec<_>, Vec<_>) =
             plan.looked_up_names().partition(|target| names_single_host(target));
-        let machines: BTreeSet<NetbiosName> =
+        let machines: SortedSet<NetbiosName> =
             machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
         let others = others.into_iter().map(|target| target.name);
-        let names: BTreeSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
+        let names: SortedSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
         let held = plan.holders(&names).into_iter();
         let named =
             held.filter(|(name, by)| !machines.contains(name) || by.is_never_held()).collect();
         let address = plan.hosts.iter().map(|host| host.address).collect();
-        NameGroundTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
+        NameGroundTruth { plan: plan.clone(), named, address, past: SortedMap::new() }
     }
 
     /// Records the new address of `host`.

@@ -2,8 +2,7 @@
 //! without scanning every host.
 
 use crate::nameserver::model::operations::NetbiosHostExt;
-use std::collections::BTreeMap;
-use winstorm_base::NameInterner;
+use winstorm_base::{NameInterner, SortedMap};
 use winstorm_scenario::HostRef;
 use winstorm_sim::World;
 use winstorm_sim::net::SubnetId;
@@ -17,7 +16,7 @@ pub(crate) struct UniqueNameHolders {
     /// holder and needs no list.
     first: Vec<Option<HostRef>>,
     /// All holders of the names that have more than one.
-    several: BTreeMap<NetbiosName, Vec<HostRef>>,
+    several: SortedMap<NetbiosName, Vec<HostRef>>,
     /// For each host index, the names that the host holds, as IDs from the `numbers` interner.
     by_host: Vec<Vec<u32>>,
 }

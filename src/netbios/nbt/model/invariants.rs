@@ -12,9 +12,8 @@ use crate::wins::model::WinsProtocolEvent;
 use crate::wins::model::current::{current_host, queue_length};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{Observation, RequestKind};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
 use winstorm_wire::name_service::NodeType;
@@ -47,15 +46,15 @@ pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
 #[derive(Default)]
 struct ClaimChecker {
     /// The claims in progress, by name and claimant.
-    claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
+    claims: SortedMap<NetbiosName, SortedMap<HostId, OpenClaim>>,
     /// The time at which each host acquired each name. An entry remains after the host releases the
     /// name.
-    holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
+    holders: SortedMap<NetbiosName, SortedMap<HostId, SimTime>>,
     /// For each host, the time since which it has been listening without interruption. The time is
     /// reset by any event that may have made the host miss a packet, such as a boot, pause or move.
-    steady_since: BTreeMap<HostId, SimTime>,
+    steady_since: SortedMap<HostId, SimTime>,
     /// When each host's first claim since its boot began.
-    first_claims: BTreeMap<HostId, SimTime>,
+    first_claims: SortedMap<HostId, SimTime>,
 }
 
 struct OpenClaim {
@@ -65,7 +64,7 @@ struct OpenClaim {
     disturbances: u64,
     /// The servers that have received a request for the name since the claim began, and whether
     /// each has granted it.
-    received_by: BTreeMap<HostId, bool>,
+    received_by: SortedMap<HostId, bool>,
 }
 
 impl InvariantChecker for ClaimChecker {
@@ -90,7 +89,7 @@ impl InvariantChecker for ClaimChecker {
                 let disturbances = run.world.net.disturbance_count();
                 claims.insert(
                     host,
-                    OpenClaim { began: at, disturbances, received_by: BTreeMap::new() },
+                    OpenClaim { began: at, disturbances, received_by: SortedMap::new() },
                 );
                 self.first_claims.entry(host).or_insert(at);
             }
@@ -133,7 +132,7 @@ impl ClaimChecker {
             }
             _ => return,
         };
-        for claim in self.claims.get_mut(&name).into_iter().flat_map(BTreeMap::values_mut) {
+        for claim in self.claims.get_mut(&name).into_iter().flat_map(SortedMap::values_mut) {
             *claim.received_by.entry(server).or_default() |= granted;
         }
     }

@@ -6,8 +6,8 @@
 
 use crate::nbt::{Lmhosts, LmhostsFile};
 use crate::wire::lmhosts::{decode_text, lint_line};
-use std::collections::BTreeMap;
 use std::sync::Arc;
+use winstorm_base::SortedMap;
 use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, text_node};
@@ -27,7 +27,7 @@ pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Opti
     };
     let page = builder.plan.code_page;
     let mut texts =
-        BTreeMap::from([(main.name.clone(), decode_text(&main.text, page).into_owned())]);
+        SortedMap::from([(main.name.clone(), decode_text(&main.text, page).into_owned())]);
     let (table, errors) = Lmhosts::load(&main, page, |path| {
         let file = included_file(builder, path, node.span)?;
         texts.insert(file.name.clone(), decode_text(&file.text, page).into_owned());

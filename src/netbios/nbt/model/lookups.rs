@@ -11,8 +11,7 @@ use super::steps::netbios_unavailable;
 use super::targets::{lookup_target, lookup_targets};
 use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
-use std::collections::BTreeSet;
-use winstorm_base::{RngStream, keyword_of};
+use winstorm_base::{RngStream, SortedSet, keyword_of};
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
@@ -46,7 +45,7 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
         let by = program(builder, table, &hosts, &[target]);
         let has_resolver =
             |host: &HostRef| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
-        let with_resolver = BTreeSet::from_iter(hosts.iter().copied().filter(has_resolver));
+        let with_resolver = SortedSet::from_iter(hosts.iter().copied().filter(has_resolver));
         let why_not = move |host, world: &World| match with_resolver.contains(&host) {
             true => unavailable_reason(host, world),
             false => netbios_unavailable(host, world),

@@ -11,10 +11,9 @@ use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::current::wins_at;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::{NameKnown, WinsProtocolEvent};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::metrics::lookups::Lookup;
 use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
@@ -26,10 +25,10 @@ pub(super) struct NbtOracle {
     servers: Vec<HostRef>,
     pub(super) held: UniqueNameHolders,
     /// The names that no server has a record of, as of the most recent report.
-    unknown: BTreeSet<NetbiosName>,
+    unknown: SortedSet<NetbiosName>,
     truth: NameGroundTruth,
     /// The outstanding lookups, by host and request number.
-    asked: BTreeMap<(HostRef, u32), LookupTarget>,
+    asked: SortedMap<(HostRef, u32), LookupTarget>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
@@ -37,9 +36,9 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         plan: plan.clone(),
         servers: plan.wins_servers().collect(),
         held: UniqueNameHolders::default(),
-        unknown: BTreeSet::new(),
+        unknown: SortedSet::new(),
         truth: NameGroundTruth::new(plan),
-        asked: BTreeMap::new(),
+        asked: SortedMap::new(),
     }))
 }
 

@@ -8,10 +8,9 @@
 use super::plan::NbtPlanExt;
 use crate::nbt::NameUse;
 use crate::wins::model::plan::WinsPlanExt;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::{Boot, Boots, HostRef, Plan, VirtualServerRef};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -111,11 +110,11 @@ pub(crate) trait NameHoldersExt {
     fn has_non_ascii_names(&self) -> bool;
 
     /// Returns the possible holders of each of `names`.
-    fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders>;
+    fn holders(&self, names: &SortedSet<NetbiosName>) -> SortedMap<NetbiosName, Holders>;
 
     /// Returns every name that may be held during the run. Used to suggest a correction when the
     /// scenario refers to a name that is never held.
-    fn held_names(&self) -> BTreeSet<NetbiosName>;
+    fn held_names(&self) -> SortedSet<NetbiosName>;
 
     /// Calls `visit` with every assignment of a name in the scenario.
     fn visit_holders(&self, visit: &mut HolderVisitor<'_>);
@@ -132,9 +131,9 @@ impl NameHoldersExt for Plan {
         found
     }
 
-    fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders> {
+    fn holders(&self, names: &SortedSet<NetbiosName>) -> SortedMap<NetbiosName, Holders> {
         let unheld = |name: &NetbiosName| (*name, Holders::default());
-        let mut found: BTreeMap<NetbiosName, Holders> = names.iter().map(unheld).collect();
+        let mut found: SortedMap<NetbiosName, Holders> = names.iter().map(unheld).collect();
         if names.is_empty() {
             return found;
         }
@@ -163,8 +162,8 @@ impl NameHoldersExt for Plan {
         found
     }
 
-    fn held_names(&self) -> BTreeSet<NetbiosName> {
-        let mut all = BTreeSet::new();
+    fn held_names(&self) -> SortedSet<NetbiosName> {
+        let mut all = SortedSet::new();
         self.visit_holders(&mut |given, _| _ = all.insert(given.name));
         all
     }
@@ -172,7 +171,7 @@ impl NameHoldersExt for Plan {
     fn visit_holders(&self, visit: &mut HolderVisitor<'_>) {
         let mut at_start =
             |name, group, holder| visit(NameAssignment { name, group, holder }, SimTime::ZERO);
-        let booted: BTreeSet<HostRef> =
+        let booted: SortedSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in self.host_refs().zip(&self.hosts) {
             if self.nbt_of(host).is_none() || plan.boot == Boot::Off && !booted.contains(&host) {

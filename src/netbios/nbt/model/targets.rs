@@ -1,7 +1,7 @@
 //! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
 use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
 use winstorm_scenario::{HostRef, PlanBuilder};
@@ -47,7 +47,7 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
 /// about it vacuous.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
-    let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
+    let (mut asked, mut counted) = (SortedMap::new(), SortedMap::new());
     for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
         let places = if is_looked_up { &mut asked } else { &mut counted };
         places.entry(name).or_insert(span);
@@ -59,12 +59,12 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
         let warning = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
         builder.out.warn(warning.note("how many hold it cannot be judged"));
     }
-    let names: BTreeSet<NetbiosName> = asked.keys().copied().collect();
+    let names: SortedSet<NetbiosName> = asked.keys().copied().collect();
     let holders = builder.plan.holders(&names);
     warn_groups_without_hosts(builder, &holders, &asked);
     let unheld = holders.into_iter().filter(|(_, who)| who.is_never_held());
-    let in_order = BTreeSet::from_iter(unheld.map(|(name, _)| (asked[&name], name)));
-    let held = if in_order.is_empty() { BTreeSet::new() } else { builder.plan.held_names() };
+    let in_order = SortedSet::from_iter(unheld.map(|(name, _)| (asked[&name], name)));
+    let held = if in_order.is_empty() { SortedSet::new() } else { builder.plan.held_names() };
     // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
     for (span, name) in in_order {
@@ -109,8 +109,8 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
 /// Warns about groups whose only members are manually added addresses that belong to no host.
 fn warn_groups_without_hosts(
     builder: &mut PlanBuilder<'_>,
-    holders: &BTreeMap<NetbiosName, Holders>,
-    asked: &BTreeMap<NetbiosName, Span>,
+    holders: &SortedMap<NetbiosName, Holders>,
+    asked: &SortedMap<NetbiosName, Span>,
 ) {
     for (name, who) in holders {
         let is_host = |address| builder.plan.hosts.iter().any(|host| host.has_address(address));
@@ -188,7 +188,7 @@ fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
 }
 
 /// Returns the held name of which `name` is most likely a misspelling.
-fn nearest_held_name(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
+fn nearest_held_name(name: &NetbiosName, held: &SortedSet<NetbiosName>) -> Option<String> {
     // Domain suffixes each have a distinct purpose, so they match only names with the same suffix.
     let is_special = |name: &NetbiosName| name.suffix().is_domain_suffix();
     let is_alike = |other: &&NetbiosName| {

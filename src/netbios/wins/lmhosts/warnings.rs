@@ -4,7 +4,7 @@
 use super::{LmhostsEntry, parse_lmhosts};
 use crate::wins::mapping::StaticType;
 use crate::wire::lmhosts::{decode_text, lint_line};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_wire::CodePage;
 
 /// A warning about a line that imports without error but may not do what was intended.
@@ -35,9 +35,9 @@ pub fn lmhosts_warnings(text: &[u8], page: CodePage) -> Vec<LmhostsWarning> {
 /// Finds the LMHOSTS lines whose unique name appears again on a later line with a different
 /// address. The later line overrides the earlier one (Q142061). Returns a warning message for each
 /// overridden line, keyed by line number.
-fn replaced(entries: &[LmhostsEntry]) -> BTreeMap<u32, String> {
-    let mut last = BTreeMap::new();
-    let mut found = BTreeMap::new();
+fn replaced(entries: &[LmhostsEntry]) -> SortedMap<u32, String> {
+    let mut last = SortedMap::new();
+    let mut found = SortedMap::new();
     for entry in entries.iter().rev().filter(|entry| entry.kind == StaticType::Unique) {
         let by = *last.entry((entry.name, entry.exact)).or_insert(entry);
         if by.address != entry.address {

@@ -12,8 +12,8 @@ use crate::nbt::model::keywords::{NAME_SCOPE, QUERIED_NAME, in_scope};
 use crate::nbt::model::targets::lookup_target;
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Table, Toml};
@@ -299,7 +299,7 @@ fn record_at<'a>(
 /// agree.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     // A released record is compared in its active form, which is what partners still see.
-    let fingerprints = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
+    let fingerprints = |server: HostRef| -> SortedMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let entry = |record: Cow<'_, NameRecord>| {
             let fingerprint = RecordView::of(&record).fingerprint()?;

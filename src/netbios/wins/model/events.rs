@@ -4,8 +4,7 @@ use crate::wins::{
     NameKind, NameRecord, NameTable, Observation, RecordState, StoreOp, WinsEvent, WinsOutput,
     WinsVersion,
 };
-use std::collections::BTreeMap;
-use winstorm_base::{Outbox, hash_bytes};
+use winstorm_base::{Outbox, SortedMap, hash_bytes};
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
@@ -118,7 +117,7 @@ pub(crate) struct FingerprintTracker {
     /// A map from the fingerprint of a locally released record to the fingerprint of the copy that
     /// replication partners have. The value is `None` if the partners have no copy. Only records
     /// that differ from the partners' copy are listed.
-    known_as: BTreeMap<u64, Option<u64>>,
+    known_as: SortedMap<u64, Option<u64>>,
     difference: DatabaseFingerprint,
 }
 

@@ -6,10 +6,10 @@ use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
@@ -18,13 +18,13 @@ use winstorm_wire::NetbiosName;
 
 struct WinsFormatter {
     plan: Arc<Plan>,
-    servers: BTreeMap<HostId, ServerHistory>,
+    servers: SortedMap<HostId, ServerHistory>,
 }
 
 /// The last reported state of a server.
 #[derive(Default)]
 struct ServerHistory {
-    records: BTreeMap<NetbiosName, NameRecord>,
+    records: SortedMap<NetbiosName, NameRecord>,
     /// The highest version that the server has assigned.
     version: VersionId,
     /// The name whose challenge has just ended.
@@ -33,7 +33,7 @@ struct ServerHistory {
 
 pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
     plan.wins_servers().next()?;
-    Some(Box::new(WinsFormatter { plan: plan.clone(), servers: BTreeMap::new() }))
+    Some(Box::new(WinsFormatter { plan: plan.clone(), servers: SortedMap::new() }))
 }
 
 impl EventFormatter for WinsFormatter {
@@ -111,7 +111,7 @@ impl ServerHistory {
         let of = if is_own { String::new() } else { format!(" of {}", who(new.owner.0)) };
         let does = if is_own { "registers" } else { "takes a replica:" };
         let enters = format!("{does} {name} for {holder}, version {version}{of}");
-        let addresses = |record: &NameRecord| BTreeSet::from_iter(record.addresses());
+        let addresses = |record: &NameRecord| SortedSet::from_iter(record.addresses());
         let moved = |old: &NameRecord| {
             old.kind.has_single_holder() && !old.addresses().any(|it| new.has_address(it))
         };

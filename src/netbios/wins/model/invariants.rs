@@ -9,9 +9,8 @@ use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameState, Registrar};
 use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::{
     HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
 };
@@ -86,7 +85,7 @@ fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameReco
 
 /// A checker that tracks the highest version each server has assigned, and when.
 #[derive(Default)]
-struct VersionChecker(BTreeMap<Owner, (VersionId, SimTime)>);
+struct VersionChecker(SortedMap<Owner, (VersionId, SimTime)>);
 
 impl InvariantChecker for VersionChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
@@ -110,7 +109,7 @@ impl InvariantChecker for VersionChecker {
 /// Checks that a server with strict commits does not lose acknowledged registrations when it
 /// restarts. An entry is removed when its record goes away.
 #[derive(Default)]
-struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, Grant>>);
+struct GrantChecker(SortedMap<Owner, SortedMap<NetbiosName, Grant>>);
 
 /// A registration that a server has acknowledged.
 struct Grant {
@@ -169,7 +168,7 @@ fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
 /// Checks that a running host does not lose a name that it holds. The field stores each WINS
 /// server's records as they were before the current event.
 #[derive(Default)]
-struct HolderChecker(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
+struct HolderChecker(SortedMap<HostId, SortedMap<NetbiosName, NameRecord>>);
 
 impl InvariantChecker for HolderChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {

@@ -8,10 +8,9 @@ use super::metrics::{ServerFinding, ServerIndex};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameKind, Observation, RecordState, VersionId};
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::cpu::NAME_CHANGES;
@@ -146,9 +145,9 @@ impl WinsOracle {
     }
 
     /// Returns the servers whose records reach `server`, directly or through other partners.
-    fn sources_of(&self, server: HostRef) -> BTreeSet<HostRef> {
+    fn sources_of(&self, server: HostRef) -> SortedSet<HostRef> {
         let plan = &self.plan;
-        let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);
+        let (mut found, mut next) = (SortedSet::from([server]), vec![server]);
         while let Some(to) = next.pop() {
             let sends = |from: &HostRef| {
                 plan.wins_of(to).is_some_and(|wins| wins.pulls_from(*from))

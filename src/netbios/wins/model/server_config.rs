@@ -11,10 +11,9 @@ use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
     lmhosts_warnings, parse_lmhosts,
 };
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
-use winstorm_base::keyword_of;
+use winstorm_base::{SortedSet, keyword_of};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::set_parameters;
@@ -62,7 +61,7 @@ pub(crate) fn wins_hosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<Host
         let hosts = builder.host_set(node);
         return hosts.into_iter().filter(|&h| require_wins(builder, h, node.span)).collect();
     }
-    let mut servers = BTreeSet::new();
+    let mut servers = SortedSet::new();
     for item in node.items() {
         match clustered_named(builder, item) {
             Some(server) => drop(servers.insert(server)),

@@ -8,7 +8,7 @@ use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
-use std::collections::{BTreeMap, BTreeSet};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{HostRef, PlanBuilder};
@@ -72,7 +72,7 @@ fn warn_citing_article(
 ///
 /// A WINS record holds only 25 addresses, so different servers then list different members.
 fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
-    let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
+    let mut lists: SortedMap<NetbiosName, SortedSet<HostRef>> = SortedMap::new();
     let mut add = |name: NetbiosName, group: bool, host: HostRef| {
         if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
             lists.entry(name).or_default().insert(host);

@@ -9,9 +9,8 @@
 
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use winstorm_base::{WallTime, prefetch_at};
+use winstorm_base::{SortedMap, WallTime, prefetch_at};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The number of slots allocated together. Allocating in chunks lets the table grow by at most 80
@@ -27,7 +26,7 @@ pub struct RecordPool(Arc<Mutex<PooledRecords>>);
 
 #[derive(Debug, Default)]
 struct PooledRecords {
-    rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>>,
+    rows: SortedMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>>,
     /// The number of rows that remained after unused records were last removed from the pool.
     kept: usize,
 }

@@ -122,9 +122,9 @@ impl<K: Copy + Ord> SortedIndex<K> {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use std::collections::BTreeSet;
+    use winstorm_base::SortedSet;
 
-    fn check(index: &SortedIndex<u32>, model: &BTreeSet<u32>) {
+    fn check(index: &SortedIndex<u32>, model: &SortedSet<u32>) {
         assert!(index.range(0, u32::MAX).eq(model.iter().copied()));
         assert!(index.chunks.iter().all(|chunk| !chunk.is_empty() && chunk.len() <= CHUNK_KEYS));
         assert!(index.firsts.iter().eq(index.chunks.iter().map(|chunk| &chunk[0])));
@@ -137,7 +137,7 @@ mod tests {
             low in 0..4000u32,
             span in 0..4000u32,
         ) {
-            let (mut index, mut model) = (SortedIndex::default(), BTreeSet::new());
+            let (mut index, mut model) = (SortedIndex::default(), SortedSet::new());
             for (add, from, count, step) in runs {
                 // Insert ascending, descending and scattered runs.
                 for n in 0..count {

@@ -3,8 +3,9 @@
 
 use crate::wins::{Owner, StreamId, VersionId};
 use crate::wire::replication::OwnerRecord;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 
 /// The reason for a pull.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -25,7 +26,7 @@ pub(super) struct Job {
     /// The partners whose owner-version map has yet to be requested.
     pub(super) to_ask: VecDeque<Ipv4Addr>,
     /// The highest version offered for each owner, and the partner that offers it.
-    pub(super) offers: BTreeMap<Owner, Offer>,
+    pub(super) offers: SortedMap<Owner, Offer>,
     /// The record requests still to be sent, or `None` until all maps have arrived.
     pub(super) plan: Option<VecDeque<Fetch>>,
     pub(super) waiting: Option<PullWait>,

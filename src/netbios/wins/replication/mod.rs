@@ -53,9 +53,9 @@ use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
     Message, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimDuration, SimTime, earliest};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, earliest};
 
 /// The timeout for a connection attempt, a start request or any other request.
 ///
@@ -102,16 +102,16 @@ pub struct Replication {
     partners: Vec<Partner>,
     /// The state of each partner, parallel to `partners`.
     states: Vec<PartnerState>,
-    associations: BTreeMap<StreamId, Association>,
+    associations: SortedMap<StreamId, Association>,
     jobs: VecDeque<Job>,
     current: Option<Job>,
     deferred: Vec<NameRecord>,
     recovery: Recovery,
     verification: Verification,
     /// The partner that last supplied each owner's records.
-    sources: BTreeMap<Owner, Ipv4Addr>,
+    sources: SortedMap<Owner, Ipv4Addr>,
     /// The partners that were discovered through multicast announcements.
-    discovered_partners: BTreeSet<Ipv4Addr>,
+    discovered_partners: SortedSet<Ipv4Addr>,
     next_announcement: Option<SimTime>,
     /// The next time at which owners without records are removed.
     next_owner_cleanup: Option<SimTime>,

@@ -18,9 +18,9 @@ use crate::wins::partners::ReplicationScope;
 use crate::wins::record::{NameKind, NameRecord, Owner, VersionId};
 use crate::wire::replication::{OwnerRecord, ReplicaRecord};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The progress of recovering owned records from partners.
@@ -28,15 +28,15 @@ use winstorm_wire::{NetbiosName, ScopeId};
 pub(super) struct Recovery {
     /// The pull partners that this server has yet to ask for copies of its own records. The server
     /// asks for these copies after it starts with an empty database.
-    pending_partners: BTreeSet<Ipv4Addr>,
+    pending_partners: SortedSet<Ipv4Addr>,
     /// For each partner in `pending_partners`, the highest version of this server's records that
     /// the partner holds. A partner appears here only after its owner-version map has arrived.
-    offers: BTreeMap<Ipv4Addr, VersionId>,
+    offers: SortedMap<Ipv4Addr, VersionId>,
     /// The highest version up to which this server's own records are known to match the copies that
     /// its partners hold.
     known: VersionId,
     /// The owned records that need a new version.
-    to_renumber: BTreeSet<(NetbiosName, ScopeId)>,
+    to_renumber: SortedSet<(NetbiosName, ScopeId)>,
 }
 
 impl Recovery {
@@ -87,7 +87,7 @@ impl Replication {
     /// This method is called when the service starts and when its partners change.
     pub(super) fn begin_recovery(&mut self, ctx: &Ctx<'_>) {
         let pulled = self.partners.iter().filter(|partner| partner.pull.is_some());
-        let partners: BTreeSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
+        let partners: SortedSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
         if ctx.core.names.is_empty() {
             let known = ctx.core.own_maximum();
             self.recovery = Recovery { pending_partners: partners, known, ..Recovery::default() };
@@ -174,7 +174,7 @@ impl Replication {
 fn own_names(
     versions: RangeInclusive<VersionId>,
     ctx: &Ctx<'_>,
-) -> BTreeSet<(NetbiosName, ScopeId)> {
+) -> SortedSet<(NetbiosName, ScopeId)> {
     let records = ctx.core.names.of_owner(ctx.core.own, versions);
     records.map(|record| (record.name, record.scope.clone())).collect()
 }

@@ -16,9 +16,9 @@ use super::{Ctx, Job, JobKind, Replication};
 use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// A verification run over a list of owners.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -184,9 +184,9 @@ pub(super) fn compare(
     statics: bool,
     ctx: &mut Ctx<'_>,
 ) -> usize {
-    let by_name: BTreeMap<_, _> =
+    let by_name: SortedMap<_, _> =
         held.iter().map(|record| ((record.name, &record.scope), record)).collect();
-    let by_version: BTreeMap<_, _> = held.iter().map(|record| (record.version, record)).collect();
+    let by_version: SortedMap<_, _> = held.iter().map(|record| (record.version, record)).collect();
     let due = |record: &Cow<'_, NameRecord>| record.is_active() && (statics || !record.is_static());
     let local: Vec<NameRecord> =
         ctx.core.names.of_owner(owner, versions).filter(due).map(Cow::into_owned).collect();

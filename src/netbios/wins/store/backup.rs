@@ -7,7 +7,7 @@ use super::options::SERVED_CACHE_BYTES;
 use super::tables::{self, Meta, OWNERS, RECORDS, RecordSink};
 use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// A backup in progress: a snapshot of the data committed when it began. It may run on another
 /// thread.
@@ -57,7 +57,7 @@ impl std::fmt::Debug for Backup {
 /// must pass every record to the callback that it receives.
 pub(super) fn write_database(
     target: impl StorageBackend,
-    owners: &BTreeMap<Owner, VersionId>,
+    owners: &SortedMap<Owner, VersionId>,
     meta: &Meta,
     fill: impl FnOnce(&mut RecordSink<'_>) -> Result<(), StoreError>,
 ) -> Result<usize, StoreError> {

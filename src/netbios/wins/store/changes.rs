@@ -3,8 +3,7 @@
 use crate::wins::io::StoreOp;
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use crate::wins::{RecordBytesError, WinsOutput};
-use std::collections::BTreeMap;
-use winstorm_base::{BigEndian, Outbox};
+use winstorm_base::{BigEndian, Outbox, SortedMap};
 
 /// The buffer capacity in bytes that is retained between commits, enough for a few thousand
 /// changes.
@@ -26,9 +25,9 @@ pub(super) struct ChangeBuffer {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
     /// The body of each changed record by key, or `None` for a deleted record.
-    pub records: BTreeMap<Box<[u8]>, Option<Box<[u8]>>>,
+    pub records: SortedMap<Box<[u8]>, Option<Box<[u8]>>>,
     /// The highest version of each changed owner, or `None` for a removed owner.
-    pub owners: BTreeMap<Owner, Option<VersionId>>,
+    pub owners: SortedMap<Owner, Option<VersionId>>,
     /// The end of the most recent block of version IDs that this server reserved for its own
     /// records, or `None` if the reservation is unchanged.
     pub reserved: Option<VersionId>,
@@ -116,7 +115,7 @@ impl Changes {
 
     /// Applies `later` on top of these changes, leaving `later` empty.
     pub(super) fn append(&mut self, later: &mut Changes) {
-        // Insert one by one: `BTreeMap::append` traverses both maps, and a commit of a few records
+        // Insert one by one: `SortedMap::append` traverses both maps, and a commit of a few records
         // is added to a journal of many thousands.
         self.records.extend(std::mem::take(&mut later.records));
         self.owners.extend(std::mem::take(&mut later.owners));

@@ -21,8 +21,8 @@ use super::changes::Changes;
 use super::error::{StoreError, damaged};
 use crate::wins::record::VersionId;
 use redb::StorageBackend;
-use std::collections::{BTreeMap, VecDeque};
-use winstorm_base::BigEndian;
+use std::collections::VecDeque;
+use winstorm_base::{BigEndian, SortedMap};
 
 /// The size of a disk sector in bytes. Frames start at multiples of it.
 const SECTOR: usize = 512;
@@ -49,7 +49,7 @@ impl JournalFrame {
 #[derive(Debug, Default)]
 pub(super) struct JournalContents {
     bytes: Vec<u8>,
-    frames: BTreeMap<u64, JournalFrame>,
+    frames: SortedMap<u64, JournalFrame>,
 }
 
 /// A contiguous range of the file that holds frames not yet in the database.
@@ -83,7 +83,7 @@ impl JournalContents {
     /// Reads the whole journal without modifying it.
     pub(super) fn read(backend: &impl StorageBackend) -> Result<JournalContents, StoreError> {
         let len = backend.len()?;
-        let mut found = JournalContents { bytes: vec![0; len as usize], frames: BTreeMap::new() };
+        let mut found = JournalContents { bytes: vec![0; len as usize], frames: SortedMap::new() };
         backend.read(0, &mut found.bytes)?;
         let mut at = 0;
         while at + HEADER <= found.bytes.len() {

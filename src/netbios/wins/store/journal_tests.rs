@@ -53,7 +53,7 @@ fn a_killed_server_loses_nothing_that_was_committed() {
     let mut pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     let mut rng = RngFactory::new(1).stream("commits");
-    let mut model = std::collections::BTreeMap::new();
+    let mut model = winstorm_base::SortedMap::new();
     for commit in 0..120 {
         for _ in 0..rng.between(1, 30) {
             let n = rng.below(200) as u32;

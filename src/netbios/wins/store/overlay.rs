@@ -6,9 +6,10 @@
 //! been read and found intact.
 
 use redb::StorageBackend;
-use std::collections::btree_map::{BTreeMap, Entry};
 use std::io;
 use std::sync::{Mutex, MutexGuard};
+use winstorm_base::SortedMap;
+use winstorm_base::sorted_map::Entry;
 
 const PAGE: u64 = 4096;
 
@@ -26,13 +27,13 @@ struct OverlayState {
     /// file's length and shrinks when the overlay is truncated. Beyond this length, bytes that are
     /// not in `pages` read as zero.
     below_len: u64,
-    pages: BTreeMap<u64, Box<[u8]>>,
+    pages: SortedMap<u64, Box<[u8]>>,
 }
 
 impl<B: StorageBackend> Overlay<B> {
     pub(super) fn new(below: B) -> io::Result<Overlay<B>> {
         let len = below.len()?;
-        let above = Mutex::new(OverlayState { len, below_len: len, pages: BTreeMap::new() });
+        let above = Mutex::new(OverlayState { len, below_len: len, pages: SortedMap::new() });
         Ok(Overlay { below, above })
     }
 

@@ -7,8 +7,8 @@
 use super::error::StoreError;
 use super::tables::unseal;
 use redb::StorageBackend;
-use std::collections::BTreeMap;
 use std::ops::Range;
+use winstorm_base::SortedMap;
 
 /// The size and alignment of a page, in bytes.
 pub(super) const PAGE: u64 = 4096;
@@ -98,13 +98,13 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     ///
     /// A `redb` file records two committed states in its header. The current state comes first, and
     /// an unreadable state is omitted.
-    pub(super) fn tables(&self) -> Vec<BTreeMap<String, Root>> {
+    pub(super) fn tables(&self) -> Vec<SortedMap<String, Root>> {
         let current = usize::from(self.header[9] & 1);
         let slots = [SLOTS[current], SLOTS[1 - current]];
         slots.iter().filter_map(|&slot| self.tables_of(slot)).collect()
     }
 
-    fn tables_of(&self, slot: usize) -> Option<BTreeMap<String, Root>> {
+    fn tables_of(&self, slot: usize) -> Option<SortedMap<String, Root>> {
         let slot = &self.header[slot..];
         let root = Root { page: (slot[1] != 0).then_some(read_u64_le(slot, 8)?), entries: 0 };
         self.read_named(root, Widths::VARIABLE, root_of).ok().filter(|tables| !tables.is_empty())
@@ -117,8 +117,8 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         root: Root,
         widths: Widths,
         parse: fn(&[u8]) -> Option<T>,
-    ) -> Result<BTreeMap<String, T>, StoreError> {
-        struct Named<T>(BTreeMap<String, T>, fn(&[u8]) -> Option<T>);
+    ) -> Result<SortedMap<String, T>, StoreError> {
+        struct Named<T>(SortedMap<String, T>, fn(&[u8]) -> Option<T>);
         impl<T> Visitor for Named<T> {
             fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
                 for (key, value) in entries {
@@ -128,7 +128,7 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
             }
             fn missing(&mut self, _: KeyRange) {}
         }
-        let mut named = Named(BTreeMap::new(), parse);
+        let mut named = Named(SortedMap::new(), parse);
         self.walk(root, widths, &mut named)?;
         Ok(named.0)
     }

@@ -24,8 +24,8 @@ use super::tables::{CHECK_KEY, FORMAT_KEY, ID_KEY, META, Meta, RECORDS, unseal};
 use super::{open_tables, pages, tables};
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use redb::{ReadableDatabase, StorageBackend, TableHandle};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 
 /// A report of what [`salvage`] recovered and what was lost.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -54,7 +54,7 @@ struct Revision {
 }
 
 /// The recovered records, by key.
-type Records = BTreeMap<Vec<u8>, Revision>;
+type Records = SortedMap<Vec<u8>, Revision>;
 
 /// Copies everything intact in a damaged database and its journal to the empty file `target`. The
 /// originals are not modified.
@@ -277,9 +277,9 @@ fn validate_record(key: &[u8], sealed: &[u8]) -> Option<Revision> {
 
 /// Chooses the database commit from which to salvage, and returns its tables. The current commit is
 /// preferred, unless it lacks the table of name records.
-fn choose_tables(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Root> {
+fn choose_tables(mut slots: Vec<SortedMap<String, Root>>) -> SortedMap<String, Root> {
     let good = slots.iter().position(|tables| tables.contains_key(RECORDS.name()));
-    good.map_or_else(BTreeMap::new, |slot| slots.swap_remove(slot))
+    good.map_or_else(SortedMap::new, |slot| slots.swap_remove(slot))
 }
 
 fn meta_of(file: &impl StorageBackend) -> Result<Option<Meta>, StoreError> {
@@ -337,7 +337,7 @@ fn search(
         replay([(sequence, changes)], &mut copies);
     }
     let copied = copies.len() as u64;
-    walk.records.append(&mut copies);
+    walk.records.extend(copies);
     Ok(copied)
 }
 
@@ -369,7 +369,7 @@ fn write(
     records: &Records,
     meta: impl FnOnce(VersionId) -> Meta,
 ) -> Result<u64, StoreError> {
-    let (mut highest, mut owners) = (VersionId::ZERO, BTreeMap::new());
+    let (mut highest, mut owners) = (VersionId::ZERO, SortedMap::new());
     for (key, Revision { body, .. }) in records {
         if let Ok(record) = NameRecord::decode(&[&**key, &**body].concat()) {
             highest = highest.max(record.version);

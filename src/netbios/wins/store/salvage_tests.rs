@@ -7,8 +7,7 @@ use super::tables::unseal;
 use super::tests::{Memory, loaded_server, put, record};
 use super::*;
 use crate::wins::NameRecord;
-use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{RngFactory, RngStream};
+use winstorm_base::{RngFactory, RngStream, SortedMap, SortedSet};
 
 const RECORDS: u32 = 2000;
 const PAGE: usize = 4096;
@@ -17,7 +16,7 @@ const PAGE: usize = 4096;
 /// contents and a copy of every record ever written to it.
 struct PopulatedStore {
     pair: StoreFiles,
-    stored: BTreeSet<Vec<u8>>,
+    stored: SortedSet<Vec<u8>>,
     content: Vec<NameRecord>,
 }
 
@@ -30,7 +29,7 @@ fn bytes(record: &NameRecord) -> Vec<u8> {
 fn populated_store(close: bool) -> PopulatedStore {
     let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
-    let mut stored = BTreeSet::new();
+    let mut stored = SortedSet::new();
     let mut rng = RngFactory::new(7).stream("use");
     let mut add = |store: &mut WinsStore, record: NameRecord| {
         stored.insert(bytes(&record));
@@ -53,8 +52,8 @@ fn populated_store(close: bool) -> PopulatedStore {
 }
 
 /// Returns, for each record, the pages that hold its latest revision.
-fn pages_by_record(used: &PopulatedStore) -> BTreeMap<Vec<u8>, BTreeSet<usize>> {
-    let mut places: BTreeMap<Vec<u8>, BTreeSet<usize>> = BTreeMap::new();
+fn pages_by_record(used: &PopulatedStore) -> SortedMap<Vec<u8>, SortedSet<usize>> {
+    let mut places: SortedMap<Vec<u8>, SortedSet<usize>> = SortedMap::new();
     let pages = Pages::new(&used.pair.file).unwrap();
     for at in pages.all() {
         let page = pages.read(at).unwrap();
@@ -98,7 +97,7 @@ fn damage_page(image: &mut Vec<u8>, page: usize, damage: Damage, rng: &mut RngSt
 fn check_recovery(
     used: &PopulatedStore,
     damaged: &StoreFiles,
-    lost: &BTreeSet<Vec<u8>>,
+    lost: &SortedSet<Vec<u8>>,
     what: &str,
 ) -> bool {
     let before = damaged.contents();
@@ -107,7 +106,7 @@ fn check_recovery(
     match salvaged {
         Ok(found) => {
             let store = WinsStore::open_journaled(target, Memory::default(), &options()).unwrap();
-            let salvaged: BTreeSet<_> = records(&store).iter().map(bytes).collect();
+            let salvaged: SortedSet<_> = records(&store).iter().map(bytes).collect();
             assert_eq!(found.recovered, salvaged.len() as u64, "{what}");
             assert!(salvaged.is_subset(&used.stored), "{what}: made up");
             for record in used.content.iter().map(bytes) {
@@ -134,7 +133,7 @@ fn check_recovery(
 #[test]
 fn every_page_damaged_in_every_way() {
     let (step, least) = if cfg!(debug_assertions) { (5, 0) } else { (1, 10) };
-    let mut noticed = BTreeMap::new();
+    let mut noticed = SortedMap::new();
     for close in [true, false] {
         let used = populated_store(close);
         let places = pages_by_record(&used);

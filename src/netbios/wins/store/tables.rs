@@ -12,8 +12,8 @@ use super::options::{FORMAT, StoreOptions, VERSION_JUMP};
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use crate::wins::server::LoadedStore;
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 
 pub(super) const META: TableDefinition<&str, u64> = TableDefinition::new("meta");
 pub(super) const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
@@ -66,7 +66,7 @@ impl Meta {
 
     /// Parses the entries of a `meta` table. Returns `None` if they are incomplete, fail the
     /// checksum or are in another format.
-    pub(super) fn from_numbers(numbers: &BTreeMap<String, u64>) -> Option<Meta> {
+    pub(super) fn from_numbers(numbers: &SortedMap<String, u64>) -> Option<Meta> {
         let number = |key: &str| numbers.get(key).copied();
         let address = number(ADDRESS_KEY).map(|bits| Ipv4Addr::from_bits(bits as u32));
         let meta = Meta {
@@ -212,7 +212,7 @@ pub(super) fn write(
 
 fn write_owners(
     table: &mut Table<'_, u32, u64>,
-    owners: &BTreeMap<Owner, Option<VersionId>>,
+    owners: &SortedMap<Owner, Option<VersionId>>,
 ) -> Result<(), redb::Error> {
     for (owner, maximum) in owners {
         match maximum {
@@ -230,17 +230,17 @@ fn write_owners(
 /// Returns an error if the file is not a WINS database, is in another format, or its metadata fails
 /// the checksum.
 pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError> {
-    let numbers = || -> Result<Option<BTreeMap<String, u64>>, redb::Error> {
+    let numbers = || -> Result<Option<SortedMap<String, u64>>, redb::Error> {
         let transaction = database.begin_read()?;
         if transaction.list_tables()?.next().is_none() {
             return Ok(None);
         }
         let table = match transaction.open_table(META) {
             Err(redb::TableError::Storage(error)) => return Err(error.into()),
-            Err(_) => return Ok(Some(BTreeMap::new())),
+            Err(_) => return Ok(Some(SortedMap::new())),
             Ok(table) => table,
         };
-        let mut numbers = BTreeMap::new();
+        let mut numbers = SortedMap::new();
         for entry in table.iter()? {
             let (key, number) = entry?;
             numbers.insert(key.value().to_owned(), number.value());
@@ -284,7 +284,7 @@ pub(super) fn each_record(
     newer_sequence: u64,
     visit: &mut RecordSink<'_>,
 ) -> Result<(), StoreError> {
-    let mut changed = BTreeMap::new();
+    let mut changed = SortedMap::new();
     changed.extend(newer.iter().flat_map(|it| &it.records).map(|(key, body)| (&**key, body)));
     let table = transaction.open_table(RECORDS).map_err(from_redb)?;
     for entry in table.iter().map_err(from_redb)? {
@@ -306,8 +306,8 @@ pub(super) fn bad_record() -> StoreError {
 pub(super) fn read_owners(
     transaction: &redb::ReadTransaction,
     newer: &[&Changes],
-) -> Result<BTreeMap<Owner, VersionId>, redb::Error> {
-    let mut owners = BTreeMap::new();
+) -> Result<SortedMap<Owner, VersionId>, redb::Error> {
+    let mut owners = SortedMap::new();
     for entry in transaction.open_table(OWNERS)?.iter()? {
         let (owner, maximum) = entry?;
         owners.insert(Owner(Ipv4Addr::from_bits(owner.value())), VersionId(maximum.value()));

@@ -3,7 +3,7 @@
 use super::*;
 use crate::wins::core::Ctx;
 use crate::wins::replication::apply::{admit_replica, apply, to_wire};
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 
 fn harden(bench: &mut Bench, seed: u64) {
     bench.give(WinsInput::Stop);
@@ -92,7 +92,7 @@ fn transaction_ids_follow_no_pattern_and_depend_on_the_seed() {
         }
         bench.challenges(0).iter().map(|challenge| challenge.2).collect()
     };
-    let steps: BTreeSet<u16> = ids(1).windows(2).map(|two| two[1].wrapping_sub(two[0])).collect();
+    let steps: SortedSet<u16> = ids(1).windows(2).map(|two| two[1].wrapping_sub(two[0])).collect();
     assert_eq!(steps.len(), 19);
     assert_eq!(ids(1), ids(1));
     assert_ne!(ids(1), ids(2));

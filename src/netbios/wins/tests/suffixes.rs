@@ -1,7 +1,7 @@
 //! Tests of every documented suffix: what WINS stores for it and how it responds.
 
 use super::*;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 
 /// A test case: the rule, the base name, the suffix, and whether the name is registered as unique,
 /// as a group, or both.
@@ -90,11 +90,11 @@ fn claim_raw(bench: &mut Bench, from: u8, name: &NetbiosName, group: bool) -> Re
 #[test]
 fn ordinary_suffixes_are_stored_according_to_their_group_bit() {
     let rules = include_str!("../../../../tests/wins_rules.txt");
-    let documented: BTreeSet<&str> = rules
+    let documented: SortedSet<&str> = rules
         .lines()
         .filter_map(|line| line.strip_prefix("suffix/plain/")?.split(' ').next())
         .collect();
-    let shown: BTreeSet<&str> = PLAIN.iter().map(|plain| plain.rule).collect();
+    let shown: SortedSet<&str> = PLAIN.iter().map(|plain| plain.rule).collect();
     assert_eq!(shown, documented);
     for SuffixCase { rule, base, suffix, unique, group } in &PLAIN {
         let name = raw(base, *suffix);

@@ -6,9 +6,9 @@
 
 use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpSegment, TcpStreamId};
 use crate::net::packet::PacketHeader;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddrV4;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 const FIN: u8 = TcpSegment::FIN;
 const SYN: u8 = TcpSegment::SYN;
@@ -64,7 +64,7 @@ pub(super) struct Connection {
     /// expected byte, on the same scale as the keys of `out_of_order`.
     received: u64,
     /// Segments that arrived out of order, keyed by stream position.
-    out_of_order: BTreeMap<u64, Vec<u8>>,
+    out_of_order: SortedMap<u64, Vec<u8>>,
     /// The stream position of the peer's FIN.
     fin_at: Option<u64>,
     peer_closed: bool,
@@ -122,7 +122,7 @@ impl Connection {
             duplicate_acks: 0,
             receive_next: 0,
             received: 0,
-            out_of_order: BTreeMap::new(),
+            out_of_order: SortedMap::new(),
             fin_at: None,
             peer_closed: false,
             unacked_segments: 0,

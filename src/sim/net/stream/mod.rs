@@ -16,10 +16,9 @@ mod connection;
 
 use super::packet::{PacketHeader, Transport};
 use connection::{Connection, ConnectionFate};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
-use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime};
+use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime, SortedMap, SortedSet};
 
 /// A TCP header without ports and options.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -156,14 +155,14 @@ pub enum StreamError {
 #[derive(Clone, Debug)]
 pub struct TcpStack {
     config: TcpConfig,
-    listening: BTreeSet<u16>,
-    connections: BTreeMap<TcpStreamId, Connection>,
+    listening: SortedSet<u16>,
+    connections: SortedMap<TcpStreamId, Connection>,
     /// The streams, keyed by (local, remote) endpoint.
-    by_ends: BTreeMap<(SocketAddrV4, SocketAddrV4), TcpStreamId>,
+    by_ends: SortedMap<(SocketAddrV4, SocketAddrV4), TcpStreamId>,
     /// The next deadline of each stream, ordered by time. `due_at` holds the same deadlines by
     /// stream.
-    due: BTreeSet<(SimTime, TcpStreamId)>,
-    due_at: BTreeMap<TcpStreamId, SimTime>,
+    due: SortedSet<(SimTime, TcpStreamId)>,
+    due_at: SortedMap<TcpStreamId, SimTime>,
     next_id: u32,
     next_port: u16,
 }
@@ -242,11 +241,11 @@ impl TcpStack {
     pub fn new(config: TcpConfig) -> TcpStack {
         TcpStack {
             config,
-            listening: BTreeSet::new(),
-            connections: BTreeMap::new(),
-            by_ends: BTreeMap::new(),
-            due: BTreeSet::new(),
-            due_at: BTreeMap::new(),
+            listening: SortedSet::new(),
+            connections: SortedMap::new(),
+            by_ends: SortedMap::new(),
+            due: SortedSet::new(),
+            due_at: SortedMap::new(),
             next_id: 0,
             next_port: *USER_PORTS.start(),
         }

@@ -12,7 +12,7 @@ struct Pair {
     /// The client and the server; `None` while the host is off.
     stacks: [Option<TcpStack>; 2],
     now: SimTime,
-    wire: BTreeMap<(SimTime, u64), (usize, PacketHeader, Vec<u8>)>,
+    wire: SortedMap<(SimTime, u64), (usize, PacketHeader, Vec<u8>)>,
     sent: u64,
     events: [Vec<(SimTime, (TcpStreamId, StreamEvent))>; 2],
     received: [Vec<u8>; 2],
@@ -35,7 +35,7 @@ impl Pair {
         Pair {
             stacks: [Some(TcpStack::new(TcpConfig::NT40)), Some(server)],
             now: SimTime(1_000_000_000),
-            wire: BTreeMap::new(),
+            wire: SortedMap::new(),
             sent: 0,
             events: Default::default(),
             received: Default::default(),

@@ -2,7 +2,7 @@
 
 use super::*;
 use redb::{ReadableDatabase, StorageBackend};
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 
 fn content(bus: &mut SharedBus, node: Initiator, file: &str, now: SimTime) -> Option<Vec<u8>> {
     match bus.read(node, Q, file, now).result {
@@ -52,8 +52,8 @@ fn files_are_written_read_listed_and_deleted() {
 #[test]
 fn what_a_power_cut_leaves_of_each_kind_of_write() {
     let (old, new) = (vec![b'o'; 4096], vec![b'n'; 6000]);
-    let mut replaced = BTreeSet::new();
-    let (mut overwritten, mut appended) = (BTreeSet::new(), BTreeSet::new());
+    let mut replaced = SortedSet::new();
+    let (mut overwritten, mut appended) = (SortedSet::new(), SortedSet::new());
     for seed in 0..120 {
         let (mut bus, now) = bus_online();
         for file in ["r", "o", "a"] {
@@ -72,7 +72,7 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
         assert_eq!(bytes[..4096], old, "what was there is not touched");
         appended.insert(bytes);
     }
-    assert_eq!(replaced, BTreeSet::from([Some(old.clone()), Some(new.clone())]));
+    assert_eq!(replaced, SortedSet::from([Some(old.clone()), Some(new.clone())]));
     let whole = [old.clone(), new.clone()];
     assert!(overwritten.iter().any(|bytes| !whole.contains(bytes)), "a mixture");
     assert!(whole.iter().all(|bytes| overwritten.contains(bytes)), "none, and all");

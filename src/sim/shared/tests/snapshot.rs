@@ -1,7 +1,7 @@
 //! Snapshots of a shared bus, with which tests compare the whole state of two buses.
 
 use super::*;
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// The state of a bus at one instant.
 #[derive(PartialEq, Debug)]
@@ -29,7 +29,7 @@ pub(super) struct DiskSnapshot {
     pub unwritten: Vec<volume::CachedWrite>,
     needs_check: bool,
     /// The content of each file on the disk, without cached writes.
-    pub files: BTreeMap<String, Vec<u8>>,
+    pub files: SortedMap<String, Vec<u8>>,
 }
 
 impl SharedBus {
