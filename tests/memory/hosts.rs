@@ -9,6 +9,7 @@ use crate::{counting, exclusive};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::RunOptions;
+use winstorm_test_support::sized;
 
 /// Maximum number of bytes per idle host.
 const HOST_BYTES_MAX: i64 = 2048;
@@ -74,17 +75,18 @@ fn bytes_at(seen: &BTreeMap<SimTime, i64>, time: SimTime) -> i64 {
 }
 
 /// Returns the marginal bytes per host, between runs of 500 and 2,000 hosts, at the given hours.
+/// A debug build uses a quarter as many hosts.
 ///
 /// At both sizes, vectors that grow by doubling have almost no spare capacity. More hosts would
 /// give the same result but take longer, because every member of the workgroup receives each
 /// registration of its name.
 fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) -> [i64; N] {
-    let (few, many) = (live_bytes(&text(500)), live_bytes(&text(2_000)));
-    hours.map(|hour| (bytes_at(&many, at(hour)) - bytes_at(&few, at(hour))) / 1_500)
+    const FEW: usize = sized(500, 125);
+    let (few, many) = (live_bytes(&text(FEW)), live_bytes(&text(4 * FEW)));
+    hours.map(|hour| (bytes_at(&many, at(hour)) - bytes_at(&few, at(hour))) / (3 * FEW as i64))
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
     let _turn = exclusive();
     let [soon, later] = cost_of_a_host(idle, [1, 23]);
@@ -108,7 +110,6 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let _turn = exclusive();
     // Whatever wiping the server frees belonged to the server. Everything else counts against the

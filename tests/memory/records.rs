@@ -11,7 +11,10 @@ const RECORD_BYTES_MAX: i64 = 400;
 const MEMBER_BYTES_MAX: i64 = 300;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(
+    debug_assertions,
+    ignore = "needs 60,000 records to amortize fixed costs; use --release"
+)]
 fn a_record_costs_less_than_400_bytes_all_in() {
     const RECORDS: u32 = 60_000;
     let _turn = exclusive();

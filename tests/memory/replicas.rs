@@ -33,7 +33,10 @@ host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = 
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(
+    debug_assertions,
+    ignore = "needs thousands of hosts to average out buffer growth; use --release"
+)]
 fn a_replica_costs_less_than_a_record() {
     let _turn = exclusive();
     // Double the number of clients, so that a server's fixed cost cancels out.

@@ -4,9 +4,10 @@ use crate::synthetic::SyntheticCapture;
 use crate::{counting, exclusive};
 use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;
+use winstorm_test_support::sized;
 
 const HEADER_LEN: usize = 24;
-const ROUNDS: usize = if winstorm_test_support::FULL_SIZE { 50 } else { 12 };
+const ROUNDS: usize = sized(50, 12);
 
 /// A capture that is generated as it is read, and samples the memory in use before each round.
 struct Rounds {

@@ -1,7 +1,8 @@
 //! Tests that `import --anonymous` removes all real identifiers and preserves the network.
 
-use crate::cli::{expect_code, stderr, stdout};
 use crate::formats::{FACTORY, imported, samples};
+use crate::support::files::read_file;
+use crate::support::program::expect_code;
 use std::collections::BTreeSet;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
@@ -83,25 +84,25 @@ fn public_stays_public_and_a_whole_class_a_finds_room() {
 #[test]
 fn neither_scenario_nor_summary_keeps_a_secret() {
     let files = Vec::from_iter(samples().iter().map(|(name, _)| format!("tests/exports/{name}")));
-    let said = |command: &[&str]| {
+    let printed = |command: &[&str]| {
         let files = files.iter().map(String::as_str);
         let output = expect_code(0, &Vec::from_iter(command.iter().copied().chain(files)));
-        (stdout(&output) + &stderr(&output)).replace("10-7-", "10.7.")
+        output.text().replace("10-7-", "10.7.")
     };
-    assert!(secrets_in(&said(&["import"])).len() > 15);
-    assert_eq!(secrets_in(&said(&["import", "--anonymous"])), [""; 0]);
+    assert!(secrets_in(&printed(&["import"])).len() > 15);
+    assert_eq!(secrets_in(&printed(&["import", "--anonymous"])), [""; 0]);
 }
 
 #[test]
 fn the_anonymized_factory_has_the_same_impact() {
     let answer = |flags: &[&str]| {
         let (_folder, file) = imported(&[&FACTORY, flags].concat());
-        let text = std::fs::read_to_string(&file).unwrap();
+        let text = read_file(&file);
         let (_, plan) = text.split_once("[vary.plan.switch-off]\n").unwrap();
         let step = plan.lines().next().unwrap().replacen(" = ", "=", 1);
-        let said = stdout(&expect_code(0, &["run", &file, "--set", &step]));
-        let verdict = said.lines().find(|line| line.contains("cut off from")).expect(&said);
-        (verdict.to_string(), said.contains("HISTORIAN"))
+        let output = expect_code(0, &["run", &file, "--set", &step]).stdout;
+        let verdict = output.lines().find(|line| line.contains("cut off from")).expect(&output);
+        (verdict.to_string(), output.contains("HISTORIAN"))
     };
     let (real, anonymous) = (answer(&[]), answer(&["--anonymous"]));
     assert_eq!((real.0, real.1, anonymous.1), (anonymous.0, true, false));

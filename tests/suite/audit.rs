@@ -26,8 +26,8 @@ fn each(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Returns the verdict, or the matching noise rule, for each query of host 10.
-fn verdicts(story: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture) -> String {
-    let audit = audit(&story(&mut SyntheticCapture::default()).pcap());
+fn verdicts(script: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture) -> String {
+    let audit = audit(&script(&mut SyntheticCapture::default()).pcap());
     let questions = each(&audit["clients"])
         .filter(|it| it["address"] == "10.0.0.10")
         .flat_map(|it| each(&it["questions"]));
@@ -65,47 +65,38 @@ fn a_name_is_evaluated_by_which_other_services_answer_it() {
         "subnet-only"
     );
     for (port, name, to) in [(5355, "Erp", 10), (5353, "erp.local", ALL)] {
-        let said = verdicts(|net| {
+        let found = verdicts(|net| {
             net.wins(10, "ERP#20", &[5]).dns_message((10, port), (ALL, port), name, None);
             net.dns_message((5, port), (to, port), name, Some(&[ip(5)]))
         });
-        assert_eq!(said, "subnet-only");
+        assert_eq!(found, "subnet-only");
     }
 }
 
 #[test]
 fn dns_counts_at_any_time_but_only_under_a_suffix_of_the_client() {
+    let long = "A-very-long-host-name.corp.example";
     assert_eq!(
         verdicts(|net| net.dns(10, ERP, &[5]).wait(600_000).wins(10, "ERP#20", &[5])),
         "in-dns"
     );
     assert_eq!(
-        verdicts(|net| net.dns(10, "A-very-long-host-name.corp.example", &[5]).wins(
-            10,
-            "A-VERY-LONG-HOS#20",
-            &[5]
-        )),
+        verdicts(|net| net.dns(10, long, &[5]).wins(10, "A-VERY-LONG-HOS#20", &[5])),
         "in-dns"
     );
     for (wait, verdict) in [(7_200, "in-dns"), (60_000, "only-wins")] {
-        let said = verdicts(|net| {
-            net.dns(10, "erp.plant.example", &[5]).wait(wait).dns(10, ERP, &[]).wins(
-                10,
-                "ERP#20",
-                &[5],
-            )
+        let found = verdicts(|net| {
+            net.dns(10, "erp.plant.example", &[5]).wait(wait).dns(10, ERP, &[]);
+            net.wins(10, "ERP#20", &[5])
         });
-        assert_eq!(said, verdict);
+        assert_eq!(found, verdict);
     }
     let far = [[203, 0, 113, 7].into()];
-    let said = verdicts(|net| {
-        net.dns_message((DNS, 53), (10, 999), "mail.example.org", Some(&far)).wins(
-            10,
-            "MAIL#20",
-            &[5],
-        )
+    let found = verdicts(|net| {
+        net.dns_message((DNS, 53), (10, 999), "mail.example.org", Some(&far));
+        net.wins(10, "MAIL#20", &[5])
     });
-    assert_eq!(said, "only-wins");
+    assert_eq!(found, "only-wins");
 }
 
 fn through_dns(net: &mut SyntheticCapture, client: u8, port: u16) -> &mut SyntheticCapture {
@@ -123,10 +114,10 @@ fn dependence_hides_behind_dns_servers_and_proxies() {
         verdicts(|net| net.dns(10, ERP, &[5]).wins(DNS, "ERP#00", &[5]).wins(10, "ERP#00", &[5])),
         "in-dns"
     );
-    let said = verdicts(|net| {
+    let found = verdicts(|net| {
         net.wins(9, "ERP#20", &[5]).query(DESK, ALL, "ERP#20").answer(9, DESK, "ERP#20", &[5])
     });
-    assert_eq!(said, "wins-through-proxy");
+    assert_eq!(found, "wins-through-proxy");
 }
 
 #[test]
@@ -148,12 +139,12 @@ fn each_rule_of_noise_is_named_and_spares_what_is_real() {
     ];
     for (name, unknown, known) in cases {
         for (found, verdict) in [(&[][..], unknown), (&[5], known)] {
-            let said = verdicts(|net| {
+            let actual = verdicts(|net| {
                 net.register(10, "DESK#00")
                     .claim(compose::registration, 10, WINS, "CLUB#00", true)
                     .wins(10, name, found)
             });
-            assert_eq!(said, verdict, "{name}");
+            assert_eq!(actual, verdict, "{name}");
         }
     }
 }
@@ -177,12 +168,8 @@ fn servers_are_not_taken_for_random_letters() {
 #[test]
 fn lookups_are_counted_but_not_retransmissions_or_challenges() {
     let mut net = SyntheticCapture::default();
-    net.register(10, "DESK#00").query((WINS, 137), 10, "DESK#00").answer(
-        10,
-        (WINS, 137),
-        "DESK#00",
-        &[10],
-    );
+    net.register(10, "DESK#00").query((WINS, 137), 10, "DESK#00");
+    net.answer(10, (WINS, 137), "DESK#00", &[10]);
     for _ in 0..2 {
         net.query(DESK, WINS, "ERP#20").again(0).again(1500).query(DESK, ALL, "ERP#20").again(750);
     }
@@ -219,11 +206,8 @@ pub(crate) fn office() -> SyntheticCapture {
         .register(10, "DESK#00")
         .register(10, "BO KRAFT#03");
     net.claim(compose::refresh, 10, WINS, "DESK#00", false).query(DESK, ALL, "WPAD#00");
-    net.dns(10, "press.corp.example", &[]).wins(10, "PRESS#20", &[6]).wins(
-        10,
-        "ANNA BERG#03",
-        &[7],
-    );
+    net.dns(10, "press.corp.example", &[]).wins(10, "PRESS#20", &[6]);
+    net.wins(10, "ANNA BERG#03", &[7]);
     net.wins(10, "CAD_2#20", &[8]).dns(11, "press.plant.example", &[6]).wins(11, "PRESS#20", &[6]);
     through_dns(&mut net, 12, 53).clone()
 }

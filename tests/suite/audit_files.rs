@@ -2,7 +2,9 @@
 //! recordings and the command line.
 
 use crate::audit::{audit, office, seen};
-use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::program::output_of;
+use crate::support::{assert_contains, bytes_from};
 use crate::synthetic::{SyntheticCapture, WINS, ip};
 use pcap_file::DataLink;
 use pcap_file::pcapng::PcapNgWriter;
@@ -17,15 +19,7 @@ fn command(code: i32, file: &[u8], options: &[&str]) -> String {
     let folder = Folder::new();
     let path = folder.path().join("capture").display().to_string();
     std::fs::write(&path, file).expect("written");
-    expect_exit(
-        code,
-        &Vec::from_iter(["audit", &path].iter().chain(options).map(ToString::to_string)),
-    )
-}
-
-#[track_caller]
-fn has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in\n{text}");
+    output_of(code, &[&["audit", &path], options].concat())
 }
 
 /// Encodes `net` as pcapng with microsecond time stamps and wrong checksums, cycling the frames
@@ -69,43 +63,49 @@ fn every_form_of_capture_gives_the_same_audit() {
 fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
     let file = office().wins(10, "=1+2#20", &[8]).pcap();
     for form in ["--all", "--json", "--csv"] {
-        let said = command(0, &file, &[form]);
+        let output = command(0, &file, &[form]);
         assert!(
-            said.contains("(person 1)<03>") && !said.contains("ANNA") && !said.contains("KRAFT"),
-            "{said}"
+            output.contains("(person 1)<03>")
+                && !output.contains("ANNA")
+                && !output.contains("KRAFT"),
+            "{output}"
         );
     }
     let table = command(0, &file, &["--csv", "--persons"]);
-    has(&table, "ANNA BERG");
-    has(&table, ",'=1+2<20>,");
-    has(
+    assert_contains(&table, &["ANNA BERG"]);
+    assert_contains(&table, &[",'=1+2<20>,"]);
+    assert_contains(
         &table,
-        "10.0.0.10,DESK,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.\
-         0.6,no such name,,,\n",
+        &[
+            "10.0.0.10,DESK,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,no such name,,,\n",
+        ],
     );
 }
 
 #[test]
 fn bad_files_are_reported() {
-    has(&command(2, b"", &[]), "the file is empty");
-    has(&command(2, b"\x1f\x8b\x08\0", &[]), "unpack it");
-    has(&command(2, b"GMBU and more", &[]), "neither pcap nor pcapng");
-    has(&expect_exit(2, &["audit", "nowhere.pcap"].map(String::from)), "cannot read nowhere.pcap");
-    has(
+    assert_contains(&command(2, b"", &[]), &["the file is empty"]);
+    assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["unpack it"]);
+    assert_contains(&command(2, b"GMBU and more", &[]), &["neither pcap nor pcapng"]);
+    assert_contains(&output_of(2, &["audit", "nowhere.pcap"]), &["cannot read nowhere.pcap"]);
+    assert_contains(
         &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
-        "Nothing can be said",
+        &["Nothing can be said"],
     );
     let mut net = office();
     for file in [net.pcap(), pcapng(&net)] {
-        has(&command(2, &file[..10], &[]), "header is cut off");
-        let said = command(0, &file[..file.len() - 9], &["--csv"]);
-        has(&said, &format!("cut off or damaged after {} packets", net.frames.len() - 1));
-        has(&said, "PRESS<20>,only-wins");
+        assert_contains(&command(2, &file[..10], &[]), &["header is cut off"]);
+        let output = command(0, &file[..file.len() - 9], &["--csv"]);
+        assert_contains(
+            &output,
+            &[&format!("cut off or damaged after {} packets", net.frames.len() - 1)],
+        );
+        assert_contains(&output, &["PRESS<20>,only-wins"]);
     }
     net.frames.iter_mut().for_each(|(_, frame)| frame.truncate(60));
-    has(
+    assert_contains(
         &command(1, &net.pcap(), &["--json"]),
-        &format!("{} packets not read: cut short", net.frames.len()),
+        &[&format!("{} packets not read: cut short", net.frames.len())],
     );
 }
 
@@ -129,7 +129,7 @@ fn no_damage_makes_it_panic() {
         let _ = digest.capture("blocks", &mut &file[..]);
     }
     let seen = digest.finish();
-    has(&seen.notes.concat(), "malformed");
+    assert_contains(&seen.notes.concat(), &["malformed"]);
     WinsAudit::new(&seen, false, CodePage::DEFAULT).text(true, 20, &mut |_| {});
 }
 
@@ -140,8 +140,8 @@ fn time_counts_once_and_without_jumps_and_a_shared_address_is_reported() {
     });
     let seen = seen(&[&one, &other]);
     assert_eq!(seen.span.secs(), 5);
-    has(&seen.notes.concat(), "1 jump of the clock");
-    has(&seen.notes.concat(), "10.0.0.10 (NORTH and SOUTH)");
+    assert_contains(&seen.notes.concat(), &["1 jump of the clock"]);
+    assert_contains(&seen.notes.concat(), &["10.0.0.10 (NORTH and SOUTH)"]);
 }
 
 #[test]
@@ -152,16 +152,10 @@ fn a_full_table_is_reported_and_the_audit_continues() {
         frame[31..33].copy_from_slice(&(server - 1).to_be_bytes());
     }
     let seen = seen(&[&net.wins(10, "ERP#20", &[5]).pcap()]);
-    assert_eq!(
-        (
-            seen.servers.len(),
-            seen.hosts[&ip(10)].wins_servers.len(),
-            seen.servers[&ip(WINS)].answers
-        ),
-        (1000, 12, 1)
-    );
-    has(&seen.notes.concat(), "WINS servers is full at 1,000");
-    has(&seen.notes.concat(), "of one host is full at 12");
+    assert_eq!((seen.servers.len(), seen.servers[&ip(WINS)].answers), (1000, 1));
+    assert_eq!(seen.hosts[&ip(10)].wins_servers.len(), 12);
+    assert_contains(&seen.notes.concat(), &["WINS servers is full at 1,000"]);
+    assert_contains(&seen.notes.concat(), &["of one host is full at 12"]);
 }
 
 /// Returns a capture in which host 3 pulls `records` records of owner 8 and then of owner 9, in
@@ -178,14 +172,9 @@ fn pull(records: u64) -> SyntheticCapture {
             }
         };
         let request = Message::records_request(1, OwnerRecord::new(ip(owner), 1, 0));
-        for (side, message) in
-            [request, Message::records_response(1, (1..=records).map(record).collect())]
-                .iter()
-                .enumerate()
-        {
-            let mut bytes = Vec::new();
-            message.encode(&mut bytes);
-            for part in bytes.chunks(500) {
+        let response = Message::records_response(1, (1..=records).map(record).collect());
+        for (side, message) in [request, response].iter().enumerate() {
+            for part in bytes_from(|out| message.encode(out)).chunks(500) {
                 net.frame(ends[side], ends[1 - side], Some(next[side]), part);
                 next[side] = next[side].wrapping_add(part.len() as u32);
             }
@@ -211,7 +200,7 @@ fn records_come_out_of_segments_in_any_order_and_a_lost_one_costs_its_message() 
             rest.records.len() == 40
                 && rest.records.values().all(|record| record.owner != Some(ip(8)))
         );
-        has(&rest.notes.concat(), "(TCP 42) are missing");
+        assert_contains(&rest.notes.concat(), &["(TCP 42) are missing"]);
     }
 }
 
@@ -223,10 +212,10 @@ fn a_recording_of_serve_is_audited_with_its_answers() {
     Client::new(address(232), &server).register("ERP", 0x20);
     assert!(Client::new(address(233), &server).query("ERP", 0x20).is_some());
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
-    expect_exit(0, &["pull", "--server", &at, "--port", &port].map(String::from));
+    output_of(0, &["pull", "--server", &at, "--port", &port]);
     assert_eq!(server.stop("TERM"), Some(0));
-    let said = expect_exit(0, &["audit".into(), recording]);
-    has(&said, &format!("only WINS answered (WINS {}", address(232)));
-    has(&said, &format!("pulls from {}", address(231)));
-    assert!(!said.contains("(0 records)") && !said.contains("TCP 42"), "{said}");
+    let output = output_of(0, &["audit", &recording]);
+    assert_contains(&output, &[&format!("only WINS answered (WINS {}", address(232))]);
+    assert_contains(&output, &[&format!("pulls from {}", address(231))]);
+    assert!(!output.contains("(0 records)") && !output.contains("TCP 42"), "{output}");
 }

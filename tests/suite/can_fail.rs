@@ -9,23 +9,21 @@
 //! fast scenarios, and the mechanisms that the command relies on.
 
 use crate::lab;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use crate::support::assert_contains;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::{CommandExt, winstorm};
+use crate::support::runs::{plan_of, run_plan, time_at, try_load};
+use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
-use winstorm_explore::{EntryDependents, RunOptions, run, threads, without_each_entry};
+use winstorm_explore::{EntryDependents, RunOptions, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{Plan, SMALL, load, parse_moment};
-use winstorm_test_support::FULL_SIZE;
+use winstorm_scenario::{Plan, SMALL};
 use winstorm_test_support::digests::events_of;
+use winstorm_test_support::sized;
 
 /// Limit for a scenario in the sample, on the events per run multiplied by the number of runs.
 const EVENTS_MAX: u64 = 20_000;
-
-fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
-    let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    Arc::new(lab::file_plan(path, &overrides))
-}
 
 #[test]
 fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
@@ -34,21 +32,17 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
             events_of(&path.display().to_string(), "end").expect("it is in tests/digests.txt");
         // Every scenario has at least one entry, so needs at least two runs. Skip long ones without
         // loading them.
-        let plan = (events * 2 <= EVENTS_MAX).then(|| loaded(path, &[]))?;
+        let plan = (events * 2 <= EVENTS_MAX).then(|| plan_of(path, &[]))?;
         let runs = 1 + plan.entries().len() as u64;
         (events * runs <= EVENTS_MAX).then(|| (path.display().to_string(), plan))
     };
     let sample: Vec<_> =
         winstorm_test_support::sample(lab::running_scenarios()).iter().filter_map(quick).collect();
-    assert!(
-        sample.len() > if FULL_SIZE { 50 } else { 4 },
-        "only {} scenarios are quick",
-        sample.len()
-    );
+    assert!(sample.len() > sized(50, 4), "only {} scenarios are quick", sample.len());
     let mut wrong = Vec::new();
     without_each_entry(&sample, threads(), |index, outcome| {
         let (name, plan) = &sample[index];
-        let outcome = outcome.expect("a plan without mistakes makes a world");
+        let outcome = outcome.expect("a valid plan runs");
         wrong.extend(outcome.unsound.iter().map(|e| format!("{name}: \"{}\" fails", e.name)));
         let entries = outcome.entries.iter().filter(|missed| missed.is_wrong(plan));
         wrong.extend(entries.map(|missed| format!("{name}: {}", plan.label_of(missed.entry))));
@@ -57,23 +51,26 @@ fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn few_entries_are_background() {
     let (mut entries, mut background) = (0, 0);
-    for path in lab::running_scenarios() {
-        let plan = loaded(&path, &[]);
+    for path in winstorm_test_support::sample(lab::running_scenarios()) {
+        let plan = plan_of(&path, &[]);
         entries += plan.entries().len();
         background += plan.entries().iter().filter(|e| plan.background_of(**e).is_some()).count();
     }
     println!("{background} of {entries} entries are background");
-    assert!(background * 20 <= entries, "{background} of {entries} entries are background");
+    // The share varies more within a sample.
+    assert!(
+        background * sized(20, 5) <= entries,
+        "{background} of {entries} entries are background"
+    );
 }
 
 /// Returns the expectations of a shipped scenario that fail with the given overrides.
 fn failing(path: &str, overrides: &[&str], until: Option<&str>) -> Vec<String> {
-    let plan = loaded(Path::new(path), overrides);
-    let until = until.map(|text| parse_moment(text).expect("a moment"));
-    let result = run(path, &plan, RunOptions { until, ..RunOptions::default() }).expect("a world");
+    let plan = plan_of(path, overrides);
+    let until = until.map(time_at);
+    let result = run_plan(&plan, RunOptions { until, ..RunOptions::default() });
     let failed = result.expectations.into_iter().filter(|e| e.verdict == Verdict::Fail);
     failed.map(|expectation| expectation.name).collect()
 }
@@ -100,25 +97,11 @@ fn a_storm_without_burst_handling_at_one_server_is_seen() {
 /// evaluated depends on the removed entry.
 const SCENARIO: &str = include_str!("data/can_fail_scenario.toml");
 
-fn load_scenario(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
-    let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    let plan =
-        load(
-            &winstorm::plugins(),
-            "story.toml",
-            text,
-            &overrides,
-            &|_| Err("no files here".into()),
-        );
-    plan.map(Arc::new).map_err(|errors| errors.to_string())
-}
-
 #[test]
 fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
-    let plan = load_scenario(SCENARIO, &[]).expect("a scenario");
+    let plan = try_load(SCENARIO, &[]).expect("a scenario");
     let verdicts = |without| {
-        let result = run("story", &plan, RunOptions { without, ..RunOptions::default() });
-        let result = result.expect("a world");
+        let result = run_plan(&plan, RunOptions { without, ..RunOptions::default() });
         (result.expectations.iter().map(|e| e.verdict).collect::<Vec<_>>(), result.host_digests)
     };
     let [work, power] = plan.entries()[..] else { panic!("two entries") };
@@ -134,40 +117,35 @@ fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
 
 #[test]
 fn a_scenario_names_a_small_size_that_is_as_sound_as_it_is() {
-    let (plain, small) =
-        (load_scenario(SCENARIO, &[]).unwrap(), load_scenario(SCENARIO, &[SMALL]).unwrap());
+    let (plain, small) = (try_load(SCENARIO, &[]).unwrap(), try_load(SCENARIO, &[SMALL]).unwrap());
     assert!(plain.has_small);
     assert_eq!((plain.hosts.len(), small.hosts.len()), (22, 4));
     assert_eq!(small.duration, SimDuration::from_secs(2400));
     let wrong = SCENARIO.replace("duration = \"40min\"", "duration = \"10min\"");
-    assert!(load_scenario(&wrong, &[]).is_err(), "the fault would come after its end");
+    assert!(try_load(&wrong, &[]).is_err(), "the fault would come after its end");
     let wrong = SCENARIO.replace("count' = 2", "count' = 21");
-    assert!(load_scenario(&wrong, &[]).unwrap_err().contains("stands for 20 hosts only"));
+    assert!(try_load(&wrong, &[]).unwrap_err().contains("stands for 20 hosts only"));
     let none = SCENARIO.replace("[small]", "[vary.size.small]");
-    assert!(load_scenario(&none, &[SMALL]).unwrap_err().contains("names no small size"));
+    assert!(try_load(&none, &[SMALL]).unwrap_err().contains("names no small size"));
 }
 
 #[test]
 fn a_whole_entry_can_be_added_under_a_new_label() {
-    let added =
-        load_scenario(SCENARIO, &["fault.more={at=\"30min\", power_cut=\"wins\"}"]).unwrap();
+    let added = try_load(SCENARIO, &["fault.more={at=\"30min\", power_cut=\"wins\"}"]).unwrap();
     assert_eq!(
         added.faults.iter().map(|f| f.label.as_str()).collect::<Vec<_>>(),
         ["power", "more"]
     );
-    let first = load_scenario(SCENARIO, &["step.ask={at=\"30min\", shut_down=\"files\"}"]).unwrap();
+    let first = try_load(SCENARIO, &["step.ask={at=\"30min\", shut_down=\"files\"}"]).unwrap();
     assert_eq!(first.steps[0].label, "ask");
-    assert!(
-        load_scenario(SCENARIO, &["fault.more.at=30min"]).is_err(),
-        "there is nothing to change"
-    );
+    assert!(try_load(SCENARIO, &["fault.more.at=30min"]).is_err(), "there is nothing to change");
 }
 
 /// Returns, for each entry of a scenario, what fails without it.
 fn missed(plan: &Arc<Plan>) -> Vec<EntryDependents> {
     let mut entries = Vec::new();
     without_each_entry(&[("story".to_string(), plan.clone())], 1, |_, outcome| {
-        let outcome = outcome.expect("a world");
+        let outcome = outcome.expect("a valid plan runs");
         assert!(outcome.unsound.is_empty());
         entries = outcome.entries;
     });
@@ -176,12 +154,12 @@ fn missed(plan: &Arc<Plan>) -> Vec<EntryDependents> {
 
 #[test]
 fn an_entry_is_missed_by_what_fails_without_it_and_a_false_reason_is_wrong() {
-    let plan = load_scenario(SCENARIO, &[]).expect("a scenario");
+    let plan = try_load(SCENARIO, &[]).expect("a scenario");
     let [work, power] = &missed(&plan)[..] else { panic!("two entries") };
     assert_eq!((&work.dependents[..], &power.dependents[..]), (&[0][..], &[0][..]));
     assert!(!work.is_wrong(&plan) && !power.is_wrong(&plan));
     let excused = SCENARIO.replace("label = \"power\"", "label = \"power\"\nbackground = \"none\"");
-    let excused = load_scenario(&excused, &[]).expect("a scenario");
+    let excused = try_load(&excused, &[]).expect("a scenario");
     assert!(missed(&excused)[1].is_wrong(&excused), "something depends on it");
 }
 
@@ -202,41 +180,38 @@ from = "1min 1s"
 
 #[test]
 fn an_expectation_that_repeats_a_step_does_not_miss_it() {
-    let echo = load_scenario(ECHO, &[]).expect("a scenario");
+    let echo = try_load(ECHO, &[]).expect("a scenario");
     assert!(missed(&echo)[0].dependents.is_empty());
     let pause = "[[fault]]\nat = \"2min\"\nlasts = \"1min\"\npause = \"desk\"\n[[expect]]";
-    let kept = load_scenario(&ECHO.replace("[[expect]]", pause), &[]).expect("a scenario");
-    assert_eq!(missed(&kept)[1].dependents, [0], "that it is there after something else is news");
+    let kept = try_load(&ECHO.replace("[[expect]]", pause), &[]).expect("a scenario");
+    assert_eq!(missed(&kept)[1].dependents, [0], "the value must survive the pause");
 }
 
 #[test]
 fn the_program_reports_entries_that_no_expectation_depends_on() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let file = folder.path().join("story.toml");
+    let folder = temp_dir();
+    let file = folder.path().join("case.toml");
     let check = |text: &str| {
         std::fs::write(&file, text).expect("a new file");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        let output = command.args(["check", "--each-entry"]).arg(&file).output();
-        let output = output.expect("the program starts");
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        (output.status.code(), said.split_once('\n').expect("lines").1.to_string())
+        let output = winstorm(&["check", "--each-entry", arg(&file)]).finish();
+        (output.code, output.stdout.split_once('\n').expect("lines").1.to_string())
     };
-    let (code, said) = check(SCENARIO);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = check(SCENARIO);
+    assert_eq!(code, Some(0), "{printed}");
     assert_eq!(
-        said,
-        "  ok     work: fails without it: nobody is told of a machine without power\n  ok     \
-         power: fails without it: nobody is told of a machine without power\n  note   holds \
-         whichever is taken out: it is found again\n"
+        printed,
+        "  ok     work: fails without it: nobody is told of a machine without power\n  \
+         ok     power: fails without it: nobody is told of a machine without power\n  \
+         note   holds whichever is taken out: it is found again\n"
     );
     let unsound = "[[expect]]\nnever = \"nobody is\"\nlookup_success = { at_least = \"1%\" }\n";
-    let (code, said) = check(&format!("{SCENARIO}{unsound}"));
-    assert_eq!(code, Some(1), "{said}");
-    assert_eq!(said.matches("nobody is:").count(), 1, "one thing is said of it: {said}");
-    assert!(!said.contains("; nobody is"), "{said}");
+    let (code, printed) = check(&format!("{SCENARIO}{unsound}"));
+    assert_eq!(code, Some(1), "{printed}");
+    assert_eq!(printed.matches("nobody is:").count(), 1, "one thing is said of it: {printed}");
+    assert!(!printed.contains("; nobody is"), "{printed}");
     let idle =
         "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"desk-2\"\n[[expect]]\nnever";
-    let (code, said) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("  WRONG  a pause: nothing fails without it\n"), "{said}");
+    let (code, printed) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
+    assert_eq!(code, Some(1), "{printed}");
+    assert_contains(&printed, &["  WRONG  a pause: nothing fails without it\n"]);
 }

@@ -1,11 +1,11 @@
 //! Checks captures with an independent dissector: tshark must decode every name service and
 //! replication message, find nothing malformed and accept every checksum.
 
-use crate::wire_golden::samples;
+use crate::support::files::temp_dir;
+use crate::wire_golden::{encoded_message, samples};
 use std::io::BufWriter;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wire::replication;
 use winstorm_netbios::wire::replication::{Message, ReplicaAddresses, ReplicaRecord};
@@ -32,7 +32,7 @@ struct Capture {
 
 impl Capture {
     fn new() -> Capture {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temp_dir();
         let path = folder.path().join("packets.pcapng");
         let file = std::fs::File::create(&path).expect("a new file");
         let mut writer = CaptureWriter::new(BufWriter::new(file), EPOCH_UNIX_S).expect("a capture");
@@ -40,41 +40,24 @@ impl Capture {
         Capture { _folder: folder, path, writer, lan, time: SimTime::ZERO, packets: 0 }
     }
 
-    fn packet(&mut self, packet: &CapturedPacket<'_>) {
+    fn packet(&mut self, header: PacketHeader, payload: &[u8]) {
         self.time += SimDuration::from_millis(1);
         self.packets += 1;
-        let packet = CapturedPacket { ip_id: self.packets, ..*packet };
+        let broadcast = *header.destination.ip() == SUBNET_BROADCAST;
+        let packet = CapturedPacket { header, broadcast, ip_id: self.packets, payload };
         self.writer.frame(self.lan, self.time, &packet).expect("a written packet");
     }
 
     fn datagram(&mut self, from: Ipv4Addr, to: Ipv4Addr, payload: &[u8]) {
-        self.packet(&CapturedPacket {
-            header: PacketHeader {
-                source: SocketAddrV4::new(from, name_service::PORT),
-                destination: SocketAddrV4::new(to, name_service::PORT),
-                ttl: 128,
-                transport: Transport::Udp,
-            },
-            broadcast: to == SUBNET_BROADCAST,
-            ip_id: 0,
-            payload,
-        });
+        let [source, destination] = [from, to].map(|ip| SocketAddrV4::new(ip, name_service::PORT));
+        let header = PacketHeader { source, destination, ttl: 128, transport: Transport::Udp };
+        self.packet(header, payload);
     }
 
     /// Closes the file and returns the `fields` that tshark reports for each packet.
     fn dissect(self, fields: &[&str]) -> Vec<Vec<String>> {
         self.writer.finish().expect("a finished capture");
-        let mut command = Command::new("tshark");
-        command.arg("-r").arg(&self.path).args(["-n", "-T", "fields", "-E", "separator=|"]);
-        for check in ["ip.check_checksum", "udp.check_checksum", "tcp.check_checksum"] {
-            command.args(["-o", &format!("{check}:TRUE")]);
-        }
-        for field in fields {
-            command.args(["-e", field]);
-        }
-        let output = command.stderr(Stdio::inherit()).output().expect("tshark runs");
-        assert!(output.status.success(), "tshark failed: {}", output.status);
-        let text = String::from_utf8(output.stdout).expect("tshark prints text");
+        let text = crate::scenario_captures::tshark(&self.path, &[], fields);
         text.lines().map(|line| line.split('|').map(str::to_string).collect()).collect()
     }
 }
@@ -114,31 +97,13 @@ impl Connection {
         let ends = [self.client, self.server];
         let has_ack = flags & TcpSegment::ACK != 0;
         let acknowledgement = if has_ack { self.next[to] } else { 0 };
-        capture.packet(&CapturedPacket {
-            header: PacketHeader {
-                source: ends[from],
-                destination: ends[to],
-                ttl: 128,
-                transport: Transport::Tcp(TcpSegment {
-                    sequence: self.next[from],
-                    acknowledgement,
-                    flags,
-                    window: 65_535,
-                }),
-            },
-            broadcast: false,
-            ip_id: 0,
-            payload,
-        });
+        let segment =
+            TcpSegment { sequence: self.next[from], acknowledgement, flags, window: 65_535 };
+        let (source, destination, transport) = (ends[from], ends[to], Transport::Tcp(segment));
+        capture.packet(PacketHeader { source, destination, ttl: 128, transport }, payload);
         let counted = flags & (TcpSegment::SYN | TcpSegment::FIN) != 0;
         self.next[from] = self.next[from].wrapping_add(payload.len() as u32 + u32::from(counted));
     }
-}
-
-fn encoded(message: &Message) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    message.encode(&mut bytes);
-    bytes
 }
 
 /// The fields that are checked in every packet. They are requested before any others.
@@ -222,7 +187,7 @@ fn tshark_decodes_every_replication_message() {
     let mut capture = Capture::new();
     let mut connection = Connection::open(&mut capture);
     for (i, (_, message)) in samples.iter().enumerate() {
-        connection.data(&mut capture, i % 2 == 0, &encoded(message));
+        connection.data(&mut capture, i % 2 == 0, &encoded_message(message));
     }
     connection.close(&mut capture);
     let fields = with_checks(&[
@@ -241,7 +206,7 @@ fn tshark_decodes_every_replication_message() {
         assert_sound("handshake", line, "eth:ethertype:ip:tcp");
     }
     for ((file, message), line) in samples.iter().zip(lines[3..].iter().step_by(2)) {
-        let bytes = encoded(message);
+        let bytes = encoded_message(message);
         let rest = assert_sound(file, line, "eth:ethertype:ip:tcp:winsrepl");
         assert_eq!(rest[0], (bytes.len() - 4).to_string(), "{file}");
         let message_type = u32::from_be_bytes([bytes[12], bytes[13], bytes[14], bytes[15]]);
@@ -278,7 +243,7 @@ fn tshark_puts_a_thousand_records_together_again() {
         .collect();
     let mut capture = Capture::new();
     let mut connection = Connection::open(&mut capture);
-    let response = encoded(&Message::records_response(1, records));
+    let response = encoded_message(&Message::records_response(1, records));
     connection.data(&mut capture, false, &response);
     let lines = capture.dissect(&with_checks(&["winsrepl.size", "winsrepl.num_names"]));
     assert_eq!(lines.len(), 3 + response.len().div_ceil(SEGMENT_LEN_MAX) + 1);

@@ -1,6 +1,7 @@
 //! Checks that one root error produces one message, regardless of what refers to or depends on the
 //! faulty item.
 
+use crate::support::assert_contains;
 use winstorm_scenario::load;
 
 /// A scenario in which every item is referenced from everywhere possible.
@@ -9,11 +10,17 @@ const EVERYTHING: &str = include_str!("data/cascading_errors_everything.toml");
 fn read_file(name: &str) -> Result<String, String> {
     match name {
         "office.lmhosts" => Ok("10.1.0.200 PRINTER\r\n".to_string()),
-        "stock.reg" => Ok("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Inventory]\r\n\"Stock\"\
-                           =dword:7\r\n"
+        "stock.reg" => Ok("REGEDIT4\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\Inventory]\r\n\
+                           \"Stock\"=dword:7\r\n"
             .to_string()),
         _ => Err("No such file or directory (os error 2)".to_string()),
     }
+}
+
+/// Returns the rendered diagnostics for a scenario, which are empty if it is valid.
+fn diagnostics(text: &str) -> String {
+    let loaded = load(&winstorm::plugins(), "case.toml", text, &[], &read_file);
+    loaded.err().map(|errors| errors.to_string()).unwrap_or_default()
 }
 
 /// The test cases: the original text, its replacement, and the start of the only expected message.
@@ -110,8 +117,8 @@ const CASES: &[(&str, &str, &str)] = &[
     ("desk-{1..4}", "desk-{1..x}", "bad template `desk-{1..x}`"),
     ("desk-{1..4}", "desk-{1..4", "bad template `desk-{1..4`"),
     (
-        "[host.\"desk-{1..4}\"]\non = \"branch\"\nnbt = { servers = [\"wins-a\", \"wins-b\"], \
-         domain = \"corp\" }",
+        "[host.\"desk-{1..4}\"]\non = \"branch\"\n\
+         nbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
         "[host]\n\"desk-{1..4}\" = \"branch\"",
         "`desk-{1..4}` is a text, not a table (a host)",
     ),
@@ -284,15 +291,12 @@ const CASES: &[(&str, &str, &str)] = &[
 
 #[test]
 fn one_root_error_produces_one_message() {
-    assert!(load(&winstorm::plugins(), "case.toml", EVERYTHING, &[], &read_file).is_ok());
+    assert_eq!(diagnostics(EVERYTHING), "");
     let mut wrong = String::new();
     for (from, to, message) in CASES {
         assert!(EVERYTHING.contains(from), "`{from}` is nowhere");
         let text = EVERYTHING.replacen(from, to, 1);
-        let found = match load(&winstorm::plugins(), "case.toml", &text, &[], &read_file) {
-            Ok(_) => "no mistake".to_string(),
-            Err(errors) => errors.to_string(),
-        };
+        let found = diagnostics(&text);
         let is_it = found.starts_with(&format!("error: {message}"));
         if !is_it || !found.ends_with("\n1 mistake in 1 file") {
             wrong += &format!("## {from:?} as {to:?}\n{found}\n");
@@ -304,33 +308,20 @@ fn one_root_error_produces_one_message() {
 #[test]
 fn unrelated_errors_are_all_reported() {
     let text = EVERYTHING
-        .replacen(
-            "addresses = { office = \"10.1.0.1\" }",
-            "adresses = { office = \"10.1.0.1\" }",
-            1,
-        )
+        .replacen("addresses = { office", "adresses = { office", 1)
         .replacen("renewal_interval = \"40min\"", "renewal_interval = \"40\"", 1)
         .replacen("hosts = \"desk-4\"", "hosts = \"dsk-4\"", 1)
         .replacen("power_cut = \"owner-of files\"", "power_cut = \"owner-of fles\"", 1)
         .replacen("from = \"sync\"", "from = \"snc\"", 1);
-    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
-        .expect_err("five mistakes")
-        .to_string();
-    for message in ["`adresses`", "`40`", "`dsk-4`", "`fles`", "`snc`"] {
-        assert!(found.contains(message), "{message} is not told:\n{found}");
-    }
+    let found = diagnostics(&text);
+    assert_contains(&found, &["`adresses`", "`40`", "`dsk-4`", "`fles`", "`snc`"]);
     assert!(found.ends_with("5 mistakes in 1 file"), "{found}");
 }
 
 #[test]
 fn an_undefined_name_is_reported_once_with_all_its_locations() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
-    let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
-        .expect_err("a mistake")
-        .to_string();
-    assert!(
-        found.contains("did you mean `wins-b`?") && found.contains("the same in line "),
-        "{found}"
-    );
+    let found = diagnostics(&text);
+    assert_contains(&found, &["did you mean `wins-b`?", "the same in line "]);
     assert!(found.ends_with("1 mistake in 1 file"), "{found}");
 }

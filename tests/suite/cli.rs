@@ -1,102 +1,45 @@
 //! Tests the command line as a user or script sees it: exit codes, output, and which files are and
 //! are not written.
 
+use crate::support::assert_contains;
+use crate::support::files::{
+    arg, assert_same_files, contents, files_in, read_file, relative, temp_dir, temp_file,
+};
+use crate::support::program::{
+    CommandExt, Finished, PROGRAM, expect_code, send_signal, wait_for, winstorm,
+};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-use winstorm_test_support::{FULL_SIZE, sample};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use winstorm_test_support::{FULL_SIZE, sample, sized};
 
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
-/// Returns a command that runs the program in the repository root.
-pub(crate) fn winstorm(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
-    command
-}
-
-fn run(arguments: &[&str]) -> Output {
-    winstorm(arguments).output().expect("the program starts")
-}
-
-/// Runs the program and asserts its exit code.
-pub(crate) fn expect_code(code: i32, arguments: &[&str]) -> Output {
-    let output = run(arguments);
-    let said = stderr(&output);
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{}{said}", stdout(&output));
-    assert!(!said.contains("panicked"), "{arguments:?}\n{said}");
-    output
-}
-
-pub(crate) fn stdout(output: &Output) -> String {
-    String::from_utf8(output.stdout.clone()).expect("text")
-}
-
-pub(crate) fn stderr(output: &Output) -> String {
-    String::from_utf8(output.stderr.clone()).expect("text")
-}
-
 /// Runs the program with `--format json` and parses its output.
 fn json(arguments: &[&str]) -> Value {
-    let all: Vec<&str> = arguments.iter().chain(&["--format", "json"]).copied().collect();
-    let output = run(&all);
-    serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|e| panic!("{all:?}: {e}\n{}{}", stdout(&output), stderr(&output)))
+    winstorm(arguments).args(["--format", "json"]).finish().json()
 }
 
 fn digest(arguments: &[&str]) -> String {
     json(arguments)["digest"].as_str().expect("a digest").to_string()
 }
 
-fn keys(value: &Value) -> Vec<&str> {
+/// Returns the keys of a JSON object, sorted.
+fn keys(value: &Value) -> BTreeSet<&str> {
     value.as_object().expect("an object").keys().map(String::as_str).collect()
-}
-
-fn temporary() -> tempfile::TempDir {
-    tempfile::tempdir().expect("a temporary folder")
-}
-
-pub(crate) fn text(path: &Path) -> &str {
-    path.to_str().expect("a path in UTF-8")
-}
-
-/// Returns the relative paths of all files under `folder`.
-fn files_below(folder: &Path) -> BTreeSet<String> {
-    fn walk(root: &Path, folder: &Path, found: &mut BTreeSet<String>) {
-        for entry in fs::read_dir(folder).expect("a folder") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                walk(root, &path, found);
-            } else {
-                let name = path.strip_prefix(root).expect("below it");
-                found.insert(name.display().to_string().replace('\\', "/"));
-            }
-        }
-    }
-    let mut found = BTreeSet::new();
-    walk(folder, folder, &mut found);
-    found
 }
 
 /// Writes a modified copy of the smallest scenario to a temporary directory.
 fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
-    let original = Path::new(env!("CARGO_MANIFEST_DIR")).join(TWO_HOSTS);
-    let folder = temporary();
-    let path = folder.path().join("changed.toml");
-    let changed = change(fs::read_to_string(original).expect("the scenario"));
-    fs::write(&path, changed).expect("a new file");
-    (folder, path)
+    temp_file("changed.toml", &change(read_file(TWO_HOSTS)))
 }
-
-/// A scenario that must be rejected.
-const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
 /// Returns the shipped scenarios that can run; a sample of the smaller ones in a debug build.
 fn shipped() -> Vec<String> {
-    let all = files_below(Path::new("scenarios")).into_iter().map(|it| format!("scenarios/{it}"));
-    let all = all.filter(|name| name.ends_with(".toml") && name != REFUSED);
+    let all = files_in(&["scenarios"], &[".toml"]).into_iter().map(|path| relative(&path, ""));
+    let all = all.filter(|name| name != crate::lab::REFUSED);
     sample(all.filter(|name| FULL_SIZE || name != crate::lab::MILLION))
 }
 
@@ -105,16 +48,16 @@ fn shipped() -> Vec<String> {
 #[test]
 fn success_is_0_and_a_failed_expectation_is_1() {
     let output = expect_code(0, &["run", TWO_HOSTS]);
-    let said = stdout(&output);
-    assert!(said.contains("PASS") || said.contains("pass"), "{said}");
+    let printed = &output.stdout;
+    assert!(printed.contains("PASS") || printed.contains("pass"), "{printed}");
     let (_folder, path) = scenario(|text| {
-        text + "\n[[expect]]\nalways = \"nothing is asked\"\nmeasure = { name = \"lookup.count\", \
-                at_most = 0 }\n"
+        text + "\n[[expect]]\nalways = \"nothing is asked\"\n\
+                measure = { name = \"lookup.count\", at_most = 0 }\n"
     });
-    let output = expect_code(1, &["run", text(&path)]);
-    let said = stdout(&output);
-    assert!(said.contains("nothing is asked"), "{said}");
-    assert_eq!(json(&["run", text(&path)])["verdict"], "fail");
+    let output = expect_code(1, &["run", arg(&path)]);
+    let printed = &output.stdout;
+    assert_contains(&printed, &["nothing is asked"]);
+    assert_eq!(json(&["run", arg(&path)])["verdict"], "fail");
 }
 
 #[test]
@@ -124,23 +67,23 @@ fn inconclusive_is_5_unless_something_failed() {
     let failing =
         "\n[[expect]]\nalways = \"nothing\"\nmeasure = { name = \"net.packets\", at_most = 0 }\n";
     let (folder, path) = scenario(|text| text + open);
-    let output = expect_code(5, &["run", text(&path)]);
-    assert!(stdout(&output).starts_with("NOT JUDGED"), "{}", stdout(&output));
-    assert_eq!(json(&["run", text(&path)])["verdict"], "not-judged");
+    let output = expect_code(5, &["run", arg(&path)]);
+    assert!(output.stdout.starts_with("NOT JUDGED"), "{}", output.stdout);
+    assert_eq!(json(&["run", arg(&path)])["verdict"], "not-judged");
     // A sweep in which no run evaluated the expectation also exits with 5, and so does charting
     // that sweep later.
     let (swept, drawn) = (folder.path().join("swept"), folder.path().join("drawn"));
-    let sweep = ["sweep", text(&path), "--seeds", "1..2", "--out", text(&swept)];
+    let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
     let named =
         "  not judged  it\n              no look-up that could succeed ended in that time\n";
-    let said = stdout(&expect_code(5, &sweep));
-    assert!(said.starts_with("NOT JUDGED") && said.contains(named), "{said}");
-    let chart = ["chart", text(&swept), "--out", text(&drawn)];
-    let said = stdout(&expect_code(5, &chart));
-    assert!(said.starts_with("NOT JUDGED") && said.contains(named), "{said}");
+    let printed = expect_code(5, &sweep).stdout;
+    assert!(printed.starts_with("NOT JUDGED") && printed.contains(named), "{printed}");
+    let chart = ["chart", arg(&swept), "--out", arg(&drawn)];
+    let printed = expect_code(5, &chart).stdout;
+    assert!(printed.starts_with("NOT JUDGED") && printed.contains(named), "{printed}");
     let (_folder, path) = scenario(|text| text + open + failing);
-    expect_code(1, &["run", text(&path)]);
-    let sweep = ["sweep", text(&path), "--seeds", "1..2", "--out", text(&swept)];
+    expect_code(1, &["run", arg(&path)]);
+    let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
     expect_code(1, &sweep);
     expect_code(1, &chart);
 }
@@ -149,19 +92,19 @@ fn inconclusive_is_5_unless_something_failed() {
 fn a_partial_sweep_is_not_charted_as_complete() {
     let (folder, path) = scenario(|text| text);
     let [part, drawn] = ["part", "drawn"].map(|name| folder.path().join(name));
-    let sweep = ["sweep", text(&path), "--seeds", "1..2", "--shard", "1/2", "--out", text(&part)];
+    let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--shard", "1/2", "--out", arg(&part)];
     expect_code(0, &sweep);
-    let output = expect_code(5, &["chart", text(&part), "--out", text(&drawn)]);
-    let said = stdout(&output);
-    assert!(said.contains("not complete: 1 of 2 runs is missing"), "{said}");
-    assert!(said.contains("--seeds 1..2 --shard 2/2"), "{said}");
+    let output = expect_code(5, &["chart", arg(&part), "--out", arg(&drawn)]);
+    let printed = &output.stdout;
+    assert_contains(&printed, &["not complete: 1 of 2 runs is missing"]);
+    assert_contains(&printed, &["--seeds 1..2 --shard 2/2"]);
     // A partial sweep also counts as incomplete when charted with other results.
     let run = folder.path().join("run");
-    expect_code(0, &["run", text(&path), "--out", text(&run)]);
-    let output = expect_code(5, &["chart", text(&part), text(&run), "--out", text(&drawn)]);
-    let said = stdout(&output);
-    assert!(said.contains("not complete: 1 of 3 runs is missing"), "{said}");
-    assert!(said.contains("--seeds 1..2 --out"), "{said}");
+    expect_code(0, &["run", arg(&path), "--out", arg(&run)]);
+    let output = expect_code(5, &["chart", arg(&part), arg(&run), "--out", arg(&drawn)]);
+    let printed = &output.stdout;
+    assert_contains(&printed, &["not complete: 1 of 3 runs is missing"]);
+    assert_contains(&printed, &["--seeds 1..2 --out"]);
 }
 
 #[test]
@@ -170,27 +113,26 @@ fn a_scenario_that_expects_nothing_is_0() {
         let end = text.find("[[expect]]").expect("an expectation");
         text[..end].to_string()
     });
-    assert!(stdout(&expect_code(0, &["run", text(&path)])).contains("none in this scenario"));
+    assert!(expect_code(0, &["run", arg(&path)]).stdout.contains("none in this scenario"));
     let out = folder.path().join("out");
-    expect_code(0, &["sweep", text(&path), "--seeds", "1..2", "--out", text(&out)]);
+    expect_code(0, &["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&out)]);
 }
 
 #[test]
 fn every_metric_is_explained_and_an_unknown_one_is_2() {
-    let all = stdout(&expect_code(0, &["measures"]));
-    for part in ["lookup.time  seconds, each time", "less is better", "fault.LABEL.detect_time"] {
-        assert!(all.contains(part), "{part}: {all}");
-    }
-    let one = stdout(&expect_code(0, &["measures", "fault.power-cut.recover_time"]));
+    let all = expect_code(0, &["measures"]).stdout;
+    assert_contains(
+        &all,
+        &["lookup.time  seconds, each time", "less is better", "fault.LABEL.detect_time"],
+    );
+    let one = expect_code(0, &["measures", "fault.power-cut.recover_time"]).stdout;
     assert!(one.starts_with("fault.LABEL.recover_time") && one.lines().count() < 5, "{one}");
-    let listed: serde_json::Value =
-        serde_json::from_str(&stdout(&expect_code(0, &["measures", "lookup", "--format", "json"])))
-            .expect("JSON");
+    let listed = expect_code(0, &["measures", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));
     assert_eq!(success["better"], "more");
-    let said = stderr(&expect_code(2, &["measures", "lookup.tiem"]));
-    assert!(said.contains("did you mean `lookup.time`?"), "{said}");
+    let output = expect_code(2, &["measures", "lookup.tiem"]).stderr;
+    assert_contains(&output, &["did you mean `lookup.time`?"]);
 }
 
 #[test]
@@ -219,7 +161,7 @@ fn usage_errors_are_2() {
         &["check", TWO_HOSTS, "Cargo.toml"],
     ] {
         let output = expect_code(2, arguments);
-        assert!(!output.stderr.is_empty(), "{arguments:?}: not a word");
+        assert!(!output.stderr.is_empty(), "{arguments:?}: no error message");
     }
 }
 
@@ -229,10 +171,8 @@ fn help_and_version_are_not_errors() {
         let output = expect_code(0, arguments);
         assert!(!output.stdout.is_empty(), "{arguments:?}");
     }
-    let help = stdout(&expect_code(0, &["--help"]));
-    for word in ["run", "check", "explain", "schema", "Exit codes"] {
-        assert!(help.contains(word), "{help}");
-    }
+    let help = expect_code(0, &["--help"]).stdout;
+    assert_contains(&help, &["run", "check", "explain", "schema", "Exit codes"]);
 }
 
 #[test]
@@ -243,77 +183,72 @@ fn all_errors_in_a_file_are_reported_at_once_and_nothing_is_written() {
             .replace("duration = \"10min\"", "duration = \"10min\"\ncolour = \"blue\"")
     });
     let out = folder.path().join("out");
-    let output = expect_code(2, &["run", text(&path), "--out", text(&out), "--trace", "--pcap"]);
-    let said = stderr(&output);
-    for word in ["1 minit", "offize", "did you mean `office`", "colour", "3 mistakes"] {
-        assert!(said.contains(word), "`{word}` is missing:\n{said}");
-    }
+    let output = expect_code(2, &["run", arg(&path), "--out", arg(&out), "--trace", "--pcap"]);
+    let printed = &output.stderr;
+    assert_contains(
+        &printed,
+        &["1 minit", "offize", "did you mean `office`", "colour", "3 mistakes"],
+    );
     for line in ["changed.toml:6:", "changed.toml:10:", "changed.toml:11:"] {
-        let lines: Vec<&str> = said.lines().filter(|l| l.contains("changed.toml:")).collect();
-        assert!(said.contains(line), "`{line}` is missing in {lines:?}");
+        let lines: Vec<&str> = printed.lines().filter(|l| l.contains("changed.toml:")).collect();
+        assert!(printed.contains(line), "`{line}` is missing in {lines:?}");
     }
-    assert!(!out.exists(), "no folder is made for a run that never was");
+    assert!(!out.exists(), "a rejected run creates no directory");
     assert!(output.stdout.is_empty());
-    let checked = stderr(&expect_code(2, &["check", text(&path)]));
-    assert!(checked.contains("3 mistakes in 1 file"), "{checked}");
+    let checked = expect_code(2, &["check", arg(&path)]).stderr;
+    assert_contains(&checked, &["3 mistakes in 1 file"]);
 }
 
 #[test]
-fn every_shipped_scenario_checks_out() {
+fn check_accepts_every_shipped_scenario() {
     let files = shipped();
     let arguments: Vec<&str> =
         ["check"].into_iter().chain(files.iter().map(String::as_str)).collect();
-    let said = stdout(&expect_code(0, &arguments));
+    let output = expect_code(0, &arguments).stdout;
     for file in &files {
-        assert!(said.lines().any(|line| line.starts_with("ok") && line.contains(file)), "{said}");
+        assert!(
+            output.lines().any(|line| line.starts_with("ok") && line.contains(file)),
+            "{output}"
+        );
     }
 }
 
 // Output failures.
 
 #[test]
-fn an_output_folder_that_cannot_be_is_an_error_and_nothing_is_left() {
-    let folder = temporary();
+fn an_invalid_output_folder_is_an_error_and_nothing_is_written() {
+    let folder = temp_dir();
     let taken = folder.path().join("taken");
     fs::write(&taken, "mine").expect("a file");
     let below = taken.join("below");
     // An existing file at the path is a usage error; a refusal by the OS is a system error.
-    for (code, out) in
-        [(2, text(&taken)), (2, text(&below)), (2, "/dev/null/out"), (4, "/proc/out")]
+    for (code, out) in [(2, arg(&taken)), (2, arg(&below)), (2, "/dev/null/out"), (4, "/proc/out")]
     {
         let output = expect_code(code, &["run", TWO_HOSTS, "--out", out, "--trace", "--pcap"]);
-        assert!(stderr(&output).starts_with("error: "), "{}", stderr(&output));
+        assert!(output.stderr.starts_with("error: "), "{}", output.stderr);
     }
-    assert_eq!(fs::read_to_string(&taken).expect("still there"), "mine");
-    assert_eq!(files_below(folder.path()), BTreeSet::from(["taken".to_string()]));
+    assert_eq!(read_file(&taken), "mine");
+    assert_eq!(files_in(&[folder.path()], &[""]), [taken]);
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn a_full_disk_is_4_and_leaves_no_damaged_file() {
-    let folder = temporary();
+    let folder = temp_dir();
     let out = folder.path().join("out");
-    expect_code(0, &["run", TWO_HOSTS, "--out", text(&out), "--trace", "--pcap"]);
-    let before: Vec<_> = contents(&out);
+    expect_code(0, &["run", TWO_HOSTS, "--out", arg(&out), "--trace", "--pcap"]);
+    let before = contents(&out);
     // Limit files to 8 KB, so that writing fails midway, as on a full disk.
-    let program = env!("CARGO_BIN_EXE_winstorm");
+
     for more in ["", "--trace", "--pcap", "--trace --pcap"] {
         let script = format!(
-            "trap '' XFSZ; ulimit -f 8; exec '{program}' run {TWO_HOSTS} --seed 2 --out '{}' \
+            "trap '' XFSZ; ulimit -f 8; exec '{PROGRAM}' run {TWO_HOSTS} --seed 2 --out '{}' \
              {more}",
-            text(&out)
+            arg(&out)
         );
-        let mut shell = Command::new("sh");
-        shell.current_dir(env!("CARGO_MANIFEST_DIR")).args(["-c", &script]);
-        let output = shell.output().expect("a shell");
-        assert_eq!(output.status.code(), Some(4), "{more}: {}", stderr(&output));
-        assert!(stderr(&output).contains("cannot write"), "{}", stderr(&output));
-        let after = contents(&out);
-        let names = |all: &[(String, Vec<u8>)]| -> Vec<String> {
-            all.iter().map(|(name, _)| name.clone()).collect()
-        };
-        assert_eq!(names(&before), names(&after), "{more}");
-        assert!(before == after, "{more}: what an earlier run wrote is as it was");
+        let output = Command::new("sh").args(["-c", &script]).finish().expect_code(4);
+        assert_contains(&output.stderr, &["cannot write"]);
+        assert_same_files(&before, &contents(&out));
     }
 }
 
@@ -330,22 +265,16 @@ fn a_standard_output_that_is_full_is_4() {
 }
 
 #[test]
-fn a_reader_that_has_gone_is_no_error() {
-    let all = shipped();
+fn a_closed_pipe_is_not_an_error() {
+    let all = sample(shipped());
     let check: Vec<&str> = ["check"].into_iter().chain(all.iter().map(String::as_str)).collect();
     for arguments in
         [&["run", TWO_HOSTS][..], &check, &["explain", TWO_HOSTS], &["schema"], &["--help"]]
     {
-        let mut child = winstorm(arguments)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program starts");
+        let mut child = winstorm(arguments).start();
         // Close the read end before anything is written, like `| head -0`.
         drop(child.stdout.take());
-        let output = child.wait_with_output().expect("it ends");
-        assert!(!stderr(&output).contains("panicked"), "{}", stderr(&output));
-        assert_eq!(output.status.code(), Some(0), "{arguments:?}: {}", stderr(&output));
+        Finished::wait(child).expect_code(0);
     }
 }
 
@@ -354,21 +283,8 @@ fn a_reader_that_has_gone_is_no_error() {
 #[test]
 fn json_has_exactly_its_keys() {
     let result = json(&["run", TWO_HOSTS, "--seed", "5"]);
-    let mut found = keys(&result);
-    found.sort_unstable();
-    let mut wanted = [
-        "scenario",
-        "seed",
-        "digest",
-        "verdict",
-        "events",
-        "sim_time_ns",
-        "wall_s",
-        "expectations",
-        "measures",
-    ];
-    wanted.sort_unstable();
-    assert_eq!(found, wanted);
+    let wanted = "digest events expectations measures scenario seed sim_time_ns verdict wall_s";
+    assert_eq!(keys(&result), wanted.split(' ').collect());
     assert_eq!(result["scenario"], TWO_HOSTS);
     assert_eq!(result["seed"], 5);
     assert_eq!(result["verdict"], "pass");
@@ -377,34 +293,23 @@ fn json_has_exactly_its_keys() {
     let digest = result["digest"].as_str().expect("text");
     assert!(digest.len() == 16 && u64::from_str_radix(digest, 16).is_ok(), "{digest}");
     for expectation in result["expectations"].as_array().expect("a list") {
-        let mut found = keys(expectation);
-        found.sort_unstable();
-        assert_eq!(found, ["detail", "kind", "name", "verdict"]);
+        assert_eq!(keys(expectation), ["detail", "kind", "name", "verdict"].into());
     }
     let metrics = result["measures"].as_object().expect("an object");
     assert!(metrics.contains_key("lookup.time"));
-    for (name, measure) in metrics {
-        let mut found = keys(measure);
-        found.sort_unstable();
-        assert_eq!(found, ["max", "min", "n", "p50", "p90", "p99", "unit"], "{name}");
+    for (name, metric) in metrics {
+        assert_eq!(keys(metric), ["max", "min", "n", "p50", "p90", "p99", "unit"].into(), "{name}");
     }
-}
-
-/// Returns the name and contents of every file under `folder`.
-fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
-    let names = files_below(folder).into_iter();
-    names.map(|name| (name.clone(), fs::read(folder.join(&name)).expect("a file"))).collect()
 }
 
 #[test]
 fn the_output_folder_gets_well_formed_files() {
-    let folder = temporary();
+    let folder = temp_dir();
     let out = folder.path().join("deep/er/out");
-    let arguments =
-        ["run", TWO_HOSTS, "--out", text(&out), "--trace", "--pcap", "--format", "json"];
-    let printed: Value = serde_json::from_slice(&expect_code(0, &arguments).stdout).expect("JSON");
+    let arguments = ["run", TWO_HOSTS, "--out", arg(&out), "--trace", "--pcap", "--format", "json"];
+    let printed = expect_code(0, &arguments).json();
     let files = contents(&out);
-    let names: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
+
     for name in [
         "summary.json",
         "report.html",
@@ -414,7 +319,7 @@ fn the_output_folder_gets_well_formed_files() {
         "charts/resolution.svg",
         "charts/resolution.png",
     ] {
-        assert!(names.contains(name), "no {name} in {names:?}");
+        assert!(files.contains_key(name), "no {name} in {:?}", files.keys());
     }
     for (name, bytes) in &files {
         let as_text = || std::str::from_utf8(bytes).unwrap_or_else(|e| panic!("{name}: {e}"));
@@ -464,24 +369,25 @@ fn the_output_folder_gets_well_formed_files() {
             "reg" => assert!(bytes.starts_with(b"\xff\xfe"), "{name}: as Windows exports it"),
             // A run in which nothing remarkable happens has an empty timeline.
             "txt" => assert!(as_text().is_empty() || as_text().ends_with('\n'), "{name}"),
-            other => panic!("what is {name}? A file ending in .{other} is nobody's"),
+            other => panic!("{name}: unexpected extension .{other}"),
         }
     }
 }
 
 #[test]
 fn observing_changes_nothing() {
-    let folder = temporary();
-    let out = text(folder.path());
+    let folder = temp_dir();
+    let out = arg(folder.path());
     let plain = digest(&["run", TWO_HOSTS]);
-    for more in [
-        &["--out", out][..],
+    let cases = [
+        &["--out", out, "--trace", "--pcap"][..],
+        &["--twice"],
+        &["--out", out],
         &["--out", out, "--trace"],
         &["--out", out, "--pcap"],
-        &["--out", out, "--trace", "--pcap"],
-        &["--twice"],
-    ] {
-        let arguments: Vec<&str> = ["run", TWO_HOSTS].iter().chain(more).copied().collect();
+    ];
+    for &more in &cases[..sized(5, 2)] {
+        let arguments = [&["run", TWO_HOSTS], more].concat();
         assert_eq!(digest(&arguments), plain, "{more:?}");
     }
 }
@@ -489,8 +395,8 @@ fn observing_changes_nothing() {
 #[test]
 fn twice_compares_two_runs() {
     let output = expect_code(0, &["run", TWO_HOSTS, "--twice"]);
-    assert!(stderr(&output).contains("twice: the same"), "{}", stderr(&output));
-    assert!(!stderr(&run(&["run", TWO_HOSTS])).contains("twice"));
+    assert_contains(&output.stderr, &["twice: the same"]);
+    assert!(!expect_code(0, &["run", TWO_HOSTS]).stderr.contains("twice"));
 }
 
 #[test]
@@ -513,74 +419,53 @@ fn seed_until_and_set_change_the_run_as_they_say() {
     // The file has `wins = true`, and the override must still apply to it.
     json(&["run", TWO_HOSTS, "--set", "host.wins.wins.renewal_interval=1h"]);
     let output = expect_code(2, &["run", TWO_HOSTS, "--set", "host.wins.wins.renewal=1h"]);
-    assert!(stderr(&output).contains("did you mean `renewal_interval`?"), "{}", stderr(&output));
+    assert_contains(&output.stderr, &["did you mean `renewal_interval`?"]);
 
     let often = json(&["run", TWO_HOSTS, "--set", "workload.work.lookups.every=10s"]);
     let asked =
         |result: &Value| result["measures"]["lookup.count"]["max"].as_f64().expect("a number");
     assert!(asked(&often) > 3.0 * asked(&plain), "{} and {}", asked(&often), asked(&plain));
     let output = expect_code(2, &["run", TWO_HOSTS, "--set", "workload.work.lookups.every=10x"]);
-    assert!(stderr(&output).contains("--set"), "{}", stderr(&output));
+    assert_contains(&output.stderr, &["--set"]);
 }
 
 #[test]
 fn explain_and_schema_print_what_they_promise() {
-    let explained = stdout(&expect_code(0, &["explain", TWO_HOSTS]));
-    for word in ["wins", "files", "desk", "10.0.0.0/24"] {
-        assert!(explained.contains(word), "`{word}` is missing:\n{explained}");
-    }
+    let explained = expect_code(0, &["explain", TWO_HOSTS]).stdout;
+    assert_contains(&explained, &["wins", "files", "desk", "10.0.0.0/24"]);
     expect_code(2, &["explain", "Cargo.toml"]);
-    let schema: Value = serde_json::from_slice(&expect_code(0, &["schema"]).stdout).expect("JSON");
+    let schema = expect_code(0, &["schema"]).json();
     assert!(schema["properties"]["expect"].is_object(), "the schema knows the top-level tables");
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/schema.json");
-    let kept: Value =
-        serde_json::from_slice(&fs::read(kept).expect("it is shipped")).expect("JSON");
+    let kept: Value = serde_json::from_str(&read_file("scenarios/schema.json")).expect("JSON");
     assert!(kept == schema, "`schema` does not print scenarios/schema.json");
 }
 
 #[cfg(unix)]
 #[test]
-fn ctrl_c_keeps_what_there_is() {
-    let folder = temporary();
+fn ctrl_c_keeps_the_partial_results() {
+    let folder = temp_dir();
     let out = folder.path().join("out");
     let long = "scenarios/wins/primary-failover.toml";
     let child =
-        winstorm(&["run", long, "--set", "duration=40d", "--out", text(&out), "--format", "json"])
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program starts");
-    let id = child.id().to_string();
+        winstorm(&["run", long, "--set", "duration=40d", "--out", arg(&out), "--format", "json"])
+            .start();
     // The run has started once its output directory exists.
-    let begun = (0..600).any(|_| {
-        wait_a_little();
-        out.exists()
-    });
-    assert!(begun, "no folder after a minute");
-    wait_a_little();
-    let killed = Command::new("kill").args(["-INT", &id]).status().expect("kill");
-    assert!(killed.success());
-    let output = child.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(130), "{}", stderr(&output));
-    let result: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    wait_for("the output directory", || out.exists());
+    std::thread::sleep(std::time::Duration::from_millis(200));
+    send_signal(&child, "INT");
+    let result = Finished::wait(child).expect_code(130).json();
     let (done, missing) = (result["sim_time_ns"].as_u64(), result["missing_ns"].as_u64());
     let planned = 40 * 86_400 * 1_000_000_000;
     assert_eq!(done.expect("a time") + missing.expect("what is missing"), planned);
-    let page = fs::read_to_string(out.join("report.html")).expect("a page");
+    let page = read_file(out.join("report.html"));
     assert!(page.contains("were not simulated"), "the page says that it is not all");
     assert!(out.join("summary.json").is_file());
-    assert!(files_below(&out).iter().all(|name| !name.contains(".part")), "nothing half-written");
-}
-
-#[cfg(unix)]
-fn wait_a_little() {
-    let slept = Command::new("sleep").arg("0.1").status().expect("sleep");
-    assert!(slept.success());
+    assert!(contents(&out).keys().all(|name| !name.contains(".part")), "nothing half-written");
 }
 
 #[test]
 fn names_of_a_scenario_go_through_its_code_page() {
-    let folder = temporary();
+    let folder = temp_dir();
     let file = folder.path().join("names.toml");
     let scenario = |computer: &str, more: &str| {
         let text = format!(
@@ -602,48 +487,41 @@ fn names_of_a_scenario_go_through_its_code_page() {
         fs::write(&file, text).expect("written");
     };
     scenario("müller", "");
-    expect_code(0, &["run", text(&file)]);
-    let explained = stdout(&expect_code(0, &["explain", text(&file)]));
-    assert!(explained.contains("files registers MÜLLER<14>"), "{explained}");
-    assert!(explained.contains("\nnames in code page 850\n"), "{explained}");
+    expect_code(0, &["run", arg(&file)]);
+    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
+    assert_contains(&explained, &["files registers MÜLLER<14>"]);
+    assert_contains(&explained, &["\nnames in code page 850\n"]);
     scenario("łódź", "");
-    let said = stderr(&expect_code(2, &["check", text(&file)]));
-    assert!(said.contains("`łódź`: code page 850 has no `ł`"), "{said}");
-    expect_code(0, &["run", text(&file), "--set", "code_page=852"]);
+    let output = expect_code(2, &["check", arg(&file)]).stderr;
+    assert_contains(&output, &["`łódź`: code page 850 has no `ł`"]);
+    expect_code(0, &["run", arg(&file), "--set", "code_page=852"]);
     scenario("łódź", "code_page = 852");
-    let explained = stdout(&expect_code(0, &["explain", text(&file)]));
-    assert!(explained.contains("files registers ŁÓDŹ<14>"), "{explained}");
-    assert!(explained.contains("\nnames in code page 852\n"), "{explained}");
+    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
+    assert_contains(&explained, &["files registers ŁÓDŹ<14>"]);
+    assert_contains(&explained, &["\nnames in code page 852\n"]);
     scenario("files", "");
-    let explained = stdout(&expect_code(0, &["explain", text(&file)]));
+    let explained = expect_code(0, &["explain", arg(&file)]).stdout;
     assert!(!explained.contains("code page"), "it does not matter there: {explained}");
     scenario("files", "code_page = 932");
-    assert!(stderr(&expect_code(2, &["check", text(&file)])).contains("`932` is no code page"));
+    assert!(expect_code(2, &["check", arg(&file)]).stderr.contains("`932` is no code page"));
     scenario("files", "");
-    expect_code(0, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
+    expect_code(0, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
     scenario("müller", "");
-    expect_code(0, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,1252"]);
+    expect_code(0, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,1252"]);
     let refused =
-        expect_code(2, &["sweep", text(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
-    assert!(stderr(&refused).contains("code page 866 has no `ü`"));
+        expect_code(2, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
+    assert!(refused.stderr.contains("code page 866 has no `ü`"));
 }
 
 /// Uses `script` to emulate a terminal.
 #[test]
 #[ignore = "needs `script` from util-linux"]
-fn colours_are_only_for_terminals_that_are_to_have_them() {
+fn colors_respect_term_and_no_color() {
     let shown = |set: &str| {
-        let command = format!(
-            "env -u NO_COLOR TERM=xterm {set} {} run {TWO_HOSTS}",
-            env!("CARGO_BIN_EXE_winstorm")
-        );
-        let output = Command::new("script")
-            .current_dir(env!("CARGO_MANIFEST_DIR"))
-            .args(["-qec", &command, "/dev/null"])
-            .output();
-        output.ok().map(|output| String::from_utf8_lossy(&output.stdout).contains("\u{1b}[1;"))
+        let command = format!("env -u NO_COLOR TERM=xterm {set} {PROGRAM} run {TWO_HOSTS}");
+        let output = Command::new("script").args(["-qec", &command, "/dev/null"]).finish();
+        output.stdout.contains("\u{1b}[1;")
     };
-    let usual = shown("").expect("`script` is installed");
-    assert_eq!((usual, shown("NO_COLOR=1"), shown("TERM=dumb")), (true, Some(false), Some(false)));
-    assert_eq!(shown("NO_COLOR="), Some(true), "an empty value says nothing");
+    assert_eq!(["", "NO_COLOR=1", "TERM=dumb"].map(shown), [true, false, false]);
+    assert!(shown("NO_COLOR="), "an empty value counts as unset");
 }

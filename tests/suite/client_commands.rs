@@ -3,10 +3,13 @@
 
 #![allow(clippy::disallowed_methods)] // the peer runs beside the program
 
+use crate::support::files::{arg, read_file, temp_dir};
+use crate::support::program::{CommandExt, Finished, expect_code, send_signal, wait_for, winstorm};
+use crate::support::{assert_contains, bytes_from};
 use serde_json::Value;
 use std::io::{Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
-use std::process::{Command, Output, Stdio};
+use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
+use std::process::Command;
 use std::thread;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -23,23 +26,6 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Time for which a peer waits for the program before the test fails.
 const PEER_TIMEOUT: Duration = Duration::from_secs(60);
-
-fn run(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_winstorm"))
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()
-        .expect("the program starts")
-}
-
-fn expect(code: i32, arguments: &[&str]) -> (String, String) {
-    let output = run(arguments);
-    let out = String::from_utf8(output.stdout).expect("text");
-    let err = String::from_utf8(output.stderr).expect("text");
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}\n{out}{err}");
-    assert!(!err.contains("panicked"), "{arguments:?}\n{err}");
-    (out, err)
-}
 
 fn name(text: &str) -> NetbiosName {
     text.parse().expect(text)
@@ -102,8 +88,7 @@ fn positive(packet: &NamePacket<'_>, entries: &[NbEntry]) -> Vec<u8> {
 
 fn registered(packet: &NamePacket<'_>, rcode: Rcode, ttl: u32) -> Vec<u8> {
     let (mut out, (name, scope)) = (Vec::new(), asked(packet));
-    let claimed = packet.additional.as_ref().expect("a claim").entries().next().expect("an entry");
-    compose::registration_response(packet.id, rcode, &name, &scope, ttl, claimed, &mut out);
+    compose::registration_response(packet.id, rcode, &name, &scope, ttl, claim(packet), &mut out);
     out
 }
 
@@ -152,9 +137,9 @@ fn wack(packet: &NamePacket<'_>, seconds: u32) -> Vec<u8> {
 }
 
 /// Runs the program with `arguments` and `--server 127.0.0.1 --port PORT`.
-fn ask(code: i32, peer: &Peer, arguments: &[&str]) -> (String, String) {
+fn ask(code: i32, peer: &Peer, arguments: &[&str]) -> Finished {
     let ends = ["--server", "127.0.0.1", "--port", &peer.port];
-    expect(code, &[arguments, &ends].concat())
+    expect_code(code, &[arguments, &ends].concat())
 }
 
 #[test]
@@ -162,7 +147,7 @@ fn a_query_prints_every_address() {
     let peer = Peer::new(1, |packet, answers| {
         answers.push(positive(packet, &[entry("10.0.0.1", true), entry("10.0.0.2", true)]));
     });
-    let (out, _) = ask(0, &peer, &["query", "corp#1C"]);
+    let out = ask(0, &peer, &["query", "corp#1C"]).stdout;
     assert_eq!(
         out,
         "CORP<1C>  10.0.0.1         group, H node\nCORP<1C>  10.0.0.2         group, H node\n"
@@ -181,26 +166,18 @@ fn unrelated_responses_are_ignored() {
         other_id[0] ^= 1;
         let mut other_name = good.clone();
         other_name[13] ^= 1;
-        let mut empty = Vec::new();
-        let (name, scope) = asked(packet);
-        let server = compose::Responder::Server;
-        compose::positive_query_response(packet.id, server, &name, &scope, 0, &[], &mut empty);
+        let empty = positive(packet, &[]);
         let mut request = good.clone();
         request[2] &= 0x7F;
-        let registration = registered_like(packet);
+        let ((name, scope), claimed) = (asked(packet), entry("10.9.9.9", false));
+        let registration = bytes_from(|out| {
+            compose::registration_response(packet.id, Rcode::Ok, &name, &scope, 1, claimed, out)
+        });
         answers.extend([other_id, other_name, empty, request, registration]);
         answers.extend([good[..30].to_vec(), vec![], good]);
     });
-    let (out, _) = ask(0, &peer, &["query", "FILES1"]);
+    let out = ask(0, &peer, &["query", "FILES1"]).stdout;
     assert_eq!(out, "FILES1<20>  10.0.0.1         unique, H node\n");
-}
-
-/// Returns a registration response, whatever the request was.
-fn registered_like(packet: &NamePacket<'_>) -> Vec<u8> {
-    let (mut out, (name, scope)) = (Vec::new(), asked(packet));
-    let claimed = entry("10.9.9.9", false);
-    compose::registration_response(packet.id, Rcode::Ok, &name, &scope, 1, claimed, &mut out);
-    out
 }
 
 #[test]
@@ -219,11 +196,11 @@ fn every_response_code_is_described() {
         let peer = Peer::new(1, move |packet, answers| {
             answers.push(registered(packet, Rcode::from_code(code), 0));
         });
-        let (out, _) = ask(1, &peer, &["register", "FILES1", "10.0.0.1"]);
+        let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1"]).stdout;
         assert_eq!(out, format!("FILES1<20>  10.0.0.1         {words}\n"));
     }
     let peer = Peer::new(1, |packet, answers| answers.push(unknown(packet)));
-    let (out, _) = ask(1, &peer, &["query", "NOBODY"]);
+    let out = ask(1, &peer, &["query", "NOBODY"]).stdout;
     assert_eq!(out, "NOBODY<20>  NAM_ERR (3): the server knows no such name\n");
 }
 
@@ -237,18 +214,18 @@ fn requests_are_repeated_and_then_given_up() {
         lost -= 1;
     });
     let quick = ["--timeout", "100ms", "--format", "json"];
-    let (out, _) = ask(0, &peer, &[&["query", "FILES1"], &quick[..]].concat());
-    let object: Value = serde_json::from_str(&out).expect("JSON");
+    let object = ask(0, &peer, &[&["query", "FILES1"], &quick[..]].concat()).json();
     assert_eq!((&object["tries"], &object["rcode"]), (&Value::from(3), &Value::from(0)));
     assert_eq!(object["addresses"][0]["address"], "10.0.0.1");
     let seen = peer.seen();
     assert!(seen.iter().all(|request| *request == seen[0]), "the same bytes each time");
 
     let silent = Peer::new(2, |_, _| ());
-    let (out, err) = ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
+    let Finished { stdout: out, stderr: err, .. } =
+        ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
     assert_eq!(out, "");
-    assert!(err.contains("no answer from 127.0.0.1:") && err.contains("2 requests"), "{err}");
-    assert!(err.contains("--timeout"), "{err}");
+    assert_contains(&err, &["no answer from 127.0.0.1:", "2 requests"]);
+    assert_contains(&err, &["--timeout"]);
     silent.seen();
 }
 
@@ -269,14 +246,14 @@ fn a_wack_stretches_the_wait() {
         answered.send_to(&registered(&packet, Rcode::Active, 0), from).expect("sent");
     });
     let ends = ["--server", "127.0.0.1", "--port", &port, "--timeout", "100ms"];
-    let (out, _) = expect(1, &[&["register", "FILES1", "10.0.0.7"], &ends[..]].concat());
+    let out = expect_code(1, &[&["register", "FILES1", "10.0.0.7"], &ends[..]].concat()).stdout;
     let words = "ACT_ERR (6): another node owns the name, after it asked for time (WACK, 50 s)";
     assert_eq!(out, format!("FILES1<20>  10.0.0.7         {words}\n"));
     thread.join().expect("the peer ends");
 
     let silent = Peer::new(2, |packet, answers| answers.push(wack(packet, 0)));
-    let (_, err) = ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
-    assert!(err.contains("asked to wait (WACK) and then fell silent"), "{err}");
+    let err = ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]).stderr;
+    assert_contains(&err, &["asked to wait (WACK) and then fell silent"]);
 }
 
 #[test]
@@ -299,7 +276,7 @@ fn a_registration_has_the_requested_flags() {
         let held = releases.then(|| entry("10.0.0.7", nb_flags & 0x8000 != 0));
         let (requests, at) = if releases { (3, 1) } else { (2, 0) };
         let peer = keeper(requests, held.into_iter().collect(), true);
-        let (out, _) = ask(0, &peer, arguments);
+        let out = ask(0, &peer, arguments).stdout;
         let done =
             if flags == 0x4100 { "refreshed, TTL 518400 s" } else { "registered, TTL 518400 s" };
         let done = if flags == 0x3000 { "released for 10.0.0.7" } else { done };
@@ -324,9 +301,9 @@ fn several_addresses_are_claimed_one_by_one() {
         let rcode = if std::mem::take(&mut first) { Rcode::Ok } else { Rcode::Refused };
         answers.push(registered(packet, rcode, 300));
     });
-    let (out, _) = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]);
-    assert!(out.contains("10.0.0.1         registered, TTL 300 s\n"), "{out}");
-    assert!(out.contains("10.0.0.2         RFS_ERR (5)"), "{out}");
+    let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
+    assert_contains(&out, &["10.0.0.1         registered, TTL 300 s\n"]);
+    assert_contains(&out, &["10.0.0.2         RFS_ERR (5)"]);
     for request in &peer.seen()[..2] {
         assert_eq!(NamePacket::decode(request).expect("a request").flags, Flags(0x7900));
     }
@@ -339,20 +316,19 @@ fn an_address_that_the_server_dropped_is_not_registered() {
         Opcode::Query => answers.push(positive(packet, &[entry("10.0.0.2", false)])),
         _ => answers.push(registered(packet, Rcode::Ok, 300)),
     });
-    let (out, _) = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]);
-    assert!(out.contains("10.0.0.1         not registered: the server said yes and"), "{out}");
-    assert!(out.contains("must answer it on UDP port 137"), "{out}");
-    assert!(out.contains("10.0.0.2         registered, TTL 300 s\n"), "{out}");
+    let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
+    assert_contains(&out, &["10.0.0.1         not registered: the server said yes and"]);
+    assert_contains(&out, &["must answer it on UDP port 137"]);
+    assert_contains(&out, &["10.0.0.2         registered, TTL 300 s\n"]);
     peer.seen();
 
     let peer = keeper(2, Vec::new(), false);
-    let (out, _) = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1", "--format", "json"]);
-    let object: Value = serde_json::from_str(&out).expect("JSON");
+    let object = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1", "--format", "json"]).json();
     assert_eq!(object["claims"][0]["registered"], false);
     peer.seen();
     let peer = keeper(2, Vec::new(), false);
-    let (out, _) = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1"]);
-    assert!(out.contains("WINS says yes to <1D> names and keeps none"), "{out}");
+    let out = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1"]).stdout;
+    assert_contains(&out, &["WINS says yes to <1D> names and keeps none"]);
     peer.seen();
 }
 
@@ -364,14 +340,10 @@ fn a_byte_that_is_no_utf_8_is_one_of_the_code_page() {
     let peer = Peer::new(1, |packet, answers| {
         answers.push(positive(packet, &[entry("10.0.0.1", false)]));
     });
-    let output = Command::new(env!("CARGO_BIN_EXE_winstorm"))
-        .arg("query")
-        .arg(std::ffi::OsStr::from_bytes(b"m\x9aller"))
-        .args(["--server", "127.0.0.1", "--port", &peer.port])
-        .output()
-        .expect("the program starts");
-    let out = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(out.starts_with("MÜLLER<20>  10.0.0.1"), "{out}{output:?}");
+    let name = std::ffi::OsStr::from_bytes(b"m\x9aller");
+    let output =
+        winstorm(&["query", "--server", "127.0.0.1", "--port", &peer.port]).arg(name).finish();
+    assert!(output.stdout.starts_with("MÜLLER<20>  10.0.0.1"), "{output:?}");
     peer.seen();
 }
 
@@ -379,7 +351,7 @@ fn a_byte_that_is_no_utf_8_is_one_of_the_code_page() {
 fn a_release_is_believed_only_when_the_name_is_gone() {
     let held = || vec![entry("10.0.0.7", false)];
     let peer = keeper(3, held(), false);
-    let (out, _) = ask(1, &peer, &["release", "DESK7"]);
+    let out = ask(1, &peer, &["release", "DESK7"]).stdout;
     let description = "DESK7<20>  not released, still held by 10.0.0.7: only the holder can \
                        release it, and this request came from 127.0.0.1";
     assert!(out.starts_with(description), "{out}");
@@ -387,21 +359,21 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     // Passing the holder's address does not help either.
     let peer = keeper(3, held(), false);
     let json = ["release", "DESK7", "--address", "10.0.0.7", "--format", "json"];
-    let object: Value = serde_json::from_str(&ask(1, &peer, &json).0).expect("JSON");
+    let object = ask(1, &peer, &json).json();
     assert_eq!((&object["released"], &object["left"][0]), (&false.into(), &"10.0.0.7".into()));
     peer.seen();
     // A server that keeps the sender's own record, as for a static mapping.
     let peer = keeper(3, vec![entry("127.0.0.1", false)], false);
-    assert!(ask(1, &peer, &["release", "DESK7"]).0.contains("as it keeps static mappings"));
+    assert!(ask(1, &peer, &["release", "DESK7"]).stdout.contains("as it keeps static mappings"));
     peer.seen();
     let peer = keeper(1, Vec::new(), true);
-    let (out, _) = ask(1, &peer, &["release", "NOBODY"]);
+    let out = ask(1, &peer, &["release", "NOBODY"]).stdout;
     assert_eq!(out, "NOBODY<20>  nothing released: NAM_ERR (3): the server knows no such name\n");
     peer.seen();
     // A normal group still resolves after a release, whether or not the sender was a member.
     let group = keeper(3, vec![entry("255.255.255.255", true)], false);
-    let (out, _) = ask(1, &group, &["release", "CORP#00"]);
-    assert!(out.contains("nothing shows that anything was released"), "{out}");
+    let out = ask(1, &group, &["release", "CORP#00"]).stdout;
+    assert_contains(&out, &["nothing shows that anything was released"]);
     group.seen();
 }
 
@@ -420,7 +392,7 @@ fn a_name_is_asked_for_however_it_is_written() {
     ];
     for (arguments, bytes) in cases {
         let peer = keeper(1, vec![entry("10.0.0.1", false)], true);
-        let (out, _) = ask(0, &peer, &[&["query"], arguments].concat());
+        let out = ask(0, &peer, &[&["query"], arguments].concat()).stdout;
         let seen = peer.seen();
         let request = NamePacket::decode(&seen[0]).expect("a request");
         assert_eq!(asked(&request).0.as_bytes(), bytes, "{arguments:?}");
@@ -438,10 +410,10 @@ fn a_name_is_asked_for_however_it_is_written() {
 fn an_unreported_node_type_is_not_shown() {
     let silent = || vec![NbEntry { flags: NbFlags::default(), ..entry("10.0.0.1", false) }];
     let peer = keeper(1, silent(), true);
-    let (out, _) = ask(0, &peer, &["query", "FILES1"]);
+    let out = ask(0, &peer, &["query", "FILES1"]).stdout;
     assert_eq!(out, "FILES1<20>  10.0.0.1         unique\n");
     let peer = keeper(1, silent(), true);
-    let (out, _) = ask(0, &peer, &["query", "FILES1", "--format", "json"]);
+    let out = ask(0, &peer, &["query", "FILES1", "--format", "json"]).stdout;
     assert!(!out.contains("node_type"), "{out}");
 }
 
@@ -462,7 +434,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
             positive(packet, &[entry("10.0.0.1", false)]),
         ]);
     });
-    assert!(ask(0, &peer, &["query", "FILES1"]).0.contains("10.0.0.1"));
+    assert!(ask(0, &peer, &["query", "FILES1"]).stdout.contains("10.0.0.1"));
     for end in [12, usize::MAX] {
         let peer = Peer::new(1, move |packet, answers| {
             let mut uncounted = unknown(packet);
@@ -470,14 +442,14 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
             uncounted.truncate(end);
             answers.push(uncounted);
         });
-        assert!(ask(1, &peer, &["query", "FILES1"]).0.contains("NAM_ERR (3)"));
+        assert!(ask(1, &peer, &["query", "FILES1"]).stdout.contains("NAM_ERR (3)"));
     }
 }
 
 #[test]
 fn a_release_gives_the_address_it_is_sent_from() {
     let peer = keeper(3, vec![entry("127.0.0.9", false)], true);
-    let (out, _) = ask(0, &peer, &["release", "FILES1", "--from", "127.0.0.9", "--scope", "a.b"]);
+    let out = ask(0, &peer, &["release", "FILES1", "--from", "127.0.0.9", "--scope", "a.b"]).stdout;
     assert_eq!(out, "FILES1<20>  released for 127.0.0.9\n");
     let seen = peer.seen();
     let request = NamePacket::decode(&seen[1]).expect("a request");
@@ -490,7 +462,7 @@ fn a_release_gives_the_address_it_is_sent_from() {
 #[test]
 fn a_status_shows_names_flags_and_mac() {
     let script = |packet: &NamePacket<'_>, answers: &mut Vec<Vec<u8>>| {
-        let (mut out, (asked_name, scope)) = (Vec::new(), asked(packet));
+        let (asked_name, scope) = asked(packet);
         assert_eq!(packet.question.as_ref().expect("a question").rr_type, TYPE_NBSTAT);
         let active = NameFlags::active(false, NodeType::H);
         let names = [
@@ -499,28 +471,24 @@ fn a_status_shows_names_flags_and_mac() {
             NodeStatusName { name: name("FILES1#20"), flags: active.with_conflict(true) },
         ];
         let statistics = NodeStatistics::new([0, 0xA0, 0xC9, 0x12, 0x34, 0x56]);
-        compose::node_status_response(
-            packet.id,
-            &asked_name,
-            &scope,
-            &names,
-            &statistics,
-            &mut out,
-        );
-        answers.push(out);
+        answers.push(bytes_from(|out| {
+            compose::node_status_response(packet.id, &asked_name, &scope, &names, &statistics, out)
+        }));
     };
     let peer = Peer::new(1, script);
-    let (out, _) = expect(0, &["status", "127.0.0.1", "--port", &peer.port]);
-    let expected = "names of 127.0.0.1\n  FILES1          <00>  unique  H node  registered, permanent\n  \
-         CORP            <00>  group   H node  registered\n  FILES1          <20>  unique  H node  \
-         conflict\nMAC address 00-A0-C9-12-34-56\n";
+    let out = expect_code(0, &["status", "127.0.0.1", "--port", &peer.port]).stdout;
+    let expected = "names of 127.0.0.1\n  \
+                    FILES1          <00>  unique  H node  registered, permanent\n  \
+                    CORP            <00>  group   H node  registered\n  \
+                    FILES1          <20>  unique  H node  conflict\n\
+                    MAC address 00-A0-C9-12-34-56\n";
     assert_eq!(out, expected);
     let seen = peer.seen();
     assert_eq!(asked(&NamePacket::decode(&seen[0]).expect("a request")).0, NetbiosName::ANY);
 
     let peer = Peer::new(1, script);
-    let (out, _) = expect(0, &["status", "127.0.0.1", "--port", &peer.port, "--format", "json"]);
-    let object: Value = serde_json::from_str(&out).expect("JSON");
+    let object =
+        expect_code(0, &["status", "127.0.0.1", "--port", &peer.port, "--format", "json"]).json();
     assert_eq!(object["names"].as_array().expect("a list").len(), 3);
     assert_eq!(object["names"][2]["conflict"], true);
     assert_eq!(object["mac"], "00-A0-C9-12-34-56");
@@ -538,19 +506,16 @@ fn errors_explain_how_to_proceed() {
         (&["query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"], "of this machine"),
     ];
     for (arguments, description) in usage {
-        let (out, err) = expect(2, arguments);
+        let Finished { stdout: out, stderr: err, .. } = expect_code(2, arguments);
         assert!(err.contains(description), "{arguments:?}: {err}");
         assert_eq!(out, "");
     }
     // A port that was free a moment ago.
     let port = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port").local_addr();
     let port = port.expect("an address").port().to_string();
-    let (_, err) = expect(4, &["query", "FILES1", "--server", "127.0.0.1", "--port", &port]);
-    assert!(err.contains("nobody listens on UDP port"), "{err}");
+    let err = expect_code(4, &["query", "FILES1", "--server", "127.0.0.1", "--port", &port]).stderr;
+    assert_contains(&err, &["nobody listens on UDP port"]);
 }
-
-/// The behavior of a scripted replication peer on one connection.
-type Script = Box<dyn FnOnce(&mut PeerConnection) + Send>;
 
 /// The scripted peer's end of a connection.
 struct PeerConnection {
@@ -610,10 +575,7 @@ impl PeerConnection {
 /// Starts a peer that accepts one connection, and returns its port and thread.
 fn partner(script: impl FnOnce(&mut PeerConnection) + Send + 'static) -> (String, JoinHandle<()>) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-    let SocketAddr::V4(address) = listener.local_addr().expect("an address") else {
-        unreachable!()
-    };
-    let script: Script = Box::new(script);
+    let address = listener.local_addr().expect("an address");
     let thread = thread::spawn(move || {
         let (stream, _) = listener.accept().expect("a connection");
         stream.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
@@ -622,8 +584,8 @@ fn partner(script: impl FnOnce(&mut PeerConnection) + Send + 'static) -> (String
     (address.port().to_string(), thread)
 }
 
-fn pull(code: i32, port: &str, arguments: &[&str]) -> (String, String) {
-    expect(code, &[&["pull", "--server", "127.0.0.1", "--port", port], arguments].concat())
+fn pull(code: i32, port: &str, arguments: &[&str]) -> Finished {
+    expect_code(code, &[&["pull", "--server", "127.0.0.1", "--port", port], arguments].concat())
 }
 
 const A: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -661,7 +623,7 @@ fn honest(line: &mut PeerConnection) {
 #[test]
 fn a_pull_prints_map_and_records() {
     let (port, peer) = partner(honest);
-    let (out, _) = pull(0, &port, &[]);
+    let out = pull(0, &port, &[]).stdout;
     let owners = "  10.0.0.1         highest version 5\n  10.0.0.2         highest version 9\n";
     assert!(
         out.starts_with(&format!("owners at 127.0.0.1:{port}: 2\n{owners}records: 4\n")),
@@ -680,8 +642,7 @@ fn a_pull_prints_map_and_records() {
     peer.join().expect("the peer ends");
 
     let (port, peer) = partner(honest);
-    let (out, _) = pull(0, &port, &["--format", "json"]);
-    let object: Value = serde_json::from_str(&out).expect("JSON");
+    let object = pull(0, &port, &["--format", "json"]).json();
     assert_eq!(object["owners"][1]["version_max"], 9);
     assert_eq!(object["records"][1]["addresses"][0]["owner"], "10.0.0.1");
     peer.join().expect("the peer ends");
@@ -689,11 +650,11 @@ fn a_pull_prints_map_and_records() {
 
 #[test]
 fn a_pull_keeps_records_in_a_database() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temp_dir();
     let path = folder.path().join("pulled.redb");
-    let file = path.to_str().expect("a path in UTF-8");
+    let file = arg(&path);
     let (port, peer) = partner(honest);
-    let (out, _) = pull(0, &port, &["--store", file]);
+    let out = pull(0, &port, &["--store", file]).stdout;
     assert_eq!(out, format!("4 records of 2 owners kept in {file}\n"));
     peer.join().expect("the peer ends");
 
@@ -702,14 +663,8 @@ fn a_pull_keeps_records_in_a_database() {
     let loaded = WinsStore::open(backend).expect("a database").load().expect("records");
     // The server is listed even though it owns nothing, because `--take-over` identifies its copy
     // that way.
-    assert_eq!(
-        loaded.maxima,
-        [
-            (Owner(A), VersionId(5)),
-            (Owner(B), VersionId(9)),
-            (Owner(Ipv4Addr::LOCALHOST), VersionId(0))
-        ]
-    );
+    let maxima = [(A, 5), (B, 9), (Ipv4Addr::LOCALHOST, 0)];
+    assert_eq!(loaded.maxima, maxima.map(|(owner, version)| (Owner(owner), VersionId(version))));
     let mut records = loaded.records;
     records.sort_by_key(|record| record.version);
     let short: Vec<_> = records.iter().map(|r| (r.owner, r.version.0, r.kind, r.state)).collect();
@@ -723,8 +678,8 @@ fn a_pull_keeps_records_in_a_database() {
     assert_eq!(records[3].origin, Origin::Static);
     assert_eq!(records[1].members.as_slice()[0].owner, Owner(A));
 
-    let (_, err) = pull(2, "1", &["--store", file]);
-    assert!(err.contains("exists already"), "{err}");
+    let err = pull(2, "1", &["--store", file]).stderr;
+    assert_contains(&err, &["exists already"]);
 }
 
 #[test]
@@ -735,16 +690,16 @@ fn one_owner_is_pulled_alone() {
         line.send(&Message::records_response(line.handle, vec![unique("LAST", 9, 1)]));
         assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
     });
-    let (out, _) = pull(0, &port, &["--owner", "10.0.0.2"]);
-    assert!(out.contains("records: 1\n"), "{out}");
+    let out = pull(0, &port, &["--owner", "10.0.0.2"]).stdout;
+    assert_contains(&out, &["records: 1\n"]);
     peer.join().expect("the peer ends");
 
     let (port, peer) = partner(|line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
         assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
     });
-    let (_, err) = pull(1, &port, &["--owner", "10.0.0.2"]);
-    assert!(err.contains("nothing of owner 10.0.0.2"), "{err}");
+    let err = pull(1, &port, &["--owner", "10.0.0.2"]).stderr;
+    assert_contains(&err, &["nothing of owner 10.0.0.2"]);
     peer.join().expect("the peer ends");
 }
 
@@ -755,11 +710,11 @@ fn assert_pull_fails(
     arguments: &[&str],
     script: impl FnOnce(&mut PeerConnection) + Send + 'static,
 ) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temp_dir();
     let path = folder.path().join("pulled.redb");
     let (port, peer) = partner(script);
-    let store = ["--store", path.to_str().expect("a path in UTF-8")];
-    let (out, err) = pull(4, &port, &[arguments, &store].concat());
+    let store = ["--store", arg(&path)];
+    let Finished { stdout: out, stderr: err, .. } = pull(4, &port, &[arguments, &store].concat());
     assert!(err.contains(description), "{err}");
     assert_eq!(out, "");
     assert!(!path.exists(), "half a database is left behind");
@@ -768,16 +723,13 @@ fn assert_pull_fails(
 
 #[test]
 fn a_rejection_by_the_peer_is_explained() {
-    assert_pull_fails("configured partners", &[], |line| {
-        line.accept();
-        line.receive();
-        line.send(&Message::stop(line.handle, StopReason::Error));
-    });
-    assert_pull_fails("reason 4: error", &[], |line| {
-        line.accept();
-        line.receive();
-        line.send(&Message::stop(line.handle, StopReason::Error));
-    });
+    for message in ["configured partners", "reason 4: error"] {
+        assert_pull_fails(message, &[], |line| {
+            line.accept();
+            line.receive();
+            line.send(&Message::stop(line.handle, StopReason::Error));
+        });
+    }
     assert_pull_fails("closed the connection without an answer", &[], |line| {
         line.receive();
     });
@@ -894,7 +846,7 @@ fn endless_records_and_messages_end() {
 /// Runs the README's commands in order, changing only the addresses.
 #[test]
 fn the_commands_of_the_front_page_do_what_it_says() {
-    let text = std::fs::read_to_string("README.md").expect("the front page");
+    let text = read_file("README.md");
     let (_, text) = text.split_once("asks, registers, releases and looks").expect("the place");
     let block = text.split("```").nth(1).expect("commands");
     let server = Server::start();
@@ -906,7 +858,7 @@ fn the_commands_of_the_front_page_do_what_it_says() {
         assert_eq!(words.remove(0), "winstorm");
         let pulls = words[0] == "pull";
         words.extend(["--port", if pulls { &server.replication } else { &server.port }]);
-        outs.push(expect(0, &words).0);
+        outs.push(expect_code(0, &words).stdout);
     }
     let description = [
         "registered, TTL",
@@ -923,17 +875,13 @@ fn the_commands_of_the_front_page_do_what_it_says() {
 
 #[test]
 fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temp_dir();
     let file = folder.path().join("lmhosts");
     let store = folder.path().join("wins.redb");
     let members: String = (1..=27).map(|n| format!("10.0.0.{n} DC{n}#PRE #DOM:CORP\r\n")).collect();
     let good = format!("{members}10.0.1.1 MÜLLER\r\n10.0.1.2 APP#14\r\n");
     let wide = |text: &str| -> Vec<u8> {
-        ['\u{feff}'.to_string().as_str(), text]
-            .iter()
-            .flat_map(|part| part.encode_utf16().collect::<Vec<_>>())
-            .flat_map(u16::to_le_bytes)
-            .collect()
+        format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
     };
     let start = |bytes: &[u8]| {
         std::fs::write(&file, bytes).expect("written");
@@ -952,24 +900,21 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     assert_eq!(list.lines().count(), 25, "{list}");
     assert!(!list.contains("10.0.0.2 ") && list.contains("10.0.0.27 "), "{list}");
     server.stop();
-    let said = std::fs::read_to_string(&log).expect("a log");
+    let output = read_file(&log);
     // Nothing else is logged, not even the counters, which were not requested.
     let full = "the list of a group is full name=CORP<1C>";
-    assert!(said.contains(full) && said.lines().count() == 1, "{said}");
+    assert!(output.contains(full) && output.lines().count() == 1, "{output}");
 
     // Restart with bad lines added: nothing is new, and the lines are reported.
     let (server, log) = start(&wide(&format!("{good}10.0.1.300 BAD\r\n10.0.1.3 ŁÓDŹ\r\n")));
     assert!(server.ask(0, &["query", "müller"]).contains("10.0.1.1"));
     server.stop();
-    let said = std::fs::read_to_string(&log).expect("a log");
+    let output = read_file(&log);
     let path = file.display();
-    assert!(
-        said.contains(&format!("--static {path}: line 30: `10.0.1.300` is no address")),
-        "{said}"
-    );
-    assert!(said.contains("line 31: `ŁÓDŹ`: code page 850 has no `Ł`"), "{said}");
+    assert_contains(&output, &[&format!("--static {path}: line 30: `10.0.1.300` is no address")]);
+    assert_contains(&output, &["line 31: `ŁÓDŹ`: code page 850 has no `Ł`"]);
     // The full list would be reported again if it had been re-imported with new versions.
-    assert_eq!(said.lines().count(), 2, "{said}");
+    assert_eq!(output.lines().count(), 2, "{output}");
 }
 
 /// A `winstorm serve wins` process on private ports, which is stopped on drop.
@@ -987,48 +932,44 @@ impl Server {
 
     /// Starts a server with an optional database that outlives it, and additional arguments.
     fn start_with(store: Option<std::path::PathBuf>, more: impl FnOnce(&mut Command)) -> Server {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temp_dir();
         let names = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let streams = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let port = names.local_addr().expect("an address").port().to_string();
         let replication = streams.local_addr().expect("an address").port().to_string();
         drop((names, streams));
-        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
+        let mut command = winstorm(&[
+            "serve",
+            "wins",
+            "--listen",
+            "127.0.0.1",
+            "--name",
+            "ASKED",
+            "--any-partner",
+        ]);
         command
-            .args(["serve", "wins", "--listen", "127.0.0.1", "--name", "ASKED", "--any-partner"])
             .args(["--name-port", &port, "--replication-port", &replication, "--quiet", "--store"])
-            .arg(store.unwrap_or_else(|| folder.path().join("wins.redb")))
-            .stdin(Stdio::null());
+            .arg(store.unwrap_or_else(|| folder.path().join("wins.redb")));
         more(&mut command);
         let child = command.spawn().expect("the program starts");
         let server = Server { child, port, replication, _folder: folder };
         // The server is ready once its own names resolve.
-        let up = || {
-            let query = ["query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
-            run(&[&query[..], &["--timeout", "100ms"]].concat()).status.success()
-        };
-        let tries = PEER_TIMEOUT.as_millis() / 20;
-        let came_up = (0..tries).any(|_| {
-            up() || {
-                thread::sleep(Duration::from_millis(20));
-                false
-            }
+        let query = ["query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
+        wait_for("the server", || {
+            winstorm(&query).args(["--timeout", "100ms"]).finish().code == Some(0)
         });
-        assert!(came_up, "the server does not answer");
         server
     }
 
     /// Stops the server with SIGTERM, so that all changes are durable.
     fn stop(mut self) {
-        let pid = self.child.id().to_string();
-        let told = Command::new("kill").args(["-TERM", &pid]).status().expect("kill");
-        assert!(told.success());
+        send_signal(&self.child, "TERM");
         assert!(self.child.wait().expect("it ends").success());
     }
 
     fn ask(&self, code: i32, arguments: &[&str]) -> String {
         let ends = ["--server", "127.0.0.1", "--port", &self.port];
-        expect(code, &[arguments, &ends].concat()).0
+        expect_code(code, &[arguments, &ends].concat()).stdout
     }
 }
 
@@ -1048,7 +989,7 @@ fn a_name_lives_and_ends_at_the_server() {
     assert!(server.ask(0, &["query", "FILES1"]).contains("127.0.0.1        unique"));
     // Only the holder can release the name.
     let stranger = server.ask(1, &["release", "FILES1", "--from", "127.0.0.9"]);
-    assert!(stranger.contains("still held by 127.0.0.1"), "{stranger}");
+    assert_contains(&stranger, &["still held by 127.0.0.1"]);
     let refresh = ["register", "FILES1", "127.0.0.1", "--refresh"];
     assert!(server.ask(0, &[&refresh[..], &own[..]].concat()).contains("refreshed"));
     assert!(server.ask(0, &[&["release", "FILES1"], &own[..]].concat()).contains("released for"));
@@ -1063,11 +1004,10 @@ fn a_name_lives_and_ends_at_the_server() {
     // The server's own name is defended.
     assert!(server.ask(1, &["register", "ASKED", "10.0.0.9"]).contains("ACT_ERR (6)"));
 
-    let (table, _) = expect(0, &["status", "127.0.0.1", "--port", &server.port]);
-    assert!(table.contains("ASKED           <20>  unique"), "{table}");
+    let table = expect_code(0, &["status", "127.0.0.1", "--port", &server.port]).stdout;
+    assert_contains(&table, &["ASKED           <20>  unique"]);
 
-    let (pulled, _) = pull(0, &server.replication, &["--format", "json"]);
-    let object: Value = serde_json::from_str(&pulled).expect("JSON");
+    let object = pull(0, &server.replication, &["--format", "json"]).json();
     assert_eq!(object["owners"][0]["owner"], "127.0.0.1");
     let records = object["records"].as_array().expect("a list");
     let corp = records.iter().find(|record| record["name"] == "CORP<1C>").expect("the group");

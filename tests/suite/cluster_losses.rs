@@ -2,12 +2,13 @@
 //! designs in `replicate-or-cluster.toml` rank as that file claims.
 
 use crate::lab;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::expect_code;
+use crate::support::runs::{plan_of, run_plan, with_seed};
 use std::collections::BTreeMap;
-use std::process::Command;
-use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::VaryValue;
 use winstorm_scenario::metrics::Verdict;
+use winstorm_test_support::sized;
 
 const CRASH: &str = "scenarios/cluster/crash-loses-last-change.toml";
 const DESIGNS: &str = "scenarios/cluster/replicate-or-cluster.toml";
@@ -23,32 +24,30 @@ fn values(file: &str) -> Vec<VaryValue> {
 /// Runs a scenario with one axis value and a seed, asserts that every expectation holds, and
 /// returns the named metrics.
 fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&str; N]) -> [f64; N] {
-    let overrides = std::slice::from_ref(&value.pick);
-    let plan = lab::file_plan(file, overrides);
-    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    let result = run(file, &Arc::new(plan), options).expect("the plan makes a world");
+    let result = run_plan(&plan_of(file, &[&value.pick]), with_seed(seed));
     for expected in &result.expectations {
         let (name, detail) = (&expected.name, &expected.detail);
         assert_eq!(expected.verdict, Verdict::Pass, "{}: {name}: {detail}", value.name);
     }
     names.map(|name| {
-        let found = result.metrics.iter().find(|measure| measure.name == name);
+        let found = result.metrics.iter().find(|metric| metric.name == name);
         found.unwrap_or_else(|| panic!("{}: {name} is not measured", value.name)).max
     })
 }
 
 // cluster rule: checkpoint/crash
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_crash_takes_the_more_the_later_a_change_is_saved() {
-    let lost = values(CRASH).into_iter().map(|delay| {
+    let delays = values(CRASH);
+    // A debug build compares only the shortest and the longest delay, with one seed.
+    let lost = delays.iter().step_by(sized(1, delays.len() - 1)).map(|delay| {
         // The time of the crash depends on the seed but is the same for each delay.
-        let of = |seed| figures(CRASH, seed, &delay, ["cluster.lost_changes"])[0];
-        (1..=3).map(of).sum()
+        let of = |seed| figures(CRASH, seed, delay, ["cluster.lost_changes"])[0];
+        (1..=sized(3, 1)).map(of).sum()
     });
     let lost: Vec<f64> = lost.collect();
     assert!(lost[0] <= 3.0, "saved at once, and yet {lost:?} are lost");
-    assert!(lost[lost.len() - 1] >= 15.0, "saved late, and only {lost:?} are lost");
+    assert!(lost[lost.len() - 1] >= sized(15.0, 1.0), "saved late, and only {lost:?} are lost");
     assert!(lost.is_sorted(), "with longer delays less is lost: {lost:?}");
 }
 
@@ -79,16 +78,10 @@ fn losses(row: &BTreeMap<String, String>) -> Losses {
 /// seeds; the first seed alone ranks the designs the same way.
 // cluster rule: Q174956/replicate
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "sweeps a large scenario; use --release")]
 fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let out = folder.path().to_str().expect("a path in UTF-8");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    command.current_dir(env!("CARGO_MANIFEST_DIR"));
-    command.args(["sweep", DESIGNS, "--seeds", "1..1", "--out", out]);
-    let output = command.output().expect("the program starts");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(0), "every expectation of every design holds: {said}");
+    let folder = temp_dir();
+    expect_code(0, &["sweep", DESIGNS, "--seeds", "1..1", "--out", arg(folder.path())]);
     let read = |name: &str| std::fs::read(folder.path().join(name)).expect(name);
     let text = |name: &str| String::from_utf8(read(name)).expect("text");
 
@@ -96,13 +89,19 @@ fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best(
     let designs: Vec<&str> = runs.iter().map(|row| row["vary.design"].as_str()).collect();
     assert_eq!(designs, DESIGN_NAMES);
     let [pair, cluster, both] = [0, 1, 2].map(|at| losses(&runs[at]));
-    let told = [&pair, &cluster, &both].map(|design| design.unresolved);
-    assert!(told[2] < told[0] && told[0] < told[1], "seconds unresolved: {told:?}");
-    assert!(told[2] * 5.0 < told[0], "together they lose hardly anything: {told:?}");
-    let told = [&pair, &cluster, &both].map(|design| design.lost);
-    assert!(told[1] < told[0] && told[2] < told[0], "lost registrations: {told:?}");
-    let told = [&pair, &cluster, &both].map(|design| design.stale);
-    assert!(told[1] < told[0] && told[2] < told[0], "stale answers: {told:?}");
+    let reported = [&pair, &cluster, &both].map(|design| design.unresolved);
+    assert!(
+        reported[2] < reported[0] && reported[0] < reported[1],
+        "seconds unresolved: {reported:?}"
+    );
+    assert!(reported[2] * 5.0 < reported[0], "together they lose hardly anything: {reported:?}");
+    let reported = [&pair, &cluster, &both].map(|design| design.lost);
+    assert!(
+        reported[1] < reported[0] && reported[2] < reported[0],
+        "lost registrations: {reported:?}"
+    );
+    let reported = [&pair, &cluster, &both].map(|design| design.stale);
+    assert!(reported[1] < reported[0] && reported[2] < reported[0], "stale answers: {reported:?}");
 
     let (chart, page) = (text("charts/losses.svg"), text("report.html"));
     let (_, costs) = page.split_once("What the failure costs</h2>").expect("the table of losses");

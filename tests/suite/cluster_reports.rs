@@ -3,11 +3,9 @@
 //! from the scenario's setup.
 
 use crate::lab;
-use std::path::Path;
-use std::sync::Arc;
+use crate::support::assert_contains;
+use crate::support::runs::{plan_of, run_default};
 use winstorm_cluster::model::plan::ClusterPlanExt;
-use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::load;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
@@ -17,22 +15,15 @@ pub(crate) const BASE: &str = include_str!("data/cluster_reports_base.toml");
 const KEY: &str = r"key = 'Software\Inventory'";
 
 fn run_with(more: &str) -> RunResult {
-    let text = format!("{BASE}{more}");
-    let none = |_: &str| Err(String::new());
-    let plan = load(&winstorm::plugins(), "story.toml", &text, &[], &none)
-        .unwrap_or_else(|errors| panic!("{errors}"));
-    run("story.toml", &Arc::new(plan), RunOptions::default()).expect("it holds together")
+    lab::run(&format!("{BASE}{more}"))
 }
 
 fn step(at: &str, what: &str) -> String {
-    format!("[[step]]\nat = \"{at}\"\n{what}\n")
+    format!("[[step]]\nat = '{at}'\n{what}\n")
 }
 
 fn set(at: &str, on: &str, limit: u32) -> String {
-    step(
-        at,
-        &format!("set_registry = {{ on = \"{on}\", {KEY}, value = \"Limit\", data = {limit} }}"),
-    )
+    step(at, &format!("set_registry = {{ on = '{on}', {KEY}, value = 'Limit', data = {limit} }}"))
 }
 
 /// Returns the time, in seconds, of the last timeline entry that contains `what`.
@@ -48,46 +39,45 @@ fn timeline(result: &RunResult) -> String {
 #[test]
 fn the_owner_of_a_group_is_the_node_that_has_it_online_for_services_and_values() {
     let offline =
-        step("00:10", "offline_group = \"stock\"") + &step("00:20", "online_group = \"stock\"");
+        step("00:10", "offline_group = 'stock'") + &step("00:20", "online_group = 'stock'");
     let always = |name: &str, condition: &str| {
-        format!("[[expect]]\nalways = \"{name}\"\nfrom = \"00:06\"\n{condition}\n")
+        format!("[[expect]]\nalways = '{name}'\nfrom = '00:06'\n{condition}\n")
     };
-    let service = "service_runs = { on = \"owner-of stock\", service = \"Inventory\" }";
-    let value = format!(
-        "registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 1 }}"
-    );
+    let service = "service_runs = { on = 'owner-of stock', service = 'Inventory' }";
+    let value =
+        format!("registry_value = {{ on = 'owner-of stock', {KEY}, value = 'Limit', data = 1 }}");
     let result = run_with(&[offline, always("service", service), always("value", &value)].concat());
     expectation(&result, "service", Verdict::Pass);
     expectation(&result, "value", Verdict::Pass);
     // The condition is violated while the owner has the group online but the service is not
     // running.
     let kill =
-        "[[fault]]\nat = \"00:10\"\nservice_crash = { on = \"node-1\", service = \"Inventory\" }\n";
+        "[[fault]]\nat = '00:10'\nservice_crash = { on = 'node-1', service = 'Inventory' }\n";
     let result = run_with(&[kill.to_string(), always("service", service)].concat());
     let broken = expectation(&result, "service", Verdict::Fail);
-    assert!(broken.detail.contains("Inventory does not run on node-1"), "{}", broken.detail);
+    assert_contains(&broken.detail, &["Inventory does not run on node-1"]);
 }
 
 #[test]
 fn a_group_without_resources_is_offline_and_says_why() {
     let emptied = [
-        step("00:10", "offline_group = \"stock\""),
-        step("00:11", "delete_resource = \"inventory\""),
-        step("00:12", "delete_resource = \"other\""),
-        step("00:15", "online_group = \"stock\""),
+        step("00:10", "offline_group = 'stock'"),
+        step("00:11", "delete_resource = 'inventory'"),
+        step("00:12", "delete_resource = 'other'"),
+        step("00:15", "online_group = 'stock'"),
     ];
-    let goal = "[[expect]]\ngoal = \"it\"\nafter = \"00:15\"\nwithin = \"5min\"\ngroup_online = \
-                \"stock\"\n";
+    let goal = "[[expect]]\ngoal = 'it'\nafter = '00:15'\nwithin = '5min'\n\
+                group_online = 'stock'\n";
     let result = run_with(&(emptied.concat() + goal));
     let detail = &expectation(&result, "it", Verdict::Fail).detail;
     assert!(detail.ends_with("stock has no resources, and such a group is offline"), "{detail}");
-    let told = timeline(&result);
-    assert!(told.contains("brought online; nothing comes of it: stock has no resources"), "{told}");
+    let reported = timeline(&result);
+    assert_contains(&reported, &["brought online; nothing comes of it: stock has no resources"]);
 }
 
 fn lost(result: &RunResult) -> f64 {
-    let measure = result.metrics.iter().find(|m| m.name == "cluster.lost_changes");
-    measure.expect("always counted").max
+    let metric = result.metrics.iter().find(|m| m.name == "cluster.lost_changes");
+    metric.expect("always counted").max
 }
 
 #[track_caller]
@@ -100,16 +90,14 @@ fn expectation<'a>(result: &'a RunResult, name: &str, verdict: Verdict) -> &'a E
 
 #[test]
 fn a_loss_is_always_reported_with_key_value_node_and_times() {
-    let file = Path::new("scenarios/cluster/offline-edit-lost.toml");
-    let plan = lab::file_plan(file, &[]);
-    let result = run("offline", &Arc::new(plan), RunOptions::default()).expect("it holds together");
+    let result = run_default(&plan_of("scenarios/cluster/offline-edit-lost.toml", &[]));
     assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
-    let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 \
-                  }\n[[expect]]\nalways = \"something is lost\"\nlost_changes = { at_least = 1 }\n";
+    let limits = "[[expect]]\nalways = 'nothing is lost'\nlost_changes = { at_most = 0 }\n\
+                  [[expect]]\nalways = 'something is lost'\nlost_changes = { at_least = 1 }\n";
     let edit = [
-        step("00:08", "offline_group = \"stock\""),
+        step("00:08", "offline_group = 'stock'"),
         set("00:10", "node-1", 7),
-        step("00:15", "online_group = \"stock\""),
+        step("00:15", "online_group = 'stock'"),
     ];
     let result = run_with(&(edit.concat() + limits));
     assert_eq!(lost(&result), 1.0);
@@ -125,7 +113,7 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
 fn an_edit_on_the_wrong_node_is_lost_when_that_one_takes_over() {
     let steps = [
         set("00:10", "node-2", 7),
-        step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
+        step("00:20", "move_group = { group = 'stock', to = 'node-2' }"),
     ];
     let result = run_with(&steps.concat());
     assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
@@ -136,19 +124,19 @@ fn an_edit_on_the_wrong_node_is_lost_when_that_one_takes_over() {
 
 #[test]
 fn what_was_edited_while_the_key_was_on_no_list_is_not_lost() {
-    let checkpoint = format!("{{ resource = \"inventory\", {KEY} }}");
+    let checkpoint = format!("{{ resource = 'inventory', {KEY} }}");
     let steps = [
-        step("00:08", "offline_group = \"stock\""),
+        step("00:08", "offline_group = 'stock'"),
         step("00:09", &format!("remove_checkpoint = {checkpoint}")),
         set("00:10", "node-1", 7),
         set("00:10", "node-2", 7),
         step("00:11", &format!("add_checkpoint = {checkpoint}")),
-        step("00:15", "online_group = \"stock\""),
-        step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
+        step("00:15", "online_group = 'stock'"),
+        step("00:20", "move_group = { group = 'stock', to = 'node-2' }"),
     ];
     let stays = format!(
-        "[[expect]]\nalways = \"it stays\"\nfrom = \"00:16\"\nregistry_value = {{ on = \"owner-of \
-         stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
+        "[[expect]]\nalways = 'it stays'\nfrom = '00:16'\n\
+         registry_value = {{ on = 'owner-of stock', {KEY}, value = 'Limit', data = 7 }}\n"
     );
     let result = run_with(&(steps.concat() + &stays));
     assert_eq!(lost(&result), 0.0, "{}", timeline(&result));
@@ -157,56 +145,53 @@ fn what_was_edited_while_the_key_was_on_no_list_is_not_lost() {
 
 #[test]
 fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
-    let checkpoint = format!("{{ resource = \"inventory\", {KEY} }}");
+    let checkpoint = format!("{{ resource = 'inventory', {KEY} }}");
     let steps = [
-        step("00:08", "offline_group = \"stock\""),
+        step("00:08", "offline_group = 'stock'"),
         step("00:09", &format!("remove_checkpoint = {checkpoint}")),
         set("00:10", "node-1", 7),
         step("00:12", &format!("add_checkpoint = {checkpoint}")),
         set("00:13", "node-1", 9),
-        step("00:15", "online_group = \"stock\""),
+        step("00:15", "online_group = 'stock'"),
     ];
     let result = run_with(&steps.concat());
-    let story = timeline(&result);
-    assert!(story.contains("it is 7, as saved at 00:12:00"), "{story}");
+    let script = timeline(&result);
+    assert_contains(&script, &["it is 7, as saved at 00:12:00"]);
 }
 
 /// An instantaneous fault has no end time, and much later events do not count toward its metrics.
 #[test]
 fn a_fault_that_is_over_at_once_lasts_no_time() {
-    let fault =
-        |at: &str, what: &str| format!("[[fault]]\nlabel = \"{at}\"\nat = \"{at}\"\n{what}\n");
-    let faults = fault("00:10", "bus_reset = \"mars\"")
-        + &fault("00:11", "clock_jump = { hosts = \"node-1\", by = \"5min\" }")
-        + &fault("00:12", "clock_jump = { hosts = \"node-1\", by = \"5min\" }\nlasts = \"1min\"");
+    let fault = |at: &str, what: &str| format!("[[fault]]\nlabel = '{at}'\nat = '{at}'\n{what}\n");
+    let faults = fault("00:10", "bus_reset = 'mars'")
+        + &fault("00:11", "clock_jump = { hosts = 'node-1', by = '5min' }")
+        + &fault("00:12", "clock_jump = { hosts = 'node-1', by = '5min' }\nlasts = '1min'");
     let result = run_with(&faults);
     let lasted: Vec<f64> = result.faults.iter().map(|fault| fault.until - fault.from).collect();
     assert_eq!(lasted, [0.0, 0.0, 60.0], "{:?}", result.faults);
     let spent = |label: &str| {
         let name = format!("fault.{label}.messages_spent");
-        result.metrics.iter().any(|measure| measure.name == name)
+        result.metrics.iter().any(|metric| metric.name == name)
     };
     assert_eq!(["00-10", "00-11", "00-12"].map(spent), [false, false, true]);
 }
 
 #[test]
 fn of_a_deleted_key_nothing_is_due_to_be_saved_and_its_checkpoint_brings_it_back() {
-    let delete = format!("delete_registry = {{ on = \"node-1\", {KEY} }}");
-    let steps = [
-        step("00:10", &delete),
-        step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
-    ];
+    let delete = format!("delete_registry = {{ on = 'node-1', {KEY} }}");
+    let steps =
+        [step("00:10", &delete), step("00:20", "move_group = { group = 'stock', to = 'node-2' }")];
     let rules = format!(
-        "[[expect]]\nalways = \"no rule is broken\"\nno_violation = true\n[[expect]]\ngoal = \"it \
-         is back\"\nafter = \"00:20\"\nwithin = \"1min\"\nregistry_value = {{ on = \"node-2\", \
-         {KEY}, value = \"Limit\", data = 1 }}\n"
+        "[[expect]]\nalways = 'no rule is broken'\nno_violation = true\n[[expect]]\n\
+         goal = 'it is back'\nafter = '00:20'\nwithin = '1min'\n\
+         registry_value = {{ on = 'node-2', {KEY}, value = 'Limit', data = 1 }}\n"
     );
     let result = run_with(&(steps.concat() + &rules));
     expectation(&result, "no rule is broken", Verdict::Pass);
     expectation(&result, "it is back", Verdict::Pass);
-    let story = timeline(&result);
-    assert!(story.contains(r"cannot save Software\Inventory: it is not there"), "{story}");
-    assert!(story.contains(r"loses the deletion of Software\Inventory on node-1 at "), "{story}");
+    let script = timeline(&result);
+    assert!(script.contains(r"cannot save Software\Inventory: it is not there"), "{script}");
+    assert!(script.contains(r"loses the deletion of Software\Inventory on node-1 at "), "{script}");
 }
 
 /// The owner's key is saved regardless of which node receives the request, so the owner's response
@@ -218,7 +203,7 @@ fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
         format!("set_registry = {{ on = \"{on}\", key = '{key}', value = \"A\", data = 1 }}")
     };
     let steps = [
-        step("00:10", "move_group = { group = \"stock\", to = \"node-2\" }"),
+        step("00:10", "move_group = { group = 'stock', to = 'node-2' }"),
         step("00:15", &make("node-1", r"Software\Spare")),
         step("00:16", &make("node-*", r"Software\Kept")),
         step("00:20", &add(r"Software\Spare")),
@@ -239,15 +224,15 @@ fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
 #[test]
 fn groups_are_evaluated_by_their_current_resources() {
     let steps = [
-        step("00:08", "offline_resource = \"other\""),
-        step("00:10", "delete_resource = \"other\""),
-        step("00:20", "offline_group = \"stock\""),
-        step("00:21", "online_group = \"stock\""),
+        step("00:08", "offline_resource = 'other'"),
+        step("00:10", "delete_resource = 'other'"),
+        step("00:20", "offline_group = 'stock'"),
+        step("00:21", "online_group = 'stock'"),
     ];
-    let expect = "[[expect]]\ngoal = \"online without it\"\nafter = \"00:10\"\nwithin = \
-                  \"10s\"\ngroup_online = \"stock\"\n[[expect]]\nalways = \"away for two \
-                  minutes\"\nfrom = \"00:06\"\ndowntime = { group = \"stock\", at_least = \
-                  \"2min\", at_most = \"2min 5s\" }\n";
+    let expect = "[[expect]]\ngoal = 'online without it'\nafter = '00:10'\nwithin = '10s'\n\
+                  group_online = 'stock'\n[[expect]]\nalways = 'away for two minutes'\n\
+                  from = '00:06'\n\
+                  downtime = { group = 'stock', at_least = '2min', at_most = '2min 5s' }\n";
     let result = run_with(&(steps.concat() + expect));
     expectation(&result, "online without it", Verdict::Pass);
     expectation(&result, "away for two minutes", Verdict::Pass);
@@ -260,17 +245,15 @@ fn groups_are_evaluated_by_their_current_resources() {
 fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
     let steps = [
         set("00:10", "node-1", 7),
-        step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
+        step("00:20", "move_group = { group = 'stock', to = 'node-2' }"),
     ];
-    let value = format!(
-        "registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
-    );
+    let value =
+        format!("registry_value = {{ on = 'owner-of stock', {KEY}, value = 'Limit', data = 7 }}\n");
     let expect = format!(
-        "[[expect]]\nalways = \"the owner has it\"\nfrom = \"00:11\"\n{value}[[expect]]\ngoal = \
-         \"and keeps it\"\nafter = \"00:11\"\nwithin = \"1min\"\nstays = \
-         \"20min\"\n{value}[[expect]]\ngoal = \"for ever\"\nafter = \"00:09\"\nwithin = \
-         \"30s\"\nstays = \"20min\"\nregistry_value = {{ on = \"owner-of stock\", {KEY}, value = \
-         \"Limit\", data = 1 }}\n"
+        "[[expect]]\nalways = 'the owner has it'\nfrom = '00:11'\n{value}[[expect]]\n\
+         goal = 'and keeps it'\nafter = '00:11'\nwithin = '1min'\nstays = '20min'\n\
+         {value}[[expect]]\ngoal = 'for ever'\nafter = '00:09'\nwithin = '30s'\nstays = '20min'\n\
+         registry_value = {{ on = 'owner-of stock', {KEY}, value = 'Limit', data = 1 }}\n"
     );
     let result = run_with(&(steps.concat() + &expect));
     expectation(&result, "the owner has it", Verdict::Pass);
@@ -282,11 +265,9 @@ fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
 
 #[test]
 fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
-    let file = Path::new("scenarios/cluster/checkpoint-four-conditions.toml");
-    let plan = lab::file_plan(file, &[]);
-    let result = run("four", &Arc::new(plan), RunOptions::default()).expect("it holds together");
-    let story = timeline(&result);
-    let mut rest = story.as_str();
+    let result = run_default(&plan_of("scenarios/cluster/checkpoint-four-conditions.toml", &[]));
+    let script = timeline(&result);
+    let mut rest = script.as_str();
     for line in [
         r"00:05:00.000 node-1 saves Software\Inventory: it is new on the list of inventory",
         r"00:10:00.500 node-1 saves Software\Inventory: it has changed while inventory is online (Limit = 2)",
@@ -296,7 +277,7 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
         // Compare only to a tenth of a second, because writing takes time.
         let (time, what) = line.split_at(9);
         let found = rest.lines().position(|l| l.starts_with(time) && l.contains(&what[4..]));
-        let found = found.unwrap_or_else(|| panic!("{line} is not in\n{story}"));
+        let found = found.unwrap_or_else(|| panic!("{line} is not in\n{script}"));
         let skipped: usize = rest.lines().take(found + 1).map(|l| l.len() + 1).sum();
         rest = &rest[skipped..];
     }
@@ -304,56 +285,50 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
 
 #[test]
 fn a_group_that_stays_down_reports_which_node_gave_up_and_why() {
-    let steps =
-        (10..30).map(|minute| step(&format!("00:{minute}"), "fail_resource = \"inventory\""));
-    let expect = "[[expect]]\nalways = \"never long away\"\ndowntime = { group = \"stock\", \
-                  at_most = \"5min\" }\n";
-    let thresholds =
-        "[cluster.mars.group.stock]\nfailover_threshold = 1\npreferred = [\"node-1\"]\n";
+    let steps = (10..30).map(|minute| step(&format!("00:{minute}"), "fail_resource = 'inventory'"));
+    let expect = "[[expect]]\nalways = 'never long away'\n\
+                  downtime = { group = 'stock', at_most = '5min' }\n";
+    let thresholds = "[cluster.mars.group.stock]\nfailover_threshold = 1\npreferred = ['node-1']\n";
     let base = BASE.replace("[cluster.mars.group.stock]\npreferred = [\"node-1\"]\n", thresholds);
     let text = format!("{base}{}{expect}", steps.collect::<String>());
-    let none = |_: &str| Err(String::new());
-    let plan = load(&winstorm::plugins(), "story.toml", &text, &[], &none)
-        .unwrap_or_else(|errors| panic!("{errors}"));
-    let result = run("s", &Arc::new(plan), RunOptions::default()).expect("it holds together");
+    let result = lab::run(&text);
     let failed = expectation(&result, "never long away", Verdict::Fail);
     let text = "gave up inventory: the FailoverThreshold of its group, 1 within 6h, is used up";
-    assert!(failed.detail.contains("inventory has failed on node-"), "{}", failed.detail);
+    assert_contains(&failed.detail, &["inventory has failed on node-"]);
     assert!(failed.detail.contains(text), "{}\n{}", failed.detail, timeline(&result));
 }
 
 #[test]
 fn a_step_without_effect_is_not_reported_as_done() {
     let cases = [
-        ("06", "move_group = { group = \"stock\", to = \"node-1\" }", "stock is there already"),
-        ("07", "online_group = \"stock\"", "stock is online already"),
-        ("08", "online_resource = \"other\"", "other is online already"),
-        ("09", "resume_node = \"node-2\"", "node-2 is not paused"),
-        ("10", "pause_node = \"node-2\"", ""),
-        ("11", "pause_node = \"node-2\"", "node-2 is paused already"),
-        ("12", "resume_node = \"node-2\"", ""),
-        ("13", "offline_group = \"stock\"", ""),
-        ("14", "offline_group = \"stock\"", "stock is offline already"),
-        ("15", "offline_resource = \"other\"", "other is offline already"),
-        ("16", "online_resource = \"other\"", ""),
+        ("06", "move_group = { group = 'stock', to = 'node-1' }", "stock is there already"),
+        ("07", "online_group = 'stock'", "stock is online already"),
+        ("08", "online_resource = 'other'", "other is online already"),
+        ("09", "resume_node = 'node-2'", "node-2 is not paused"),
+        ("10", "pause_node = 'node-2'", ""),
+        ("11", "pause_node = 'node-2'", "node-2 is paused already"),
+        ("12", "resume_node = 'node-2'", ""),
+        ("13", "offline_group = 'stock'", ""),
+        ("14", "offline_group = 'stock'", "stock is offline already"),
+        ("15", "offline_resource = 'other'", "other is offline already"),
+        ("16", "online_resource = 'other'", ""),
     ];
     let steps = cases.map(|(minute, what, _)| step(&format!("00:{minute}"), what)).concat();
-    let fault = |from: &str, what: &str| {
-        format!("[[fault]]\nat = \"00:{from}\"\nlasts = \"1min\"\n{what}\n")
-    };
+    let fault =
+        |from: &str, what: &str| format!("[[fault]]\nat = '00:{from}'\nlasts = '1min'\n{what}\n");
     let faults = [
-        fault("20", "service_crash = { on = \"node-2\", service = \"Other\" }"),
-        fault("21", "service_crash = { on = \"node-1\", service = \"Other\" }"),
-        fault("30", "power_cut = \"node-2\""),
-        fault("30:10", "cable_pulled = \"node-2\"").replacen("1min", "20s", 1),
-        fault("35", "cable_pulled = \"node-2\""),
+        fault("20", "service_crash = { on = 'node-2', service = 'Other' }"),
+        fault("21", "service_crash = { on = 'node-1', service = 'Other' }"),
+        fault("30", "power_cut = 'node-2'"),
+        fault("30:10", "cable_pulled = 'node-2'").replacen("1min", "20s", 1),
+        fault("35", "cable_pulled = 'node-2'"),
     ];
     let result = run_with(&(steps + &faults.concat()));
-    let told = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
-    let told: Vec<&str> = told.map(|moment| moment.what.as_str()).skip(1).collect();
-    for ((_, what, why), told) in cases.iter().zip(&told) {
-        let idle = told.split_once("; nothing comes of it: ").map_or("", |(_, why)| why);
-        assert_eq!(idle, *why, "{what}: {told}");
+    let reported = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
+    let reported: Vec<&str> = reported.map(|moment| moment.what.as_str()).skip(1).collect();
+    for ((_, what, why), reported) in cases.iter().zip(&reported) {
+        let idle = reported.split_once("; nothing comes of it: ").map_or("", |(_, why)| why);
+        assert_eq!(idle, *why, "{what}: {reported}");
     }
     let hit: Vec<&str> = result.faults.iter().map(|fault| fault.hit.as_str()).collect();
     let right =
@@ -364,8 +339,8 @@ fn a_step_without_effect_is_not_reported_as_done() {
 // cluster rule: disk/chkdsk
 #[test]
 fn a_dirty_volume_is_checked_by_its_new_owner() {
-    let moves = step("00:20", "move_group = { group = \"cluster-group\", to = \"node-2\" }");
-    let dirty = "[[fault]]\nat = \"00:10\"\ndirty_volume = \"quorum\"\n";
+    let moves = step("00:20", "move_group = { group = 'cluster-group', to = 'node-2' }");
+    let dirty = "[[fault]]\nat = '00:10'\ndirty_volume = 'quorum'\n";
     let checked =
         |result: &RunResult| timeline(result).contains("volume checked: chkdsk ends with");
     assert!(!checked(&run_with(&moves)));
@@ -378,8 +353,8 @@ fn a_dirty_volume_is_checked_by_its_new_owner() {
 #[test]
 fn a_slow_disk_takes_its_time_for_a_checkpoint() {
     let change = set("00:10", "node-1", 7);
-    let slow = "[[fault]]\nat = \"00:09\"\nlasts = \"5min\"\ndisk_slow = { disk = \"quorum\", \
-                factor = 500 }\n";
+    let slow = "[[fault]]\nat = '00:09'\nlasts = '5min'\n\
+                disk_slow = { disk = 'quorum', factor = 500 }\n";
     let at_once = |result: &RunResult| {
         timeline(result).contains(r"00:10:00.5") && timeline(result).contains("(Limit = 7)")
     };
@@ -393,17 +368,17 @@ fn a_slow_disk_takes_its_time_for_a_checkpoint() {
 fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
     let steps = [
         set("00:08", "node-1", 7),
-        step("00:10", "delete_file = { file = \"checkpoint\", resource = \"inventory\" }"),
-        "[[fault]]\nat = \"00:20\"\npower_cut = \"node-1\"\n".to_string(),
+        step("00:10", "delete_file = { file = 'checkpoint', resource = 'inventory' }"),
+        "[[fault]]\nat = '00:20'\npower_cut = 'node-1'\n".to_string(),
     ];
     let expect = format!(
-        "[[expect]]\ngoal = \"it\"\nafter = \"00:20\"\nwithin = \"2min\"\nregistry_value = {{ on \
-         = \"node-2\", {KEY}, value = \"Limit\", data = 7 }}\n[[expect]]\nalways = \
-         \"one\"\none_owner = true\n[[expect]]\nnever = \"two\"\none_owner = true\n"
+        "[[expect]]\ngoal = 'it'\nafter = '00:20'\nwithin = '2min'\n\
+         registry_value = {{ on = 'node-2', {KEY}, value = 'Limit', data = 7 }}\n[[expect]]\n\
+         always = 'one'\none_owner = true\n[[expect]]\nnever = 'two'\none_owner = true\n"
     );
     let lost = steps.concat() + &expect;
     expectation(&run_with(&lost), "it", Verdict::Fail);
-    let result = run_with(&(lost + &step("00:15", "recover_checkpoints = \"mars\"")));
+    let result = run_with(&(lost + &step("00:15", "recover_checkpoints = 'mars'")));
     expectation(&result, "it", Verdict::Pass);
     expectation(&result, "one", Verdict::Pass);
     expectation(&result, "two", Verdict::Fail);
@@ -414,10 +389,9 @@ fn a_never_condition_during_a_fault_is_violated_by_any_occurrence() {
     // The first outage takes the group down; by the second, the group is already on the other node.
     let never = |length: &str| {
         let result = run_with(&format!(
-            "[[fault]]\nlabel = \"outage\"\nat = \"00:10\"\nevery = \"15min\"\nlasts = \
-             \"3min\"\npower_cut = \"node-1\"\n[[expect]]\nnever = \"away\"\nfrom = \
-             \"outage\"\nuntil = \"heal of outage\"\ndowntime = {{ group = \"stock\", at_least = \
-             \"{length}\" }}\n"
+            "[[fault]]\nlabel = 'outage'\nat = '00:10'\nevery = '15min'\nlasts = '3min'\n\
+             power_cut = 'node-1'\n[[expect]]\nnever = 'away'\nfrom = 'outage'\n\
+             until = 'heal of outage'\ndowntime = {{ group = 'stock', at_least = '{length}' }}\n"
         ));
         assert_eq!(result.faults.len(), 2);
         result.expectations[0].verdict
@@ -431,8 +405,8 @@ fn a_resource_is_created_through_the_node_that_the_step_names() {
         let resource = "resource = 'tool', type = 'generic-application', command = 'tool.exe'";
         let create =
             format!("create_resource = {{ group = 'stock', {resource}, through = '{node}' }}");
-        let story = step("00:10", &create) + "[[fault]]\nat = '00:05'\ncrash = 'node-2'\n";
-        timeline(&run_with(&story)).contains("the node cannot create the resource")
+        let script = step("00:10", &create) + "[[fault]]\nat = '00:05'\ncrash = 'node-2'\n";
+        timeline(&run_with(&script)).contains("the node cannot create the resource")
     };
     assert_eq!([is_refused("node-1"), is_refused("node-2")], [false, true]);
 }

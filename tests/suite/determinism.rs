@@ -3,20 +3,22 @@
 //! Seeds of the main scenario must give the same results in every build, when repeated, and with or
 //! without instrumentation. If they ever diverge, the first differing event must be identified.
 
-use crate::lab::{ONE_SERVER, plan};
+use crate::lab::{ONE_SERVER, SITES, plan};
+use crate::support::assert_no_problems;
+use crate::support::runs::{plan_of, run_plan, stop_at, time_at};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{ActorId, Event, Scheduler, SimDuration, SimTime};
-use winstorm_explore::{RunOptions, TraceLine, first_difference, run};
+use winstorm_explore::{RunOptions, TraceLine, first_difference};
+use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plan, load_file, parse_moment};
 use winstorm_sim::kernel;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, Frame};
 use winstorm_sim::trace::{Observer, RunTrace};
 use winstorm_test_support::digests::{compare, on_two_threads};
+use winstorm_test_support::{FULL_SIZE, sized};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
@@ -24,18 +26,13 @@ const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 /// recovery.
 const STOP: &str = "10:00";
 
+/// Returns the main scenario, or in a debug build a small one that lasts three hours.
 fn main_job() -> Arc<Plan> {
-    let loaded = load_file(&winstorm::plugins(), Path::new(MAIN_JOB), &[]);
-    Arc::new(loaded.unwrap_or_else(|bugs| panic!("\n{bugs}\n")))
-}
-
-fn at_stop() -> SimTime {
-    parse_moment(STOP).expect("a time of day")
+    if FULL_SIZE { plan_of(MAIN_JOB, &[]) } else { plan(SITES) }
 }
 
 fn once(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunResult {
-    let options = RunOptions { seed: Some(seed), until: Some(until), ..RunOptions::default() };
-    run(MAIN_JOB, plan, options).expect("a world")
+    run_plan(plan, RunOptions { seed: Some(seed), ..stop_at(until) })
 }
 
 /// Asserts that two runs are identical in every observable result.
@@ -50,11 +47,11 @@ fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "the recorded runs have 600,000 events; use --release")]
 fn generated_digests_of_the_main_job_are_reproduced() {
-    let plan = main_job();
+    let plan = plan_of(MAIN_JOB, &[]);
     let seeds: Vec<u64> = (1..=4).collect();
-    let runs = on_two_threads(&seeds, |&seed| once(&plan, seed, at_stop()));
+    let runs = on_two_threads(&seeds, |&seed| once(&plan, seed, time_at(STOP)));
     let digests: BTreeSet<u64> = runs.iter().map(|run| run.digest).collect();
     assert_eq!(digests.len(), runs.len(), "each seed has a history of its own");
     let outcomes: BTreeMap<_, _> = runs
@@ -62,14 +59,13 @@ fn generated_digests_of_the_main_job_are_reproduced() {
         .map(|run| ((MAIN_JOB.to_string(), STOP.to_string(), run.seed), (run.events, run.digest)))
         .collect();
     let wrong = compare(&outcomes, |(_, until, _)| until == STOP);
-    assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+    assert_no_problems(&wrong);
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_seed_runs_the_same_on_two_threads_at_once() {
     let plan = main_job();
-    let runs = on_two_threads(&[7, 7], |&seed| once(&plan, seed, at_stop()));
+    let runs = on_two_threads(&[7, 7], |&seed| once(&plan, seed, time_at(sized(STOP, "02:00"))));
     assert_same(&runs[0], &runs[1], "two threads");
 }
 
@@ -85,7 +81,7 @@ impl Capture for Counting {
 #[test]
 fn instrumentation_changes_nothing() {
     let plan = main_job();
-    let until = parse_moment("02:00").expect("a time of day");
+    let until = time_at("02:00");
     on_two_threads(&[1, 2], |&seed| {
         let alone = once(&plan, seed, until);
         let frames = Arc::new(AtomicU64::new(0));
@@ -97,17 +93,19 @@ fn instrumentation_changes_nothing() {
         };
         let options = RunOptions {
             seed: Some(seed),
-            until: Some(until),
-            without: None,
+
             capture: Some(Box::new(Counting(frames.clone()))),
             tracers: vec![&mut count],
             progress: Some(&mut progress),
-            ..RunOptions::default()
+            ..stop_at(until)
         };
-        let watched = run(MAIN_JOB, &plan, options).expect("a world");
+        let watched = run_plan(&plan, options);
         assert_same(&alone, &watched, "capture, trace and progress");
         assert_eq!(lines, watched.events, "each event is shown once");
-        assert!(frames.load(Ordering::Relaxed) > 10_000, "the capture saw {frames:?} frames");
+        assert!(
+            frames.load(Ordering::Relaxed) > sized(10_000, 1_000),
+            "the capture saw {frames:?} frames"
+        );
         assert!(calls > 100, "{calls} reports of progress");
     });
 }
@@ -115,9 +113,9 @@ fn instrumentation_changes_nothing() {
 #[test]
 fn a_run_that_stops_early_is_the_beginning_of_the_whole() {
     let plan = main_job();
-    let stop = parse_moment("02:00").expect("a time of day");
+    let stop = time_at("02:00");
     let short = recorded(&plan, 5, stop);
-    let long = recorded(&plan, 5, parse_moment("02:30").expect("a time of day"));
+    let long = recorded(&plan, 5, time_at("02:30"));
     let common = short.events().len();
     assert!(common > 1_000 && long.events().len() > common);
     assert_eq!(short.events(), &long.events()[..common]);
@@ -129,21 +127,16 @@ fn a_run_that_stops_early_is_the_beginning_of_the_whole() {
 fn recorded(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunTrace {
     let mut recording = RunTrace::default();
     let mut keep = |line: &TraceLine<'_>| recording.dispatched(line.dispatched);
-    let options = RunOptions {
-        seed: Some(seed),
-        until: Some(until),
-        tracers: vec![&mut keep],
-        ..RunOptions::default()
-    };
-    run("laboratory", plan, options).expect("a world");
+    let options = RunOptions { seed: Some(seed), tracers: vec![&mut keep], ..stop_at(until) };
+    run_plan(plan, options);
     recording
 }
 
 #[test]
 fn no_difference_is_found_where_there_is_none() {
-    let until = parse_moment("02:00").expect("a time of day");
+    let until = time_at("02:00");
     let found = first_difference(MAIN_JOB, &main_job(), Some(3), Some(until));
-    assert_eq!(found.expect("a world"), None);
+    assert_eq!(found.expect("a valid plan runs"), None);
 }
 
 #[test]
@@ -154,7 +147,7 @@ fn a_host_that_is_a_moment_late_is_named() {
         "host.desk = { on = \"office\", boot = \"60001ms\"",
     );
     assert_ne!(late, ONE_SERVER);
-    let until = parse_moment("01:00").expect("a time of day");
+    let until = time_at("01:00");
     let (punctual, late) = (plan(ONE_SERVER), plan(&late));
     let (first, second) = (recorded(&punctual, 1, until), recorded(&late, 1, until));
     assert_eq!(first.difference(&recorded(&punctual, 1, until)), None);

@@ -1,7 +1,9 @@
 //! Tests `why`, `diff` and `when` on deliberately constructed failures with known causes.
 
-use crate::cli::{expect_code, stderr, stdout};
 use crate::lab;
+use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::{expect_code, output_of};
+use crate::support::runs::{run_plan, stop_at};
 use serde_json::Value;
 use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_explore::{RunOptions, TraceLine};
@@ -23,21 +25,19 @@ const OUTAGE: &str = r#"fault = [
     { at = "10min", lasts = "5min", power_cut = "wins" },
     { at = "11min", lasts = "5min", power_cut = "printer" },
 ]"#;
-const BY_LOT: &str = r#"fault = [{ at = "7min", lasts = "8min", power_cut = "one of *in*" }]"#;
+const RANDOM_OUTAGE: &str =
+    r#"fault = [{ at = "7min", lasts = "8min", power_cut = "one of *in*" }]"#;
 
 /// Runs a command on the office scenario with the lines in `more` appended, and returns all its
 /// output.
 fn ask(code: i32, command: &[&str], more: &[&str]) -> String {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("office.toml");
-    std::fs::write(&file, OFFICE.to_string() + &more.join("\n")).expect("written");
-    let output = expect_code(code, &[command, &[file.to_str().expect("text")]].concat());
-    stdout(&output) + &stderr(&output)
+    let (_folder, file) = temp_file("office.toml", &(OFFICE.to_string() + &more.join("\n")));
+    output_of(code, &[command, &[arg(&file)]].concat())
 }
 
 fn json(command: &[&str], more: &[&str]) -> Value {
-    let said = ask(0, &[command, &["--format", "json"]].concat(), more);
-    serde_json::from_str(said.lines().next().expect("a line")).expect("JSON")
+    let output = ask(0, &[command, &["--format", "json"]].concat(), more);
+    serde_json::from_str(output.lines().next().expect("a line")).expect("JSON")
 }
 
 fn lines(reasons: &Value) -> String {
@@ -51,12 +51,10 @@ fn assert_contains_all(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(text.contains(part), "no `{part}` in: {text}"));
 }
 
-fn failing_seed() -> String {
-    let text = [OFFICE, BY_LOT, FINDS].join("\n");
-    (1..)
-        .find(|&seed| lab::run_seed(&text, seed).first_failure().is_some())
-        .expect("a seed")
-        .to_string()
+/// Returns the first seed with which the scenario `text` fails.
+fn failing_seed(text: &str) -> String {
+    let fails = |&seed: &u64| lab::run_seed(text, seed).first_failure().is_some();
+    (1..).find(fails).expect("a seed").to_string()
 }
 
 #[test]
@@ -96,7 +94,7 @@ fn a_message_that_is_late_says_how_late() {
     assert_eq!(
         why["time_ns"].as_u64().map(|ns| ns / 1_000_000_000),
         Some(721),
-        "when the measure broke"
+        "when the metric exceeded its limit"
     );
 }
 
@@ -119,13 +117,8 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
     let rows = diff["rows"].as_array().expect("rows");
     assert_eq!(rows[0][0], rows[0][1], "the last moment that they share");
     let only = |side: usize| {
-        lines(
-            &rows
-                .iter()
-                .filter(|row| row[1 - side].is_null())
-                .map(|row| row[side].clone())
-                .collect(),
-        )
+        let alone = rows.iter().filter(|row| row[1 - side].is_null());
+        lines(&alone.map(|row| row[side].clone()).collect())
     };
     assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
     assert_contains_all(&only(0), &["desk gives up"]);
@@ -141,9 +134,8 @@ fn without_faults_the_nearest_run_is_another_seed() {
     let late = ["diff", "--set", "host.wins.boot=1s..19min", "--seed"];
     let text =
         [&OFFICE.replace("wins = true", "wins = true, boot = \"1s..19min\""), FINDS].join("\n");
-    let seed =
-        (1..).find(|&seed| lab::run_seed(&text, seed).first_failure().is_some()).expect("a seed");
-    let diff = json(&[&late[..], &[&seed.to_string()]].concat(), &[FINDS]);
+
+    let diff = json(&[&late[..], &[&failing_seed(&text)]].concat(), &[FINDS]);
     let other = diff["other"]["seed"].as_u64().expect("a seed");
     assert!(
         lab::run_seed(&text, other).first_failure().is_none() && diff["rows"][1].is_array(),
@@ -153,17 +145,10 @@ fn without_faults_the_nearest_run_is_another_seed() {
 
 #[test]
 fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
-    let out = tempfile::tempdir().expect("a folder");
-    let command = [
-        "when",
-        "--seed",
-        &failing_seed(),
-        "--moments",
-        "4",
-        "--out",
-        out.path().to_str().expect("text"),
-    ];
-    let curve = json(&command, &[BY_LOT, FINDS]);
+    let out = temp_dir();
+    let seed = failing_seed(&[OFFICE, RANDOM_OUTAGE, FINDS].join("\n"));
+    let command = ["when", "--seed", &seed, "--moments", "4", "--out", arg(out.path())];
+    let curve = json(&command, &[RANDOM_OUTAGE, FINDS]);
     let [from, until] =
         [0, 1].map(|end| curve["born_ns"][end].as_u64().expect("a time") / 1_000_000);
     assert!(from < 420_000 && 420_000 <= until && until - from < 1_000, "{curve}");
@@ -182,16 +167,11 @@ fn a_fork_keeps_the_past_and_draws_the_future_anew() {
     let plan = lab::plan(&format!("{}{luck}", lab::SITES));
     let at = SimTime::ZERO + SimDuration::from_mins(20);
     let history = |fork| {
-        let mut told = Vec::new();
-        let mut keep = |line: &TraceLine<'_>| told.extend(line.incidents.iter().cloned());
-        let options = RunOptions {
-            fork,
-            until: Some(SimTime(2 * at.0)),
-            tracers: vec![&mut keep],
-            ..RunOptions::default()
-        };
-        winstorm_explore::run("fork", &plan, options).expect("a world");
-        told.into_iter().partition::<Vec<_>, _>(|incident| incident.at <= at)
+        let mut reported = Vec::new();
+        let mut keep = |line: &TraceLine<'_>| reported.extend(line.incidents.iter().cloned());
+        let options = RunOptions { fork, tracers: vec![&mut keep], ..stop_at(SimTime(2 * at.0)) };
+        run_plan(&plan, options);
+        reported.into_iter().partition::<Vec<_>, _>(|incident| incident.at <= at)
     };
     let [plain, one, other, again] =
         [Fork::default(), Fork::new(at, 0), Fork::new(at, 1), Fork::default()].map(history);
@@ -200,7 +180,7 @@ fn a_fork_keeps_the_past_and_draws_the_future_anew() {
 }
 
 #[test]
-fn a_seed_that_passes_and_a_scenario_that_always_fails_are_said_to() {
+fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
     for command in ["why", "diff", "when"] {
         assert_contains_all(
             &ask(1, &[command], &[FINDS]),
@@ -242,13 +222,8 @@ fn show_has_the_state_of_its_moment() {
         ("dhcp/server-dies", &["leases given", "leases held", "renews"]),
         ("browser/master-dies", &["master browser", "browse lists", "announcement"]),
     ] {
-        assert_contains_all(
-            &stdout(&expect_code(
-                0,
-                &["show", &format!("scenarios/{scenario}.toml"), "--at", "9min"],
-            )),
-            parts,
-        );
+        let file = format!("scenarios/{scenario}.toml");
+        assert_contains_all(&expect_code(0, &["show", &file, "--at", "9min"]).stdout, parts);
     }
 }
 
@@ -308,27 +283,26 @@ group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#
         &lines(&why["chain"]),
         &["the deadline for a heartbeat has expired", "breaks the reservations"],
     );
-    let out = tempfile::tempdir().expect("a folder");
-    ask(1, &["run", "--out", out.path().to_str().expect("text")], &[cluster]);
-    let page = std::fs::read_to_string(out.path().join("report.html")).expect("a page");
+    let out = temp_dir();
+    ask(1, &["run", "--out", arg(out.path())], &[cluster]);
+    let page = read_file(out.path().join("report.html"));
     assert!(page.contains("group sales out of service for "));
 }
 
 #[test]
 fn the_harm_of_an_article_is_named() {
-    for (article, said) in [
+    for (article, expected) in winstorm_test_support::sample([
         ("Q139985", "at 10.1.0.11, 10.3.0.10 after"),
         ("Q140978", "middle-new changes STOCK<1C>"),
         ("Q224999", "new-2 cluster service ends"),
         ("Q257905", "the quorum log of new is deleted"),
-    ] {
+    ]) {
         let file = format!("scenarios/kb/{article}.toml");
-        let text: toml::Table =
-            std::fs::read_to_string(&file).expect("a file").parse().expect("TOML");
+        let text: toml::Table = read_file(&file).parse().expect("TOML");
         let harm =
             text["kb"]["harm"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
         let command = ["why", &file].into_iter().chain(harm.flat_map(|set| ["--set", set]));
-        let output = stdout(&expect_code(0, &Vec::from_iter(command)));
-        assert_contains_all(output.split("backwards").next().expect("three lines"), &[said]);
+        let output = expect_code(0, &Vec::from_iter(command)).stdout;
+        assert_contains_all(output.split("backwards").next().expect("three lines"), &[expected]);
     }
 }

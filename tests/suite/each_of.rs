@@ -1,8 +1,10 @@
 //! Tests `each_of`, which groups related faults or steps into one entry.
 
+use crate::support::assert_contains;
+use crate::support::runs::{run_default, run_plan, try_load};
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain, load};
+use winstorm_explore::RunOptions;
+use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain};
 
 /// A scenario with a client and a server. Each test adds two recurring faults in its own notation.
 const OFFICE: &str = r#"title = "an office with bad luck"
@@ -53,57 +55,47 @@ boot = "desk-1"
 "#;
 
 fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
-    let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
-    let text = format!("{OFFICE}{added}");
-    let plan =
-        load(
-            &winstorm::plugins(),
-            "case.toml",
-            &text,
-            &overrides,
-            &|_| Err("no files here".into()),
-        );
-    plan.map(Arc::new).map_err(|errors| errors.to_string())
+    try_load(&format!("{OFFICE}{added}"), overrides)
 }
 
 /// Asserts that the scenario is rejected with `message`, and with `hint` next to the underline.
 #[track_caller]
 fn refused(added: &str, message: &str, hint: &str) {
-    let said = loaded(added, &[]).expect_err("it is a mistake");
-    assert!(said.contains(&format!("error: {message}\n")), "{said}");
-    assert!(said.contains(&format!("^ {hint}\n")) || hint.is_empty(), "{said}");
-    assert!(said.contains("1 mistake in 1 file"), "{said}");
+    let output = loaded(added, &[]).expect_err("it is a mistake");
+    assert_contains(&output, &[&format!("error: {message}\n")]);
+    assert!(output.contains(&format!("^ {hint}\n")) || hint.is_empty(), "{output}");
+    assert_contains(&output, &["1 mistake in 1 file"]);
 }
 
 #[test]
 fn together_or_apart_the_history_is_the_same() {
     let (apart, together) = (loaded(APART, &[]).unwrap(), loaded(TOGETHER, &[]).unwrap());
-    let digest = |plan| run("case", plan, RunOptions::default()).expect("a world").digest;
+    let digest = |plan| run_default(plan).digest;
     assert_eq!(digest(&apart), digest(&together));
     let labels = |plan: &Plan| {
         plan.entries().iter().map(|&entry| plan.label_of(entry).to_string()).collect::<Vec<_>>()
     };
     assert_eq!(labels(&apart).len(), 4);
     assert_eq!(labels(&together), ["bad luck", "shut_down at 20min and 1 more"]);
-    let told = explain(&together);
-    assert!(told.contains("crash one of desk-*; power_cut wins"), "{told}");
+    let reported = explain(&together);
+    assert_contains(&reported, &["crash one of desk-*; power_cut wins"]);
 }
 
 #[test]
-fn taken_out_is_the_whole_entry() {
+fn removing_an_entry_removes_all_its_parts() {
     let together = loaded(TOGETHER, &[]).unwrap();
     let nothing = loaded("", &[]).unwrap();
-    let told = |plan, without| {
-        let result = run("case", plan, RunOptions { without, ..RunOptions::default() });
-        let moments = result.expect("a world").notable.into_iter();
+    let reported = |plan, without| {
+        let moments =
+            run_plan(plan, RunOptions { without, ..RunOptions::default() }).notable.into_iter();
         moments.map(|moment| (moment.at, moment.who, moment.what)).collect::<Vec<_>>()
     };
     let [luck, steps] = together.entries()[..] else { panic!("two entries") };
     assert!(matches!(luck, EntryRef::Bundle(_)));
     let quiet = loaded(&TOGETHER[TOGETHER.find("[[step]]").unwrap()..], &[]).unwrap();
-    assert_eq!(told(&together, Some(luck)), told(&quiet, None));
-    assert_eq!(told(&quiet, Some(quiet.entries()[0])), told(&nothing, None));
-    assert_ne!(told(&together, Some(steps)), told(&nothing, None));
+    assert_eq!(reported(&together, Some(luck)), reported(&quiet, None));
+    assert_eq!(reported(&quiet, Some(quiet.entries()[0])), reported(&nothing, None));
+    assert_ne!(reported(&together, Some(steps)), reported(&nothing, None));
 }
 
 #[test]
@@ -121,42 +113,43 @@ fn overrides_reach_the_entry_and_each_in_it() {
 #[test]
 fn nested_errors_are_located() {
     refused(
-        "[[fault]]\neach_of = [{ at = \"1h\", crash = \"desk-1\" }, { at = \"3h\", crash = \
-         \"desk-2\" }]\n",
+        "[[fault]]\n\
+         each_of = [{ at = '1h', crash = 'desk-1' }, { at = '3h', crash = 'desk-2' }]\n",
         "03:00:00.000 is after the end of the run",
         "the run ends at 02:00:00.000",
     );
     refused(
-        "[[fault]]\nat = \"1h\"\neach_of = [{ crash = \"desk-1\", background = \"x\" }]\n",
+        "[[fault]]\nat = '1h'\neach_of = [{ crash = 'desk-1', background = 'x' }]\n",
         "unknown key `background`",
         "",
     );
     refused("[[fault]]\neach_of = []\n", "this entry stands for no fault", "");
-    refused("[[fault]]\neach_of = [{ crash = \"desk-1\" }]\n", "this fault has no time", "");
+    refused("[[fault]]\neach_of = [{ crash = 'desk-1' }]\n", "this fault has no time", "");
     refused(
-        "[[step]]\neach_of = [{ at = \"1h\", boot = \"wins\" }, { shut_down = \"desk-1\" }]\n",
+        "[[step]]\neach_of = [{ at = '1h', boot = 'wins' }, { shut_down = 'desk-1' }]\n",
         "this step has no time",
         "give `at` here, or once for all beside `each_of`",
     );
     refused(
-        "[[fault]]\nlasts = \"1min\"\neach_of = [{ at = \"1h\", lasts = \"2min\", crash = \
-         \"desk-1\" }]\n",
+        "[[fault]]\nlasts = '1min'\n\
+         each_of = [{ at = '1h', lasts = '2min', crash = 'desk-1' }]\n",
         "`lasts` counts for none of these faults",
         "each of them says otherwise",
     );
     refused(
-        "[[fault]]\ncrash = \"wins\"\neach_of = [{ at = \"1h\", crash = \"desk-1\" }]\n",
+        "[[fault]]\ncrash = 'wins'\neach_of = [{ at = '1h', crash = 'desk-1' }]\n",
         "a fault takes only one of `crash` and `each_of`",
         "put it in an entry of its own",
     );
 }
 
 #[test]
-fn several_have_no_moment_in_common() {
+fn an_entry_with_several_parts_cannot_name_a_time() {
     let goal = |after| {
         format!(
-            "{TOGETHER}[[expect]]\ngoal = \"WINS is back\"\nserver_knows = {{ server = \"wins\", \
-             name = \"desk-2\" }}\nafter = \"{after}\"\nwithin = \"10min\"\n"
+            "{TOGETHER}[[expect]]\ngoal = 'WINS is back'\n\
+             server_knows = {{ server = 'wins', name = 'desk-2' }}\nafter = '{after}'\n\
+             within = '10min'\n"
         )
     };
     for after in ["bad luck", "heal of bad luck"] {
@@ -172,7 +165,7 @@ fn several_have_no_moment_in_common() {
 }
 
 #[test]
-fn its_label_is_its_own() {
-    let twice = TOGETHER.replace("at = \"20min\"", "label = \"bad luck\"\nat = \"20min\"");
+fn the_label_of_an_entry_must_be_unique() {
+    let twice = TOGETHER.replace("at = \"20min\"", "label = 'bad luck'\nat = '20min'");
     refused(&twice, "something else is labelled `bad luck` already", "choose another label");
 }

@@ -4,7 +4,8 @@
 //! Each expectation's name begins with its required verdict.
 
 use crate::lab::{SITES, run};
-use winstorm_scenario::metrics::Verdict;
+use crate::support::assert_no_problems;
+use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
 
 /// The faults and steps: wins-a goes down for half an hour at 1 h. At 2 h the file server moves to
 /// the south subnet, while a client keeps using its cached address.
@@ -29,7 +30,7 @@ lookup = { host = "desk-n*", name = "KIOSK#20" }
 [[fault]]
 label = "alone"
 at = "2h 20min"
-partition = { from = "wins-b", to = "hosts-north" }
+partition = { from = "wins-b", to = "north" }
 [host.reader]
 on = "north"
 boot = "1min"
@@ -47,206 +48,127 @@ lookup = { host = "desk-n2", name = "NOBODY#20" }
 "#;
 
 /// The test cases: the required verdict, the period, and the condition.
-const EXPECTATIONS: &[(Verdict, &str, &str)] = {
-    use Verdict::{Fail, Inconclusive, Pass};
-    &[
-        // A share of 0% is reached even before any host exists.
-        (Pass, "always|until = \"1h\"", "registered = { at_least = \"0%\" }"),
-        (Fail, "never|until = \"1s\"", "registered = { at_least = \"0%\" }"),
-        (Fail, "always|until = \"1h\"", "registered = { at_least = \"1%\" }"),
-        // Periods, with state conditions.
-        (
-            Pass,
-            "always|from = \"1h 40min\"",
-            "server_knows = { server = \"wins-a\", name = \"files\" }",
-        ),
-        (
-            Fail,
-            "always|from = \"50min\"",
-            "server_knows = { server = \"wins-a\", name = \"files\" }",
-        ),
-        (Pass, "never|from = \"outage\"\nuntil = \"heal of outage\"", KNOWN_A),
-        (Fail, "never|from = \"outage\"\nuntil = \"1h 40min\"", KNOWN_A),
-        (Pass, "reach|from = \"outage\"", KNOWN_A),
-        (Fail, "reach|from = \"outage\"\nuntil = \"heal of outage\"", KNOWN_A),
-        (Pass, "goal|after = \"outage\"\nwithin = \"40min\"", KNOWN_A),
-        (Fail, "goal|after = \"outage\"\nwithin = \"20min\"", KNOWN_A),
-        (Pass, "goal|after = \"heal\"\nwithin = \"5min\"\nstays = \"30min\"", KNOWN_A),
-        (Fail, "goal|after = \"10min\"\nwithin = \"30min\"\nstays = \"1h\"", KNOWN_A),
-        // Periods, with lookup conditions.
-        (Pass, "always|from = \"20min\"\nuntil = \"34min\"", HOME),
-        (Fail, "always|from = \"20min\"\nuntil = \"2h 15min\"", HOME),
-        (Pass, "never|from = \"20min\"\nuntil = \"2h\"", AWAY),
-        (Fail, "never|from = \"20min\"\nuntil = \"2h 15min\"", AWAY),
-        (Pass, "reach|from = \"move\"", AWAY),
-        (Fail, "reach|until = \"move\"", AWAY),
-        (Pass, "goal|after = \"move\"\nwithin = \"15min\"", AWAY),
-        (Fail, "goal|after = \"1h\"\nwithin = \"30min\"", AWAY),
-        (Pass, "goal|after = \"20min\"\nwithin = \"30min\"\nstays = \"1h\"", HOME),
-        (Fail, "goal|after = \"1h\"\nwithin = \"30min\"\nstays = \"1h\"", HOME),
-        (Inconclusive, "always|until = \"5min\"", HOME),
-        (Fail, "always|until = \"5min\"\nlookups_min = 1", HOME),
-        (Pass, "always|from = \"20min\"\nuntil = \"34min\"\nlookups_min = 10", HOME),
-        (Fail, "always|from = \"20min\"\nuntil = \"34min\"\nlookups_min = 100000", HOME),
-        // Databases.
-        (Pass, "reach", "record_count = { server = \"wins-a\", owner = \"wins-a\", at_least = 6 }"),
-        (
-            Fail,
-            "reach",
-            "record_count = { server = \"wins-a\", owner = \"wins-b\", at_least = 99 }",
-        ),
-        (
-            Fail,
-            "reach",
-            "record_count = { server = \"wins-b\", state = \"tombstone\", at_least = 90 }",
-        ),
-        (
-            Pass,
-            "goal|after = \"10min\"\nwithin = \"30min\"",
-            "owner_known = { server = \"wins-b\", owner = \"wins-a\", at_least = 6 }",
-        ),
-        (Fail, "always", "owner_known = { server = \"wins-b\", owner = \"wins-a\", at_most = 0 }"),
-        (Pass, "goal|after = \"10min\"\nwithin = \"30min\"", "databases_agree = true"),
-        (Fail, "always|from = \"1min\"", "databases_agree = [\"wins-a\", \"wins-b\"]"),
-        (
-            Pass,
-            "reach",
-            "server_knows = { server = \"wins-b\", name = \"files\", owner = \"wins-a\" }",
-        ),
-        (
-            Fail,
-            "reach|until = \"1h\"",
-            "server_knows = { server = \"wins-b\", name = \"files\", owner = \"wins-b\" }",
-        ),
-        (Pass, "reach", "server_knows = { server = \"wins-a\", name = \"files\", static = false }"),
-        (Fail, "reach", "server_knows = { server = \"wins-a\", name = \"files\", static = true }"),
-        (
-            Pass,
-            "reach",
-            "server_knows = { server = \"wins-a\", name = \"files\", kind = \"unique\" }",
-        ),
-        (
-            Fail,
-            "reach",
-            "server_knows = { server = \"wins-a\", name = \"files\", kind = \"group\" }",
-        ),
-        (
-            Pass,
-            "reach",
-            "server_knows = { server = \"wins-a\", name = \"files\", addresses = [\"10.2.0.99\"] }",
-        ),
-        (
-            Fail,
-            "reach",
-            "server_knows = { server = \"wins-a\", name = \"files\", addresses = [\"10.2.0.98\"] }",
-        ),
-        (
-            Fail,
-            "reach",
-            "server_knows = { server = \"wins-a\", name = \"files\", state = \"tombstone\" }",
-        ),
-        (
-            Pass,
-            "reach|until = \"1min\"",
-            "server_lacks = { server = \"wins-servers\", name = \"files\" }",
-        ),
-        (Fail, "always", "server_lacks = { server = \"wins-servers\", name = \"files\" }"),
-        // Lookups.
-        (
-            Pass,
-            "always|from = \"20min\"\nuntil = \"34min\"",
-            "lookup_success = { at_least = \"100%\" }",
-        ),
-        (Fail, "always|from = \"2h\"", "lookup_success = { at_least = \"100%\" }"),
-        (Pass, "always|from = \"20min\"", "lookup_success = { at_least = \"90%\" }"),
-        (
-            Fail,
-            "always|from = \"20min\"",
-            "lookup_success = { at_least = \"90%\", window = \"1min\" }",
-        ),
-        (Pass, "always|until = \"2h\"", "stale_answers = { at_most = 0 }"),
-        (Fail, "always", "stale_answers = { at_most = 0 }"),
-        (Pass, "always", "stale_answers = { at_most = \"50%\" }"),
-        (
-            Pass,
-            "always|from = \"5min\"\nuntil = \"19min\"",
-            "lookup_time = { name = \"files\", at_most = \"1s\" }",
-        ),
-        (Fail, "always", "lookup_time = { at_most = \"1s\" }"),
-        (Fail, "reach", "lookup_time = { hosts = \"desk-*\", at_least = \"1h\" }"),
-        (Pass, "always", "wrong_answers = { at_most = 0 }"),
-        (Pass, "always", "answer = { name = \"NOBODY#20\", count = 0 }"),
-        (Fail, "always", "answer = { name = \"NOBODY#20\", count = 1 }"),
-        (
-            Pass,
-            "always",
-            "answer = { name = \"KIOSK#20\", contains = [\"desk-n1\"], hosts = \"desk-n2\" }",
-        ),
-        (
-            Fail,
-            "always",
-            "answer = { name = \"KIOSK#20\", lacks = [\"desk-n1\"], hosts = \"desk-n2\" }",
-        ),
-        (
-            Fail,
-            "always",
-            "answer = { name = \"KIOSK#20\", starts_with = [\"desk-n2\"], hosts = \"desk-n2\" }",
-        ),
-        (
-            Pass,
-            "always|until = \"move\"",
-            "hosts_resolve = { name = \"files\", hosts = \"desk-n*\" }",
-        ),
-        (Fail, "always", "hosts_resolve = { name = \"files\" }"),
-        (Pass, "reach", "hosts_resolve = { name = \"files\", address = \"10.2.0.99\" }"),
-        (Fail, "reach", "hosts_resolve = { name = \"files\", address = \"10.2.0.98\" }"),
-        // Clients.
-        (
-            Pass,
-            "reach|from = \"outage\"",
-            "current_server = { hosts = \"desk-*\", server = \"wins-b\" }",
-        ),
-        (
-            Fail,
-            "reach|until = \"outage\"",
-            "current_server = { hosts = \"desk-*\", server = \"wins-b\" }",
-        ),
-        (Pass, "always|from = \"5min\"\nuntil = \"19min\"", "registered = { hosts = \"desk-*\" }"),
-        (Fail, "always", "registered = { hosts = \"desk-*\" }"),
-        (Pass, "always|until = \"2h\"", "one_holder = true"),
-        (Pass, "always", "one_holder = \"KIOSK#20\""),
-        // Metrics.
-        (
-            Pass,
-            "always",
-            "measure = { name = \"lookup.time\", at_least = \"4s\", at_most = \"20s\" }",
-        ),
-        (Fail, "always", "measure = { name = \"lookup.time\", at_most = \"4s\" }"),
-        (
-            Pass,
-            "always",
-            "measure = { name = \"lookup.time\", figure = \"p50\", at_most = \"100ms\" }",
-        ),
-        (Fail, "always", "measure = { name = \"lookup.time\", figure = \"count\", at_most = 10 }"),
-        (Pass, "never", "measure = { name = \"lookup.success\", at_least = \"100%\" }"),
-        (Pass, "always", "measure = { name = \"events.4164\", at_most = 0 }"),
-        (Fail, "always", "measure = { name = \"events.4164\", at_least = 1 }"),
-        (
-            Inconclusive,
-            "always",
-            "measure = { name = \"fault.alone.recover_time\", at_most = \"1s\" }",
-        ),
-    ]
-};
+const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
+    // A share of 0% is reached even before any host exists.
+    (Pass, "always|until = '1h'", "registered = { at_least = '0%' }"),
+    (Fail, "never|until = '1s'", "registered = { at_least = '0%' }"),
+    (Fail, "always|until = '1h'", "registered = { at_least = '1%' }"),
+    // Periods, with state conditions.
+    (Pass, "always|from = '1h 40min'", "server_knows = { server = 'wins-a', name = 'files' }"),
+    (Fail, "always|from = '50min'", "server_knows = { server = 'wins-a', name = 'files' }"),
+    (Pass, "never|from = 'outage'\nuntil = 'heal of outage'", KNOWN_A),
+    (Fail, "never|from = 'outage'\nuntil = '1h 40min'", KNOWN_A),
+    (Pass, "reach|from = 'outage'", KNOWN_A),
+    (Fail, "reach|from = 'outage'\nuntil = 'heal of outage'", KNOWN_A),
+    (Pass, "goal|after = 'outage'\nwithin = '40min'", KNOWN_A),
+    (Fail, "goal|after = 'outage'\nwithin = '20min'", KNOWN_A),
+    (Pass, "goal|after = 'heal'\nwithin = '5min'\nstays = '30min'", KNOWN_A),
+    (Fail, "goal|after = '10min'\nwithin = '30min'\nstays = '1h'", KNOWN_A),
+    // Periods, with lookup conditions.
+    (Pass, "always|from = '20min'\nuntil = '34min'", HOME),
+    (Fail, "always|from = '20min'\nuntil = '2h 15min'", HOME),
+    (Pass, "never|from = '20min'\nuntil = '2h'", AWAY),
+    (Fail, "never|from = '20min'\nuntil = '2h 15min'", AWAY),
+    (Pass, "reach|from = 'move'", AWAY),
+    (Fail, "reach|until = 'move'", AWAY),
+    (Pass, "goal|after = 'move'\nwithin = '15min'", AWAY),
+    (Fail, "goal|after = '1h'\nwithin = '30min'", AWAY),
+    (Pass, "goal|after = '20min'\nwithin = '30min'\nstays = '1h'", HOME),
+    (Fail, "goal|after = '1h'\nwithin = '30min'\nstays = '1h'", HOME),
+    (Inconclusive, "always|until = '5min'", HOME),
+    (Fail, "always|until = '5min'\nlookups_min = 1", HOME),
+    (Pass, "always|from = '20min'\nuntil = '34min'\nlookups_min = 10", HOME),
+    (Fail, "always|from = '20min'\nuntil = '34min'\nlookups_min = 100000", HOME),
+    // Databases.
+    (Pass, "reach", "record_count = { server = 'wins-a', owner = 'wins-a', at_least = 6 }"),
+    (Fail, "reach", "record_count = { server = 'wins-a', owner = 'wins-b', at_least = 99 }"),
+    (Fail, "reach", "record_count = { server = 'wins-b', state = 'tombstone', at_least = 90 }"),
+    (
+        Pass,
+        "goal|after = '10min'\nwithin = '30min'",
+        "owner_known = { server = 'wins-b', owner = 'wins-a', at_least = 6 }",
+    ),
+    (Fail, "always", "owner_known = { server = 'wins-b', owner = 'wins-a', at_most = 0 }"),
+    (Pass, "goal|after = '10min'\nwithin = '30min'", "databases_agree = true"),
+    (Fail, "always|from = '1min'", "databases_agree = ['wins-a', 'wins-b']"),
+    (Pass, "reach", "server_knows = { server = 'wins-b', name = 'files', owner = 'wins-a' }"),
+    (
+        Fail,
+        "reach|until = '1h'",
+        "server_knows = { server = 'wins-b', name = 'files', owner = 'wins-b' }",
+    ),
+    (Pass, "reach", "server_knows = { server = 'wins-a', name = 'files', static = false }"),
+    (Fail, "reach", "server_knows = { server = 'wins-a', name = 'files', static = true }"),
+    (Pass, "reach", "server_knows = { server = 'wins-a', name = 'files', kind = 'unique' }"),
+    (Fail, "reach", "server_knows = { server = 'wins-a', name = 'files', kind = 'group' }"),
+    (
+        Pass,
+        "reach",
+        "server_knows = { server = 'wins-a', name = 'files', addresses = ['10.2.0.99'] }",
+    ),
+    (
+        Fail,
+        "reach",
+        "server_knows = { server = 'wins-a', name = 'files', addresses = ['10.2.0.98'] }",
+    ),
+    (Fail, "reach", "server_knows = { server = 'wins-a', name = 'files', state = 'tombstone' }"),
+    (Pass, "reach|until = '1min'", "server_lacks = { server = 'wins-servers', name = 'files' }"),
+    (Fail, "always", "server_lacks = { server = 'wins-servers', name = 'files' }"),
+    // Lookups.
+    (Pass, "always|from = '20min'\nuntil = '34min'", "lookup_success = { at_least = '100%' }"),
+    (Fail, "always|from = '2h'", "lookup_success = { at_least = '100%' }"),
+    (Pass, "always|from = '20min'", "lookup_success = { at_least = '90%' }"),
+    (Fail, "always|from = '20min'", "lookup_success = { at_least = '90%', window = '1min' }"),
+    (Pass, "always|until = '2h'", "stale_answers = { at_most = 0 }"),
+    (Fail, "always", "stale_answers = { at_most = 0 }"),
+    (Pass, "always", "stale_answers = { at_most = '50%' }"),
+    (
+        Pass,
+        "always|from = '5min'\nuntil = '19min'",
+        "lookup_time = { name = 'files', at_most = '1s' }",
+    ),
+    (Fail, "always", "lookup_time = { at_most = '1s' }"),
+    (Fail, "reach", "lookup_time = { hosts = 'desk-*', at_least = '1h' }"),
+    (Pass, "always", "wrong_answers = { at_most = 0 }"),
+    (Pass, "always", "answer = { name = 'NOBODY#20', count = 0 }"),
+    (Fail, "always", "answer = { name = 'NOBODY#20', count = 1 }"),
+    (Pass, "always", "answer = { name = 'KIOSK#20', contains = ['desk-n1'], hosts = 'desk-n2' }"),
+    (Fail, "always", "answer = { name = 'KIOSK#20', lacks = ['desk-n1'], hosts = 'desk-n2' }"),
+    (
+        Fail,
+        "always",
+        "answer = { name = 'KIOSK#20', starts_with = ['desk-n2'], hosts = 'desk-n2' }",
+    ),
+    (Pass, "always|until = 'move'", "hosts_resolve = { name = 'files', hosts = 'desk-n*' }"),
+    (Fail, "always", "hosts_resolve = { name = 'files' }"),
+    (Pass, "reach", "hosts_resolve = { name = 'files', address = '10.2.0.99' }"),
+    (Fail, "reach", "hosts_resolve = { name = 'files', address = '10.2.0.98' }"),
+    // Clients.
+    (Pass, "reach|from = 'outage'", "current_server = { hosts = 'desk-*', server = 'wins-b' }"),
+    (Fail, "reach|until = 'outage'", "current_server = { hosts = 'desk-*', server = 'wins-b' }"),
+    (Pass, "always|from = '5min'\nuntil = '19min'", "registered = { hosts = 'desk-*' }"),
+    (Fail, "always", "registered = { hosts = 'desk-*' }"),
+    (Pass, "always|until = '2h'", "one_holder = true"),
+    (Pass, "always", "one_holder = 'KIOSK#20'"),
+    // Metrics.
+    (Pass, "always", "measure = { name = 'lookup.time', at_least = '4s', at_most = '20s' }"),
+    (Fail, "always", "measure = { name = 'lookup.time', at_most = '4s' }"),
+    (Pass, "always", "measure = { name = 'lookup.time', figure = 'p50', at_most = '100ms' }"),
+    (Fail, "always", "measure = { name = 'lookup.time', figure = 'count', at_most = 10 }"),
+    (Pass, "never", "measure = { name = 'lookup.success', at_least = '100%' }"),
+    (Pass, "always", "measure = { name = 'events.4164', at_most = 0 }"),
+    (Fail, "always", "measure = { name = 'events.4164', at_least = 1 }"),
+    (Inconclusive, "always", "measure = { name = 'fault.alone.recover_time', at_most = '1s' }"),
+];
 
-const KNOWN_A: &str = "server_knows = { server = \"wins-a\", name = \"files\" }";
-const HOME: &str = "answer = { name = \"files\", contains = [\"10.1.0.50\"], hosts = \"desk-n*\" }";
-const AWAY: &str = "answer = { name = \"files\", contains = [\"10.2.0.99\"], hosts = \"desk-n*\" }";
+const KNOWN_A: &str = "server_knows = { server = 'wins-a', name = 'files' }";
+const HOME: &str = "answer = { name = 'files', contains = ['10.1.0.50'], hosts = 'desk-n*' }";
+const AWAY: &str = "answer = { name = 'files', contains = ['10.2.0.99'], hosts = 'desk-n*' }";
 
 /// Returns the TOML text of an expectation.
 fn expectation(name: &str, when: &str, condition: &str) -> String {
     let (kind, period) = when.split_once('|').unwrap_or((when, ""));
-    format!("[[expect]]\n{kind} = \"{name}\"\n{period}\n{condition}\n")
+    format!("[[expect]]\n{kind} = '{name}'\n{period}\n{condition}\n")
 }
 
 fn check(base: &str, cases: &[(Verdict, &str, &str)]) {
@@ -265,13 +187,12 @@ fn check(base: &str, cases: &[(Verdict, &str, &str)]) {
             ));
         }
     }
-    assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+    assert_no_problems(&wrong);
 }
 
 #[test]
 fn every_condition_gets_the_expected_verdict() {
-    let story = ACTIONS.replace("\"hosts-north\"", "\"north\"");
-    check(&format!("{SITES}\n{story}"), EXPECTATIONS);
+    check(&format!("{SITES}\n{ACTIONS}"), EXPECTATIONS);
 }
 
 /// Both sides of a partition register the same name, so it has two holders until they reach each
@@ -292,23 +213,18 @@ register = { host = "desk-s1", name = "KIOSK#20" }
 
 #[test]
 fn two_holders_and_their_end_are_seen() {
-    use Verdict::{Fail, Inconclusive, Pass};
     check(
         &format!("{SITES}\n{CLAIMED_TWICE}"),
         &[
-            (Pass, "always|until = \"1h\"", "one_holder = true"),
+            (Pass, "always|until = '1h'", "one_holder = true"),
             (Fail, "always", "one_holder = true"),
-            (Inconclusive, "always|until = \"1h\"", "one_holder = \"KIOSK#20\""),
-            (Fail, "always", "one_holder = \"KIOSK#20\""),
-            (
-                Pass,
-                "goal|after = \"heal\"\nwithin = \"30min\"\nstays = \"30min\"",
-                "one_holder = true",
-            ),
-            (Fail, "goal|after = \"1h 20min\"\nwithin = \"5min\"", "one_holder = true"),
-            (Pass, "reach|from = \"1h 30min\"", "event_logged = { id = 4319 }"),
-            (Fail, "reach|until = \"1h 30min\"", "event_logged = { id = 4319 }"),
-            (Fail, "reach", "event_logged = { id = 4319, hosts = \"files\" }"),
+            (Inconclusive, "always|until = '1h'", "one_holder = 'KIOSK#20'"),
+            (Fail, "always", "one_holder = 'KIOSK#20'"),
+            (Pass, "goal|after = 'heal'\nwithin = '30min'\nstays = '30min'", "one_holder = true"),
+            (Fail, "goal|after = '1h 20min'\nwithin = '5min'", "one_holder = true"),
+            (Pass, "reach|from = '1h 30min'", "event_logged = { id = 4319 }"),
+            (Fail, "reach|until = '1h 30min'", "event_logged = { id = 4319 }"),
+            (Fail, "reach", "event_logged = { id = 4319, hosts = 'files' }"),
         ],
     );
 }
@@ -323,13 +239,12 @@ add_static = { server = "wins-a", name = "FILES#20", addresses = ["10.1.0.200"] 
 
 #[test]
 fn answers_that_never_were_right_are_wrong() {
-    use Verdict::{Fail, Pass};
-    let sites = SITES.replace("[host.wins-a]\n", "[host.wins-a]\nboot_takes = \"1s\"\n");
+    let sites = SITES.replace("[host.wins-a]\n", "[host.wins-a]\nboot_takes = '1s'\n");
     check(
         &format!("{sites}\n{MISTYPED}"),
         &[
             (Fail, "always", "wrong_answers = { at_most = 0 }"),
-            (Fail, "always", "wrong_answers = { at_most = \"10%\" }"),
+            (Fail, "always", "wrong_answers = { at_most = '10%' }"),
             (Pass, "never", "wrong_answers = { at_most = 0 }"),
             (Pass, "always", "stale_answers = { at_most = 0 }"),
         ],
@@ -338,7 +253,6 @@ fn answers_that_never_were_right_are_wrong() {
 
 #[test]
 fn invariants_hold_or_are_violated_individually() {
-    use Verdict::{Fail, Pass};
     let injected = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
     check(
         injected.split_once("expect = ").expect("its own expectation").0,

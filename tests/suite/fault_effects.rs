@@ -3,12 +3,14 @@
 
 use crate::cluster_reports::{BASE as CLUSTER, last_reported};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
+use crate::support::files::read_file;
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::RunResult;
+use winstorm_test_support::sized;
 
 /// Runs a scenario without and with `fault`.
 fn without_and_with(base: &str, fault: &str) -> (RunResult, RunResult) {
-    (run(base), run(&format!("{base}\n[[fault]]\nlabel = \"f\"\n{fault}\n")))
+    (run(base), run(&format!("{base}\n[[fault]]\nlabel = 'f'\n{fault}\n")))
 }
 
 fn expecting(base: &str, expects: &str) -> String {
@@ -43,7 +45,7 @@ fn south_is_alone_only_with(fault: &str) {
 fn needed_by_scenarios() -> BTreeSet<String> {
     let mut keys = BTreeSet::new();
     for path in running_scenarios() {
-        let file: toml::Table = crate::tidy::read(&path).parse().expect("a scenario");
+        let file: toml::Table = read_file(&path).parse().expect("a scenario");
         let faults = file.get("fault").and_then(toml::Value::as_array).into_iter().flatten();
         let tables = faults.filter_map(toml::Value::as_table);
         let needed = tables.filter(|fault| !fault.contains_key("background"));
@@ -61,14 +63,13 @@ fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
         ["\\n", "\n", "\""].iter().any(|it| source.contains(&format!("{it}{kind} = ")))
     };
     kinds.retain(|kind| !is_here(kind) && !needed.contains(*kind));
-    assert!(kinds.is_empty(), "nothing shows that these bite: {kinds:?}");
+    assert!(kinds.is_empty(), "no test shows the effect of these faults: {kinds:?}");
 }
 
 /// Returns the time at which the quorum disk's group is online after a move, without and with
 /// `fault`.
 fn move_of_the_quorum(fault: &str) -> [f64; 2] {
-    let moves =
-        "[[step]]\nat = \"20min\"\nmove_group = { group = \"cluster-group\", to = \"node-2\" }";
+    let moves = "[[step]]\nat = '20min'\nmove_group = { group = 'cluster-group', to = 'node-2' }";
     let (calm, hit) = without_and_with(&format!("{CLUSTER}{moves}"), fault);
     [calm, hit].map(|result| last_reported(&result, "Cluster Group is online"))
 }
@@ -76,9 +77,9 @@ fn move_of_the_quorum(fault: &str) -> [f64; 2] {
 #[test]
 fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
     for fault in [
-        "at = \"19min\"\ndisk_slow = { disk = \"quorum\", factor = 500 }",
-        "at = \"19min\"\ndirty_volume = \"quorum\"",
-        "at = \"00:20:00.9\"\nbus_reset = \"mars\"",
+        "at = '19min'\ndisk_slow = { disk = 'quorum', factor = 500 }",
+        "at = '19min'\ndirty_volume = 'quorum'",
+        "at = '00:20:00.9'\nbus_reset = 'mars'",
     ] {
         let [calm, hit] = move_of_the_quorum(fault);
         assert!(hit > calm + 0.1, "{fault}: {hit} s, {calm} s without");
@@ -87,7 +88,7 @@ fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
 
 #[test]
 fn crash_leaves_a_stale_record() {
-    let (calm, hit) = without_and_with(SITES, "at = \"1h\"\ncrash = \"files\"");
+    let (calm, hit) = without_and_with(SITES, "at = '1h'\ncrash = 'files'");
     assert_eq!(figure(&calm, "lookup.ghost"), 0.0);
     assert!(figure(&hit, "lookup.ghost") > 500.0, "two hours of six desks");
 }
@@ -100,8 +101,8 @@ reach = "the record is released"
 server_knows = { server = "wins-a", name = "files", state = "released" }
 "#;
     let base = expecting(SITES, expects);
-    let (calm, reboot) = without_and_with(&base, "at = \"1h\"\nreboot = \"files\"");
-    let (_, crash) = without_and_with(&base, "at = \"1h\"\nlasts = \"1min\"\ncrash = \"files\"");
+    let (calm, reboot) = without_and_with(&base, "at = '1h'\nreboot = 'files'");
+    let (_, crash) = without_and_with(&base, "at = '1h'\nlasts = '1min'\ncrash = 'files'");
     assert!(!holds(&calm, "the record is released"));
     assert!(holds(&reboot, "the record is released"));
     assert!(!holds(&crash, "the record is released"));
@@ -112,8 +113,7 @@ server_knows = { server = "wins-a", name = "files", state = "released" }
 
 #[test]
 fn power_cut_sends_clients_to_their_second_server() {
-    let (calm, hit) =
-        without_and_with(SITES, "at = \"1h\"\nlasts = \"30min\"\npower_cut = \"wins-a\"");
+    let (calm, hit) = without_and_with(SITES, "at = '1h'\nlasts = '30min'\npower_cut = 'wins-a'");
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
     assert!(figure(&hit, "client.server_switches") >= 6.0, "all six desks");
     assert!(count(&hit, "fault.f.detect_time") >= 6);
@@ -129,8 +129,8 @@ const UNFINISHED_COMMIT: &str = include_str!("data/fault_effects_unfinished_comm
 #[test]
 fn crash_and_power_cut_lose_what_is_not_yet_on_the_disk_and_a_reboot_waits_for_it() {
     let kept = |kind: &str, at: &str, seed| {
-        let fault = format!("at = \"{at}\"\nlasts = \"1min\"\n{kind} = \"wins\"");
-        let text = format!("{UNFINISHED_COMMIT}\n[[fault]]\nlabel = \"f\"\n{fault}\n");
+        let fault = format!("at = '{at}'\nlasts = '1min'\n{kind} = 'wins'");
+        let text = format!("{UNFINISHED_COMMIT}\n[[fault]]\nlabel = 'f'\n{fault}\n");
         let result = run_seed(&text, seed);
         assert!(holds(&result, "the name is known before"), "{kind}, seed {seed}");
         holds(&result, "the name is known afterwards")
@@ -156,9 +156,8 @@ after = "31min"
 within = "2min"
 "#;
     let base = expecting(ONE_SERVER, expects);
-    let (calm, wipe) = without_and_with(&base, "at = \"30min\"\nlasts = \"1min\"\nwipe = \"wins\"");
-    let (_, cut) =
-        without_and_with(&base, "at = \"30min\"\nlasts = \"1min\"\npower_cut = \"wins\"");
+    let (calm, wipe) = without_and_with(&base, "at = '30min'\nlasts = '1min'\nwipe = 'wins'");
+    let (_, cut) = without_and_with(&base, "at = '30min'\nlasts = '1min'\npower_cut = 'wins'");
     assert!(holds(&calm, "the ghost is known afterwards"));
     assert!(holds(&cut, "the ghost is known afterwards"));
     assert!(!holds(&wipe, "the ghost is known afterwards"));
@@ -173,10 +172,8 @@ server_knows = { server = "wins-a", name = "files" }
 from = "10min"
 "#;
     let base = expecting(SITES, expects);
-    let (calm, paused) =
-        without_and_with(&base, "at = \"1h\"\nlasts = \"10min\"\npause = \"wins-a\"");
-    let (_, cut) =
-        without_and_with(&base, "at = \"1h\"\nlasts = \"10min\"\npower_cut = \"wins-a\"");
+    let (calm, paused) = without_and_with(&base, "at = '1h'\nlasts = '10min'\npause = 'wins-a'");
+    let (_, cut) = without_and_with(&base, "at = '1h'\nlasts = '10min'\npower_cut = 'wins-a'");
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
     assert!(figure(&paused, "client.server_switches") >= 6.0);
     assert!(holds(&calm, "wins-a has its database open"));
@@ -185,23 +182,23 @@ from = "10min"
 }
 
 #[test]
-fn link_down_parts_two_sites() {
-    south_is_alone_only_with("at = \"1h\"\nlasts = \"20min\"\nlink_down = \"wan\"");
+fn link_down_separates_two_sites() {
+    south_is_alone_only_with("at = '1h'\nlasts = '20min'\nlink_down = 'wan'");
 }
 
 #[test]
-fn router_down_parts_two_sites() {
-    south_is_alone_only_with("at = \"1h\"\nlasts = \"20min\"\nrouter_down = \"gate-n\"");
+fn router_down_separates_two_sites() {
+    south_is_alone_only_with("at = '1h'\nlasts = '20min'\nrouter_down = 'gate-n'");
 }
 
 #[test]
-fn a_partition_parts_two_sites() {
-    south_is_alone_only_with("at = \"1h\"\nlasts = \"20min\"\npartition = [\"north\", \"south\"]");
+fn a_partition_separates_two_sites() {
+    south_is_alone_only_with("at = '1h'\nlasts = '20min'\npartition = ['north', 'south']");
 }
 
 #[test]
 fn a_one_way_partition_lets_requests_pass_and_no_answers() {
-    let story = r#"
+    let script = r#"
 [[step]]
 label = "claim"
 at = "1h 1s"
@@ -213,9 +210,9 @@ server_knows = { server = "wins-a", name = "NEW#20", owner = "wins-a" }
 reach = "the south uses its own server"
 current_server = { hosts = "desk-s*", server = "wins-b" }
 "#;
-    let base = expecting(SITES, story);
-    let one_way = "at = \"1h\"\npartition = { from = \"north\", to = \"south\", one_way = true }";
-    let both = "at = \"1h\"\npartition = { from = \"north\", to = \"south\" }";
+    let base = expecting(SITES, script);
+    let one_way = "at = '1h'\npartition = { from = 'north', to = 'south', one_way = true }";
+    let both = "at = '1h'\npartition = { from = 'north', to = 'south' }";
     let (calm, one_way) = without_and_with(&base, one_way);
     let (_, both) = without_and_with(&base, both);
     let came_out = [&calm, &one_way, &both].map(|result| {
@@ -226,8 +223,7 @@ current_server = { hosts = "desk-s*", server = "wins-b" }
 
 #[test]
 fn loss_takes_datagrams_where_it_is_said() {
-    let (calm, hit) =
-        without_and_with(SITES, "at = \"1h\"\nloss = { on = \"wan\", odds = \"1/3\" }");
+    let (calm, hit) = without_and_with(SITES, "at = '1h'\nloss = { on = 'wan', odds = '1/3' }");
     assert_eq!(figure(&calm, "net.dropped"), 0.0);
     assert!(figure(&hit, "net.dropped") > 200.0, "a third of 720 requests and answers");
     assert!(figure(&hit, "lookup.slow") > 50.0, "each lost one costs 1.5 s");
@@ -242,7 +238,7 @@ lookup_success = { at_least = "100%", hosts = "desk-n1" }
 "#;
     let base = expecting(SITES, expects);
     let (calm, hit) =
-        without_and_with(&base, "at = \"1h\"\nloss = { on = \"desk-n1\", odds = \"100%\" }");
+        without_and_with(&base, "at = '1h'\nloss = { on = 'desk-n1', odds = '100%' }");
     assert!(holds(&calm, "desk-n1 finds it too"));
     assert!(!holds(&hit, "desk-n1 finds it too"));
     assert!(holds(&hit, "the others find the file server"));
@@ -250,7 +246,7 @@ lookup_success = { at_least = "100%", hosts = "desk-n1" }
 
 #[test]
 fn delay_makes_answers_late() {
-    let fault = "at = \"1h\"\nlasts = \"1h\"\ndelay = { on = \"wan\", by = \"600ms..700ms\" }";
+    let fault = "at = '1h'\nlasts = '1h'\ndelay = { on = 'wan', by = '600ms..700ms' }";
     let (calm, hit) = without_and_with(SITES, fault);
     assert!(figure(&calm, "lookup.time") < 0.1);
     let longest = figure(&hit, "lookup.time");
@@ -260,7 +256,7 @@ fn delay_makes_answers_late() {
 
 #[test]
 fn duplicate_makes_servers_answer_twice() {
-    let fault = "at = \"1h\"\nduplicate = { on = \"wan\", odds = \"100%\" }";
+    let fault = "at = '1h'\nduplicate = { on = 'wan', odds = '100%' }";
     let (calm, hit) = without_and_with(SITES, fault);
     let answered = |result| figure(result, "wins.answered_yes");
     let more = answered(&hit) - answered(&calm);
@@ -289,7 +285,7 @@ until = "2h"
 fn clock_jump_makes_records_old() {
     let base = expecting(ONE_SERVER, SCAVENGED);
     let jump = |by| {
-        let fault = format!("at = \"1h\"\nclock_jump = {{ hosts = \"wins\", by = \"{by}\" }}");
+        let fault = format!("at = '1h'\nclock_jump = {{ hosts = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, ahead) = jump("+30min");
@@ -303,7 +299,7 @@ fn clock_jump_makes_records_old() {
 fn clock_drift_makes_records_old() {
     let base = expecting(ONE_SERVER, &SCAVENGED.replace("1h 50min", "1h 55min"));
     let drift = |by| {
-        let fault = format!("at = \"2min\"\nclock_drift = {{ hosts = \"wins\", by = \"{by}\" }}");
+        let fault = format!("at = '2min'\nclock_drift = {{ hosts = 'wins', by = '{by}' }}");
         without_and_with(&base, &fault)
     };
     let (calm, fast) = drift("+100000ppm");
@@ -315,7 +311,7 @@ fn clock_drift_makes_records_old() {
 
 #[test]
 fn slow_disk_delays_answers_that_wait_for_it() {
-    let story = r#"
+    let script = r#"
 [[step]]
 label = "claim"
 at = "40min"
@@ -331,9 +327,9 @@ registered = { hosts = "desk" }
 after = "claim"
 within = "2min"
 "#;
-    let fault = "at = \"30min\"\nlasts = \"1h\"\nslow_disk = { hosts = \"wins\", factor = 200 }";
-    let lazy = expecting(ONE_SERVER, story);
-    let strict = lazy.replace("renewal_interval", "commit = \"strict\", renewal_interval");
+    let fault = "at = '30min'\nlasts = '1h'\nslow_disk = { hosts = 'wins', factor = 200 }";
+    let lazy = expecting(ONE_SERVER, script);
+    let strict = lazy.replace("renewal_interval", "commit = 'strict', renewal_interval");
     let (calm, hit) = without_and_with(&strict, fault);
     assert!(holds(&calm, "the claim is granted at once"));
     assert!(!holds(&hit, "the claim is granted at once"));
@@ -347,7 +343,7 @@ within = "2min"
 // rule: database/full-disk
 #[test]
 fn full_disk_stops_the_service_until_there_is_room() {
-    let story = r#"
+    let script = r#"
 [host."late-{1..1500}"]
 on = "north"
 boot = "1h 5min..1h 10min"
@@ -365,9 +361,9 @@ server_knows = { server = "wins-a", name = "files" }
 after = "1h 30min"
 within = "5min"
 "#;
-    let base = expecting(SITES, story).replace("10.1.0.0/24", "10.1.0.0/20");
+    let base = expecting(SITES, script).replace("10.1.0.0/24", "10.1.0.0/20");
     let base = base.replace("10.2.0.0/24", "10.2.16.0/24").replace("address = \"10.1.0.50\"", "");
-    let fault = "at = \"1h\"\nlasts = \"30min\"\nfull_disk = \"wins-a\"";
+    let fault = "at = '1h'\nlasts = '30min'\nfull_disk = 'wins-a'";
     let (calm, hit) = without_and_with(&base, fault);
     assert!(holds(&calm, "wins-a is without its database"));
     assert!(!holds(&hit, "wins-a is without its database"));
@@ -384,9 +380,9 @@ fn begins(text: &str, seed: u64) -> Vec<f64> {
 
 #[test]
 fn at_happens_once_and_lasts_as_drawn() {
-    let fault = "at = \"1h\"\nlasts = \"5min..10min\"\nlink_down = \"wan\"";
+    let fault = "at = '1h'\nlasts = '5min..10min'\nlink_down = 'wan'";
     let text = format!("{SITES}\n[[fault]]\n{fault}\n");
-    let lengths: Vec<f64> = (0..10)
+    let lengths: Vec<f64> = (0..sized(10, 2))
         .map(|seed| {
             let spans = run_seed(&text, seed).faults;
             assert_eq!((spans.len(), spans[0].from), (1, 3600.0));
@@ -400,20 +396,20 @@ fn at_happens_once_and_lasts_as_drawn() {
 #[test]
 fn every_happens_again_until_its_end() {
     let every = |more: &str| {
-        let fault = format!("every = \"20min\"\nlasts = \"1min\"\nlink_down = \"wan\"\n{more}");
+        let fault = format!("every = '20min'\nlasts = '1min'\nlink_down = 'wan'\n{more}");
         begins(&format!("{SITES}\n[[fault]]\n{fault}\n"), 1)
     };
-    assert_eq!(every("at = \"1h\"\nuntil = \"2h\""), [3600.0, 4800.0, 6000.0]);
+    assert_eq!(every("at = '1h'\nuntil = '2h'"), [3600.0, 4800.0, 6000.0]);
     let all_day: Vec<f64> = (1..9).map(|n| f64::from(n) * 1200.0).collect();
     assert_eq!(every(""), all_day, "the first after one gap, none at the end of the run");
 }
 
 #[test]
 fn between_is_drawn_from_its_window() {
-    let fault = "between = \"01:00..02:00\"\nlasts = \"1min\"\nlink_down = \"wan\"";
+    let fault = "between = '01:00..02:00'\nlasts = '1min'\nlink_down = 'wan'";
     let text = format!("{SITES}\n[[fault]]\n{fault}\n");
-    let drawn: Vec<f64> = (0..20).flat_map(|seed| begins(&text, seed)).collect();
-    assert_eq!(drawn.len(), 20);
+    let drawn: Vec<f64> = (0..sized(20, 8)).flat_map(|seed| begins(&text, seed)).collect();
+    assert_eq!(drawn.len() as u64, sized(20, 8));
     assert!(drawn.iter().all(|at| (3600.0..=7200.0).contains(at)), "{drawn:?}");
     assert!(drawn.iter().any(|at| *at < 5400.0) && drawn.iter().any(|at| *at > 5400.0));
     assert_eq!(begins(&text, 7), begins(&text, 7), "a seed draws the same again");
@@ -424,12 +420,12 @@ fn one_half_and_some_of_a_set_are_hit() {
     for (who, left) in [("one of desk-*", 5), ("half of desk-*", 3), ("2 of desk-*", 4)] {
         let share = |hosts: u32| {
             format!(
-                "[[expect]]\nalways = \"{hosts} are left\"\nfrom = \"1h\"\nregistered = {{ hosts \
-                 = \"desk-*\", at_least = \"{hosts}/6\" }}\n"
+                "[[expect]]\nalways = '{hosts} are left'\nfrom = '1h'\n\
+                 registered = {{ hosts = 'desk-*', at_least = '{hosts}/6' }}\n"
             )
         };
         let text = expecting(SITES, &(share(left) + &share(left + 1)));
-        let (calm, hit) = without_and_with(&text, &format!("at = \"1h\"\ncrash = \"{who}\""));
+        let (calm, hit) = without_and_with(&text, &format!("at = '1h'\ncrash = '{who}'"));
         assert!(holds(&calm, &format!("{} are left", left + 1)), "{who}");
         assert!(holds(&hit, &format!("{left} are left")), "{who}");
         assert!(!holds(&hit, &format!("{} are left", left + 1)), "{who}");
@@ -438,9 +434,8 @@ fn one_half_and_some_of_a_set_are_hit() {
 
 #[test]
 fn a_fault_leaves_other_rng_streams_unchanged() {
-    let first = "[[fault]]\nlabel = \"a\"\nbetween = \"01:00..02:00\"\ncrash = \"one of desk-*\"\n";
-    let second =
-        "[[fault]]\nlabel = \"b\"\nbetween = \"01:00..02:00\"\npause = \"one of desk-*\"\n";
+    let first = "[[fault]]\nlabel = 'a'\nbetween = '01:00..02:00'\ncrash = 'one of desk-*'\n";
+    let second = "[[fault]]\nlabel = 'b'\nbetween = '01:00..02:00'\npause = 'one of desk-*'\n";
     let when = |text: String| {
         let faults = run(&text).faults;
         faults.iter().find(|f| f.name == "a").expect("it happens").from

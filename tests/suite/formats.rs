@@ -1,9 +1,10 @@
 //! Tests every `import` format on the synthetic files in `tests/exports`: what is read, what causes
 //! warnings, and that no encoding, truncation or unknown line changes the result silently.
 
-use crate::cli::expect_code;
+use crate::support::files::{files_in, read_file, relative, temp_dir};
+use crate::support::program::expect_code;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::Command;
 use winstorm_base::SimDuration;
 use winstorm_import::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
@@ -23,17 +24,12 @@ pub(crate) const FACTORY: [&str; 4] = [
 
 /// Returns the name and text of every sample.
 pub(crate) fn samples() -> Vec<(String, String)> {
-    let folder = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/exports"));
-    let named = |file: std::fs::DirEntry| {
-        (file.file_name().into_string().unwrap(), std::fs::read_to_string(file.path()).unwrap())
-    };
-    let mut all: Vec<_> = folder.unwrap().flatten().map(named).collect();
-    all.sort();
-    all
+    let named = |path: &PathBuf| (relative(path, "tests/exports"), read_file(path));
+    files_in(&["tests/exports"], &[""]).iter().map(named).collect()
 }
 
 fn text_of(name: &str) -> String {
-    samples().into_iter().find(|sample| sample.0 == name).unwrap().1
+    read_file(format!("tests/exports/{name}"))
 }
 
 /// Reads `text` under a file name that does not reveal its format.
@@ -59,15 +55,10 @@ fn warning_lines(export: &Export, kind: ExportWarningKind) -> Vec<u32> {
 
 fn records(export: &Export) -> Vec<String> {
     let all = export.records.iter().map(|r| {
+        let name = r.name.to_string_in(CodePage::DEFAULT);
         let origin = if r.is_static { " static" } else { "" };
         let version = r.version.map_or(String::new(), |version| format!(" v{version}"));
-        format!(
-            "{} {:?} {:?}{origin} {:?}{version}",
-            r.name.to_string_in(CodePage::DEFAULT),
-            r.kind,
-            r.state,
-            r.addresses
-        )
+        format!("{name} {:?} {:?}{origin} {:?}{version}", r.kind, r.state, r.addresses)
     });
     all.collect()
 }
@@ -122,10 +113,8 @@ fn netsh_wins_with_tags_positions_and_contexts() {
     let wanted =
         ["GLAZE<20> Unique Active static [10.7.3.50]", "SLIP<00> Unique Active [10.7.3.51]"];
     assert_eq!(records(&export), wanted);
-    assert_eq!(
-        (warning_lines(&export, Guessed), warning_lines(&export, LeftOut)),
-        (vec![13], vec![15])
-    );
+    assert_eq!(warning_lines(&export, Guessed), [13]);
+    assert_eq!(warning_lines(&export, LeftOut), [15]);
     let none = read_text("There are no more endpoints available from the endpoint mapper.\n");
     assert!(none.warnings[0].why.starts_with("no WINS here"));
 }
@@ -161,10 +150,8 @@ fn console_lists_with_any_separator() {
         ];
         assert_eq!(records(&export)[..4], wanted);
         assert_eq!(export.records[4].name, NetbiosName::MSBROWSE);
-        assert_eq!(
-            (warning_lines(&export, Guessed), warning_lines(&export, Warning)),
-            (vec![6], vec![0])
-        );
+        assert_eq!(warning_lines(&export, Guessed), [6]);
+        assert_eq!(warning_lines(&export, Warning), [0]);
     }
 }
 
@@ -202,7 +189,7 @@ fn ldif_of_records_and_partners() {
 #[test]
 #[ignore = "needs Samba's ldb-tools"]
 fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = temp_dir();
     let gone = "\ndn: name=GONE,type=0x20\nobjectClass: winsRecord\naddress: 10.7.3.9\n";
     std::fs::write(folder.path().join("in"), text_of("wins.ldif") + gone).unwrap();
     for (tool, argument) in [("ldbadd", "in"), ("ldbdel", "name=GONE,type=0x20")] {
@@ -283,13 +270,8 @@ fn ranges_of_dnsmasq_share_a_scope_unless_they_overlap() {
 #[test]
 fn only_a_server_is_warned_of_its_dns_proxy() {
     for (support, warned) in [("yes", vec![1]), ("no", vec![])] {
-        assert_eq!(
-            warning_lines(
-                &read_text(&format!("dns proxy = yes\nwins support = {support}")),
-                Warning
-            ),
-            warned
-        );
+        let export = read_text(&format!("dns proxy = yes\nwins support = {support}"));
+        assert_eq!(warning_lines(&export, Warning), warned);
     }
 }
 
@@ -309,10 +291,8 @@ fn lmhosts_of_windows_and_of_samba() {
     let wanted = ["ELDER<20> false", "POTTERY<1B> true", "TINY<20> false", "KILN4<20> false"];
     assert_eq!(names(&export)[..4], wanted);
     assert!(export.lmhosts[0].1.keywords.domain.is_some() && export.lmhosts[2].1.keywords.preload);
-    assert_eq!(
-        (warning_lines(&export, Warning), warning_lines(&export, Guessed)),
-        (vec![3, 5, 6, 8], vec![4])
-    );
+    assert_eq!(warning_lines(&export, Warning), [3, 5, 6, 8]);
+    assert_eq!(warning_lines(&export, Guessed), [4]);
     assert_eq!(names(&read_text("# no #PRE here\n10.7.3.44 KILN4#03")), ["KILN4<03> true"]);
     assert_eq!(
         warning_lines(&read_text("10.7.9.5 ''POTTERY        \\0x1b'' #PRE"), NotUnderstood),
@@ -469,7 +449,7 @@ fn what_cannot_be_read_gets_advice() {
 /// Runs `import` and checks the scenario. Returns the temporary directory that holds the scenario,
 /// and the scenario's path.
 pub(crate) fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = temp_dir();
     let file = folder.path().join("ours.toml").to_str().unwrap().to_string();
     expect_code(0, &[&["import", "--out", &file], arguments].concat());
     expect_code(0, &["check", &file]);
@@ -490,7 +470,7 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             _ => panic!("what must come of {name}?"),
         };
         let (_folder, file) = imported(&[&format!("tests/exports/{name}")]);
-        let text = std::fs::read_to_string(&file).unwrap().to_lowercase();
+        let text = read_file(&file).to_lowercase();
         assert!(text.lines().any(|line| !line.starts_with('#') && line.contains(wanted)), "{text}");
         expect_code(0, &["run", &file]);
     }

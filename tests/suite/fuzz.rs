@@ -15,6 +15,7 @@
 )]
 
 use crate::fuzzing::{Features, TARGETS, Target, corpus, mutate, server};
+use crate::support::files::{files_in, read_file};
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs;
@@ -23,11 +24,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::{Duration, Instant};
 use winstorm_base::{RngFactory, RngStream};
-use winstorm_test_support::FULL_SIZE;
+use winstorm_test_support::sized;
 
 /// Number of inputs per target when no time is given.
-const BRIEF: u32 = if FULL_SIZE { 4_000 } else { 500 };
-const BRIEF_SCRIPTS: u32 = if FULL_SIZE { 150 } else { 20 };
+const BRIEF: u32 = sized(4_000, 500);
+const BRIEF_SCRIPTS: u32 = sized(150, 20);
 /// Maximum corpus size. Further inputs replace old ones at random.
 const CORPUS_MAX: usize = 4_000;
 /// Maximum number of attempts to shrink a failing input.
@@ -222,21 +223,16 @@ fn target_of(path: &Path) -> Target {
 }
 
 fn run_file(path: &Path) {
-    let input = corpus::bytes_of(&fs::read_to_string(path).expect("a file of hexadecimal digits"));
+    let input = crate::wire_golden::samples::parse_hex(&read_file(path));
     (target_of(path).run)(&input, &mut Features::default());
 }
 
 #[test]
-fn what_once_failed_does_not_fail_again() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/fuzzing/failures");
-    let mut paths: Vec<PathBuf> = fs::read_dir(&folder)
-        .map(|entries| entries.map(|entry| entry.expect("an entry").path()).collect())
-        .unwrap_or_default();
-    paths.sort();
-    paths.iter().for_each(|path| {
+fn past_failures_stay_fixed() {
+    for path in files_in(&["tests/suite/fuzzing/failures"], &[""]) {
         println!("{}", path.display());
-        run_file(path);
-    });
+        run_file(&path);
+    }
 }
 
 #[test]
@@ -266,7 +262,7 @@ fn injected_bugs_are_found_and_shrunk() {
     for (run, name, least) in
         [(panics as fn(&[u8], &mut Features), "panics", 13), (grows, "grows", 40)]
     {
-        let target = Target { name, run, seeds: corpus::datagrams, script: false };
+        let target = Target::bytes(name, run, corpus::datagrams);
         let (inputs, _, failure) = quietly(|| fuzz(&target, 1, &Budget::Inputs(20_000)));
         let failure = failure.unwrap_or_else(|| panic!("{name} not found in {inputs} inputs"));
         let small = quietly(|| shrink(&target, failure));

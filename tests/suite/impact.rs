@@ -2,14 +2,15 @@
 //! how long, and in which order they are listed.
 
 use crate::lab::{figure, run, shipped_scenarios};
+use crate::support::files::{read_file, temp_dir};
+use crate::support::program::{CommandExt, winstorm};
+use crate::support::runs::run_default;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
-use winstorm_explore::RunOptions;
 use winstorm_scenario::load_sweep;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::impact::Impact;
-use winstorm_scenario::metrics::impact::ImpactKind::*;
+use winstorm_scenario::metrics::impact::ImpactKind::{self, *};
 
 /// A scenario with one name for each possible consequence of stopping WINS, plus `files`, which is
 /// unaffected.
@@ -33,10 +34,8 @@ host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
 host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
-workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from \
-                      = '5min' }
-workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = \
-                      '5min' }
+workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
+workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
 workload.linux.lookups = { hosts = 'linux', names = ['TWO#20'], every = '1min', from = '5min' }
 workload.lonely.lookups = { hosts = 'lonely', names = ['files'], every = '1min', from = '5min' }
 workload.rare.lookups = { hosts = 'near', names = ['files'], every = '3000d' }
@@ -53,7 +52,7 @@ fn impact(text: &str) -> Impact {
 fn each_harm_is_reported_in_order_of_urgency() {
     let result = run(OFFICE);
     let findings = result.impact.as_ref().unwrap().findings();
-    let told =
+    let reported =
         Vec::from_iter(findings.iter().map(|(harm, all)| (*harm, &*all[0].name, all[0].hosts())));
     let wanted = [
         (NotFound, "CORP<1C>", 1),
@@ -64,7 +63,7 @@ fn each_harm_is_reported_in_order_of_urgency() {
         (FailedBefore, "FILES<20>", 1),
         (NotAsked, "FILES<20>", 1),
     ];
-    assert_eq!(told, wanted);
+    assert_eq!(reported, wanted);
     assert_eq!(
         ["cut_off", "slowed"].map(|it| figure(&result, &format!("impact.{it}"))),
         [6.0, 0.0]
@@ -119,10 +118,7 @@ fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_
 }
 
 /// Returns the impact of the steps in `more` on four clients that look up `name` every minute.
-fn impact_on_clients(
-    name: &str,
-    more: &str,
-) -> Vec<(winstorm_scenario::metrics::impact::ImpactKind, u64)> {
+fn impact_on_clients(name: &str, more: &str) -> Vec<(ImpactKind, u64)> {
     let network = OFFICE
         .split("workload")
         .next()
@@ -130,8 +126,8 @@ fn impact_on_clients(
         .replace("'desk-{1..5}'", "'desk-{1..4}'")
         .replace("10min", "1d");
     let asks = format!(
-        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', from = \
-         '5min' }}"
+        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', \
+         from = '5min' }}"
     );
     let impact = impact(&format!("{network}{asks}\n{more}"));
     impact.findings().iter().map(|(harm, all)| (*harm, all[0].hosts())).collect()
@@ -147,8 +143,8 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
         impact_on_clients("'old', cache = false", &step("shut_down = 'old'").replace("20", "25")),
         open
     );
-    let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', range = \
-                '10.2.0.99' }] }\n";
+    let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', \
+                range = '10.2.0.99' }] }\n";
     let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
     assert_eq!(impact_on_clients("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
 }
@@ -156,8 +152,8 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
 #[test]
 fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
     let step = |at: &str, what: &str| format!("[[step]]\nat = '{at}'\n{what}\n");
-    let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], nbt.servers = \
-               ['wins'] }\n"
+    let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], \
+               nbt.servers = ['wins'] }\n"
         .to_string();
     assert_eq!(
         impact_on_clients("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
@@ -175,27 +171,25 @@ fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
 
 #[test]
 fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = temp_dir();
     let plans = "[vary.plan]\nas-it-is.remove = 'step'\noff = {}";
     std::fs::write(folder.path().join("office.toml"), [OFFICE, plans].concat()).unwrap();
-    let winstorm = |line: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        let output = command
+    let program = |line: &str| {
+        let mut command = winstorm(&Vec::from_iter(line.split(' ')));
+        command
             .current_dir(&folder)
-            .args(line.split(' '))
             .args(["--measure", "impact.slowed"])
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{line}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
+            .finish()
+            .expect_code(0)
+            .stdout
     };
-    let read = |path: &str| std::fs::read_to_string(folder.path().join(path)).unwrap();
-    let said = winstorm("sweep office.toml --seeds 1..2");
+    let read = |path: &str| read_file(folder.path().join(path));
+    let output = program("sweep office.toml --seeds 1..2");
     assert!(
-        said.starts_with("DONE") && said.lines().all(|line| line.chars().count() <= 100),
-        "{said}"
+        output.starts_with("DONE") && output.lines().all(|line| line.chars().count() <= 100),
+        "{output}"
     );
-    for text in [said, read("out/office/report.html")] {
+    for text in [output, read("out/office/report.html")] {
         for part in [
             "as-it-is, since 00:20:00: nothing breaks",
             "6 machines cut off from 4 names",
@@ -207,9 +201,9 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
         }
     }
     assert!(read("out/office/impact.csv").contains("\noff,not-found,CORP<1C>,desk-2,1,"));
-    winstorm("sweep office.toml --seeds 1..2 --shard 1/2 --out a");
-    winstorm("sweep office.toml --seeds 1..2 --shard 2/2 --out b");
-    winstorm("chart b a --out both");
+    program("sweep office.toml --seeds 1..2 --shard 1/2 --out a");
+    program("sweep office.toml --seeds 1..2 --shard 2/2 --out b");
+    program("chart b a --out both");
     for file in ["impact.csv", "summary.json", "report.html"] {
         assert!(read(&format!("both/{file}")) == read(&format!("out/office/{file}")), "{file}");
     }
@@ -222,15 +216,10 @@ fn every_variant_of_every_retirement_scenario_has_its_stated_outcome_and_they_di
     let stories =
         files.iter().filter(|path| path.parent() != Some(Path::new("scenarios/retire"))).count();
     assert!(stories >= 12 && files.len() - stories >= 7);
-    for path in files {
+    for path in winstorm_test_support::sample(files) {
         let sweep = load_sweep(&winstorm::plugins(), &path, &[], &[]).unwrap();
         let mut outcomes = Vec::from_iter((0..sweep.combinations.len()).map(|way| {
-            let result = winstorm_explore::run(
-                "",
-                &Arc::new(sweep.combination(way).unwrap()),
-                RunOptions::default(),
-            )
-            .unwrap();
+            let result = run_default(&Arc::new(sweep.combination(way).unwrap()));
             assert!(
                 !result.is_impact_only() && result.verdict() == Verdict::Pass,
                 "{path:?} {way}: {:?}",

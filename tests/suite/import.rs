@@ -6,16 +6,16 @@ mod evidence;
 mod templates;
 
 use crate::lab;
-use crate::synthetic::SyntheticCapture;
+use crate::support::assert_contains;
+use crate::support::runs::{run_default, run_plan, try_load};
+use crate::synthetic::{SyntheticCapture, WINS};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
+use winstorm_explore::RunOptions;
 use winstorm_import::facts::Export;
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
-use winstorm_scenario::load;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::World;
 use winstorm_wire::CodePage;
@@ -75,12 +75,9 @@ fn unwrap_comments(text: &str) -> String {
 
 #[track_caller]
 fn assert_contains_all(text: &str, parts: &[&str]) {
-    parts.iter().for_each(|part| {
-        assert!(
-            unwrap_comments(text).contains(&unwrap_comments(part)),
-            "`{part}` is not in\n{text}"
-        )
-    });
+    for part in parts {
+        assert_contains(&unwrap_comments(text), &[&unwrap_comments(part)]);
+    }
 }
 
 /// Returns each server's records at the time the plans begin.
@@ -98,17 +95,13 @@ fn databases(text: &str) -> BTreeMap<Ipv4Addr, RecordsByName> {
     };
     let options =
         RunOptions { until: plan.impact_since, at_end: Some(&mut look), ..RunOptions::default() };
-    run("imported", &plan, options).expect("a run");
+    run_plan(&plan, options);
     all
 }
 
 fn with_plan(text: &str, name: &str) -> RunResult {
-    let plan =
-        load(&winstorm::plugins(), "imported", text, &[format!("vary.plan={name}")], &|_| {
-            Err(String::new())
-        });
-    run("imported", &Arc::new(plan.unwrap_or_else(|it| panic!("{it}"))), RunOptions::default())
-        .expect("a run")
+    let plan = try_load(text, &[&format!("vary.plan={name}")]);
+    run_default(&plan.unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 #[test]
@@ -138,12 +131,10 @@ fn the_first_screen_has_sites_servers_and_odd_machines() {
 #[test]
 fn both_servers_come_to_hold_just_the_records() {
     let exports = office();
-    let live = RecordsByName::from_iter(
-        exports[0]
-            .records
-            .iter()
-            .map(|it| (it.name.to_string(), (false, it.addresses.iter().copied().collect()))),
-    );
+    let records = exports[0].records.iter();
+    let live: RecordsByName = records
+        .map(|it| (it.name.to_string(), (false, it.addresses.iter().copied().collect())))
+        .collect();
     assert_eq!(Vec::from_iter(databases(&scenario(&exports)).into_values()), [live.clone(), live]);
 }
 
@@ -251,15 +242,8 @@ fn a_second_address_in_a_group_is_marked() {
 #[test]
 fn that_a_server_runs_which_never_answered_is_a_guess() {
     let is_doubted = |net: &mut SyntheticCapture| {
-        let exports = Export::from_traffic(&crate::audit::seen(&[&net.pcap()]), CodePage::DEFAULT);
-        ImportedScenario::from_exports(&exports, &[], CodePage::DEFAULT)
-            .toml
-            .contains("that never answered is taken to run")
+        scenario(&captured(&net.pcap())).contains("that never answered is taken to run")
     };
-    assert!(is_doubted(SyntheticCapture::default().query(
-        (10, 137),
-        crate::synthetic::WINS,
-        "ERP#20"
-    )));
+    assert!(is_doubted(SyntheticCapture::default().query((10, 137), WINS, "ERP#20")));
     assert!(!is_doubted(SyntheticCapture::default().wins(10, "ERP#20", &[5])));
 }

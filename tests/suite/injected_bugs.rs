@@ -5,18 +5,18 @@
 //! are in `results/planted`.
 
 use crate::lab;
+use crate::support::files::{files_in, read_file};
+use crate::support::program::expect_code;
+use crate::support::runs::{plan_of, run_plan, with_seed};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::Arc;
-use winstorm_explore::{Diagnosis, RunOptions, run};
+use winstorm_explore::Diagnosis;
 use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
-use winstorm_scenario::{Plan, load_file, schema};
+use winstorm_scenario::{Plan, schema};
 use winstorm_test_support::digests::on_two_threads;
-use winstorm_test_support::generated;
+use winstorm_test_support::{generated, sample};
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/planted.md";
@@ -48,16 +48,13 @@ impl CatalogueEntry {
 }
 
 fn catalogue() -> BTreeMap<String, CatalogueEntry> {
-    let text = fs::read_to_string("tests/planted.toml").expect("the catalogue is there");
+    let text = read_file("tests/planted.toml");
     toml::from_str(&text).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn run_with(injected: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) {
-    let plan =
-        load_file(&winstorm::plugins(), Path::new(scenario), &[format!("vary.planted={injected}")]);
-    let plan = Arc::new(plan.unwrap_or_else(|bugs| panic!("{bugs}")));
-    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    let result = run(scenario, &plan, options).expect("the plan makes a world");
+    let plan = plan_of(scenario, &[&format!("vary.planted={injected}")]);
+    let result = run_plan(&plan, with_seed(seed));
     (plan, result)
 }
 
@@ -90,7 +87,7 @@ fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
 
 #[test]
 fn each_is_found_by_its_invariant() {
-    on_two_threads(&Vec::from_iter(catalogue()), |(name, it)| {
+    on_two_threads(&sample(catalogue()), |(name, it)| {
         let (_, result) = run_with(name, &it.scenario, it.seed);
         let rule = result
             .first_failure()
@@ -102,14 +99,14 @@ fn each_is_found_by_its_invariant() {
 #[test]
 fn the_same_seeds_pass_without_injected_bugs() {
     let runs = BTreeSet::from_iter(catalogue().into_values().map(|it| (it.scenario, it.seed)));
-    on_two_threads(&Vec::from_iter(runs), |(scenario, seed)| {
+    on_two_threads(&sample(runs), |(scenario, seed)| {
         let (_, result) = run_with("nothing", scenario, *seed);
         assert_eq!(result.verdict(), Verdict::Pass, "{scenario}, seed {seed}");
     });
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn why_names_three_quarters_in_its_three_lines() {
     let all = Vec::from_iter(catalogue());
     let missed = on_two_threads(&all, |(name, it)| {
@@ -128,11 +125,6 @@ fn why_names_three_quarters_in_its_three_lines() {
     assert!(missed.len() * 4 <= all.len(), "{} of {} are not named", missed.len(), all.len());
 }
 
-fn files_below(path: PathBuf) -> Vec<PathBuf> {
-    let Ok(folder) = fs::read_dir(&path) else { return vec![path] };
-    folder.flat_map(|entry| files_below(entry.expect("it can be read").path())).collect()
-}
-
 #[test]
 fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let blind =
@@ -143,27 +135,28 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let ways = [".planted", ".makes(", "planted.toml"];
     let words =
         Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
-    let mut files = files_below("src".into());
+    let mut files = files_in(&["src"], &[""]);
     files.retain(|file| blind.iter().any(|part| file.to_string_lossy().contains(part)));
     assert!(files.len() > blind.len());
     for file in files {
-        let text = fs::read_to_string(&file).expect("a text").to_lowercase();
+        let text = read_file(&file).to_lowercase();
         assert_eq!(words.iter().find(|word| text.contains(*word)), None, "{}", file.display());
     }
 }
 
 #[test]
 fn generated_page_is_current() {
-    let (all, old) = (catalogue(), fs::read_to_string(PAGE).expect("the page is there"));
+    let (all, old) = (catalogue(), read_file(PAGE));
     let mut new = format!("{}{MARK}", old.split_once(MARK).expect("it has its mark").0);
     for plugin in PROTOCOLS {
         new += &format!("\n## In {plugin}\n");
         for (name, it) in all.iter().filter(|(_, it)| it.protocol == plugin) {
             let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
             new += &format!(
-                "\n### {name}\n\n{what}\n\n- In the field: {seen}\n- Caught by the rule `{rule}`: \
-                 `winstorm why {scenario} --seed {seed} --set vary.planted={name}`\n- Expected of \
-                 `why`: host `{host}`, object `{object}`, step `{}`\n",
+                "\n### {name}\n\n{what}\n\n- In the field: {seen}\n\
+                 - Caught by the rule `{rule}`: `winstorm why {scenario} --seed {seed} --set \
+                 vary.planted={name}`\n\
+                 - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
                 step.join("` or `")
             );
         }
@@ -174,18 +167,15 @@ fn generated_page_is_current() {
 /// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
 /// not know the invariants.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "diagnosing the failure needs many runs; use --release")]
 fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
     let it = &catalogue()["late-rearm"];
-    assert!(!fs::read_to_string(&it.scenario).expect("it is there").contains("violation"));
+    assert!(!read_file(&it.scenario).contains("violation"));
     for (injected, code) in [("nothing", 0), ("late-rearm", 1)] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        command.args(["run", &it.scenario, "--seed", &it.seed.to_string(), "--set"]);
+        let (seed, set) = (it.seed.to_string(), format!("vary.planted={injected}"));
         let output =
-            command.arg(format!("vary.planted={injected}")).output().expect("the program starts");
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert_eq!(output.status.code(), Some(code), "{injected}:\n{said}");
-        let named = said.contains("FAIL  mars: changes-are-saved");
-        assert_eq!(named, code == 1, "{injected}: the rule is named if it is broken:\n{said}");
+            expect_code(code, &["run", &it.scenario, "--seed", &seed, "--set", &set]).stdout;
+        let named = output.contains("FAIL  mars: changes-are-saved");
+        assert_eq!(named, code == 1, "{injected}: the rule is named if it is broken:\n{output}");
     }
 }

@@ -2,20 +2,21 @@
 //! injected-bug tests show that each invariant catches its bug.
 
 use crate::lab::run;
-use winstorm_scenario::load;
+use crate::support::assert_contains;
+use crate::support::runs::errors_of;
 
 const ALL: &str = "rules_hold = true";
 
-fn office(story: &str, expected: &str) -> String {
+fn office(script: &str, expected: &str) -> String {
     format!(
-        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{story}\n[[expect]]\nalways \
-         = 'rules'\n{expected}\n"
+        "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{script}\n[[expect]]\n\
+         always = 'rules'\n{expected}\n"
     )
 }
 
 /// Returns the first violated invariant and a description of the violation.
-fn first_violation(story: &str, expected: &str) -> Option<String> {
-    let violation = run(&office(story, expected)).first_failure()?.violation.clone()?;
+fn first_violation(script: &str, expected: &str) -> Option<String> {
+    let violation = run(&office(script, expected)).first_failure()?.violation.clone()?;
     Some(format!("{}: {}", violation.invariant.unwrap_or_default(), violation.description))
 }
 
@@ -28,9 +29,12 @@ step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
 
 #[test]
 fn only_requested_invariants_count_and_only_in_their_period() {
-    let said = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
-    assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(said));
-    assert_eq!(first_violation(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(), Some(said));
+    let output = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
+    assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(output));
+    assert_eq!(
+        first_violation(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(),
+        Some(output)
+    );
     assert_eq!(first_violation(QUIET, "rules_hold = ['granted-only']"), None);
     assert_eq!(first_violation(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
 }
@@ -48,14 +52,14 @@ fn a_host_that_cannot_receive_a_claim_need_not_object() {
         "partition = ['first', 'second']",
         "loss = { on = 'lan', odds = '99%' }",
     ] {
-        let story = format!("{QUIET}fault = [{{ at = '00:09', lasts = '2min', {fault} }}]");
-        assert_eq!(first_violation(&story, ALL), None, "{fault}");
+        let script = format!("{QUIET}fault = [{{ at = '00:09', lasts = '2min', {fault} }}]");
+        assert_eq!(first_violation(&script, ALL), None, "{fault}");
     }
 }
 
 #[test]
 fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
-    let story = "
+    let script = "
         host.desk = { on = 'lan', boot = '00:01', dhcp = true }
         fault = [
             { at = '00:10', lasts = '5min', power_cut = 'server' },
@@ -64,31 +68,27 @@ fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
         [host.server]
         on = 'lan'
         wins = { commit = 'strict' }
-        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = \
-                 '10.1.0.100..10.1.0.120' }] }";
-    assert_eq!(first_violation(story, ALL), None);
+        dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }] }";
+    assert_eq!(first_violation(script, ALL), None);
 }
 
 #[test]
 fn unknown_or_inapplicable_invariants_are_rejected() {
-    for (rules, said) in [
+    for (rules, expected) in [
         ("['lease-keeps']", "unknown rule `lease-keeps`"),
         ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
         ("[]", "no rule to hold"),
     ] {
         let text = office(QUIET, &format!("rules_hold = {rules}"));
-        let bugs = load(&winstorm::plugins(), "office.toml", &text, &[], &|_| Err(String::new()))
-            .expect_err("a mistake")
-            .to_string();
-        assert!(bugs.contains(said), "{bugs}");
+        assert_contains(&errors_of(&text), &[expected]);
     }
 }
 
 #[test]
 fn every_invariant_is_documented() {
     let page = include_str!("../../docs/rules.md");
-    let books = winstorm::plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets);
-    for rule in books.flat_map(|book| book.invariants) {
+    let sets = winstorm::plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets);
+    for rule in sets.flat_map(|catalog| catalog.invariants) {
         assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.description)), "{rule:?}");
     }
 }

@@ -1,7 +1,9 @@
 //! Tests that a plan and its runs depend on nothing else in the process.
 
+use crate::support::assert_contains;
+use crate::support::runs::run_plan;
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, TraceLine, run};
+use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::Plan;
 
 /// Loads a scenario in which a host with a name in `page` is looked up.
@@ -18,9 +20,7 @@ host.desk = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
 step = [{{ at = "2min", lookup = {{ host = "desk", name = "{computer}#20" }} }}]
 "#
     );
-    let no_files = |_: &str| Err("no files".into());
-    let plan = winstorm_scenario::load(&winstorm::plugins(), "names", &text, &[], &no_files);
-    Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
+    crate::lab::plan(&text)
 }
 
 #[test]
@@ -32,8 +32,8 @@ fn concurrent_runs_show_names_in_their_own_code_pages() {
                 let mut traced = String::new();
                 let mut trace = |line: &TraceLine<'_>| traced += &format!("{:?}", line.incidents);
                 let options = RunOptions { tracers: vec![&mut trace], ..RunOptions::default() };
-                let result = format!("{:?}", run("names", plan, options).expect("a world"));
-                assert!(traced.contains(&format!("finds {name}<20>")), "{traced}");
+                let result = format!("{:?}", run_plan(plan, options));
+                assert_contains(&traced, &[&format!("finds {name}<20>")]);
                 for text in [traced, result, winstorm_scenario::explain(plan)] {
                     assert!(text.contains(name) && !text.contains(r"\x9"), "{text}");
                 }
@@ -51,9 +51,8 @@ fn the_text_of_a_plan_has_its_code_page_and_no_memory_address() {
     );
     // These scenarios have a virtual server and a resolver, whose plan parts hold functions.
     for file in ["cluster/wins-on-a-cluster.toml", "retire/global-names.toml"] {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(file);
-        let plan = winstorm_scenario::load_file(&winstorm::plugins(), &path, &[]);
-        let plan = Plan { text: String::new(), ..plan.unwrap_or_else(|errors| panic!("{errors}")) };
+        let path = format!("scenarios/{file}");
+        let plan = Plan { text: String::new(), ..crate::lab::file_plan(&path, &[]) };
         let text = format!("{plan:?}");
         let is_address = |rest: &&str| rest.bytes().take_while(u8::is_ascii_hexdigit).count() > 8;
         assert_eq!(text.split("0x").skip(1).find(is_address).map(|it| &it[..12]), None, "{path:?}");

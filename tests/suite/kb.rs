@@ -7,12 +7,15 @@
 //!
 //! The index `scenarios/kb/README.md` is generated from the files: `cargo xtask regenerate`.
 
+use crate::lab;
+use crate::support::assert_no_problems;
+use crate::support::files::files_in;
+use crate::support::runs::run_default;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
+use winstorm_scenario::KbPlan;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::{KbPlan, load_file};
 use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::{generated, sample};
 
@@ -23,15 +26,11 @@ const EVENTS_MAX: u64 = 400_000;
 
 const HEADER: &str = "# Reproduced failures
 
-Documented failures of WINS, DHCP, their clients and clusters, one file each, named by the article \
-                      that
+Documented failures of WINS, DHCP, their clients and clusters, one file each, named by the article that
 reports it.
-In every file two small networks or clusters stand side by side: one whose version (or set-up) has \
-                      the
-failure, and one with the service pack or the workaround that cures it. `winstorm run FILE` shows \
-                      both; its
-expectations prove the symptom on the one side and its absence on the other. The comment at the \
-                      top of each
+In every file two small networks or clusters stand side by side: one whose version (or set-up) has the
+failure, and one with the service pack or the workaround that cures it. `winstorm run FILE` shows both; its
+expectations prove the symptom on the one side and its absence on the other. The comment at the top of each
 file tells the story.
 
 The table is written from the `[kb]` tables of the files:
@@ -42,60 +41,32 @@ side and its `harm` to the other, and demands that expectations fail.
 | --- | --- | --- | --- | --- |
 ";
 
-fn files() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(FOLDER).expect("scenarios/kb is there");
-    let paths = entries.map(|entry| entry.expect("an entry").path());
-    let mut files: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|e| e == "toml")).collect();
-    files.sort();
-    files
-}
-
 fn stem(path: &Path) -> String {
     path.file_stem().expect("a name").to_string_lossy().into_owned()
 }
 
-fn kb_of(path: &Path) -> Result<KbPlan, String> {
-    let plan =
-        load_file(&winstorm::plugins(), path, &[]).map_err(|errors| format!("\n{errors}"))?;
-    plan.kb.ok_or_else(|| format!("{} has no [kb] table", path.display()))
+fn kb_of(path: &Path) -> KbPlan {
+    lab::file_plan(path, &[]).kb.unwrap_or_else(|| panic!("{} has no [kb] table", path.display()))
 }
 
-/// Runs a file with `overrides`. Returns the names of the failing expectations, or a description of
-/// any other problem.
-fn failing(path: &Path, overrides: &[String]) -> Result<BTreeSet<String>, String> {
-    let name = path.display().to_string();
-    let plan =
-        load_file(&winstorm::plugins(), path, overrides).map_err(|errors| format!("\n{errors}"))?;
-    let result = run(&name, &Arc::new(plan), RunOptions::default()).expect("a world");
-    if result.events > EVENTS_MAX {
-        return Err(format!("{name} takes {} events, more than {EVENTS_MAX}", result.events));
-    }
+/// Runs a file with `overrides` and returns the names of the failing expectations.
+fn failing(path: &Path, overrides: &[String]) -> BTreeSet<String> {
+    let result = run_default(&Arc::new(lab::file_plan(path, overrides)));
+    assert!(result.events <= EVENTS_MAX, "{path:?} with {overrides:?}: {} events", result.events);
     let failed = result.expectations.into_iter().filter(|e| e.verdict == Verdict::Fail);
-    Ok(failed.map(|e| e.name).collect())
+    failed.map(|e| e.name).collect()
 }
 
 /// Returns a description of each problem with a file.
 fn examine(path: &Path) -> Vec<String> {
     let name = path.display().to_string();
-    let kb = match kb_of(path) {
-        Ok(kb) => kb,
-        Err(wrong) => return vec![wrong],
-    };
+    let kb = kb_of(path);
     let mut wrong = Vec::new();
     let (article, stem) = (&kb.article, stem(path));
     if stem != *article && !stem.starts_with(&format!("{article}-")) {
         wrong.push(format!("{name} is about {article}"));
     }
-    let mut fails = |what: &str, overrides: &[String]| match failing(path, overrides) {
-        Ok(failed) => failed,
-        Err(why) => {
-            wrong.push(format!("{name} {what}: {why}"));
-            BTreeSet::new()
-        }
-    };
-    let cured = fails("with its cure", &kb.cure);
-    let harmed = fails("with its harm", &kb.harm);
+    let (cured, harmed) = (failing(path, &kb.cure), failing(path, &kb.harm));
     if cured.is_empty() {
         wrong.push(format!("{name} passes with its cure: it does not show the symptom"));
     }
@@ -113,17 +84,17 @@ fn examine(path: &Path) -> Vec<String> {
 
 #[test]
 fn every_file_shows_its_symptom_and_its_cure() {
-    let files = files();
+    let files = files_in(&[FOLDER], &[".toml"]);
     assert!(files.len() > 90, "only {} files in {FOLDER}", files.len());
     let wrong = on_two_threads(&sample(files), |path| examine(path)).concat();
-    assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+    assert_no_problems(&wrong);
 }
 
 #[test]
 fn generated_index_is_current() {
     let mut text = HEADER.to_string();
-    for path in files() {
-        let kb = kb_of(&path).unwrap_or_else(|wrong| panic!("{wrong}"));
+    for path in files_in(&[FOLDER], &[".toml"]) {
+        let kb = kb_of(&path);
         let articles = [&[kb.article][..], &kb.also].concat().join(", ");
         let (affected, symptom, cured) = (&kb.affected, &kb.symptom, &kb.cured);
         let file = format!("{}.toml", stem(&path));

@@ -2,6 +2,7 @@
 //! exercised somewhere and documented in the reference.
 
 use crate::lab::running_scenarios;
+use crate::support::files::read_file;
 use winstorm_scenario::{KeywordSelector, reference};
 use winstorm_test_support::generated;
 
@@ -24,9 +25,9 @@ const RUN: &[&str] = &[
 
 #[test]
 fn every_keyword_is_run_by_a_scenario_or_a_test() {
-    fn missing<T>(told: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
+    fn missing<T>(reported: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
         let is_told = |word: &str| {
-            told.contains(&format!("{word} = ")) || told.contains(&format!(".{word}]"))
+            reported.contains(&format!("{word} = ")) || reported.contains(&format!(".{word}]"))
         };
         winstorm::plugins()
             .keywords(of)
@@ -34,16 +35,16 @@ fn every_keyword_is_run_by_a_scenario_or_a_test() {
             .filter(|word| !is_told(word))
             .collect()
     }
-    let read = |path| std::fs::read_to_string(path).expect("a scenario");
-    let told = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
+    let read = read_file;
+    let reported = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
     let missing = [
-        missing(&told, |p| p.keywords.faults),
-        missing(&told, |p| p.keywords.steps),
-        missing(&told, |p| p.keywords.workloads),
-        missing(&told, |p| p.keywords.probes),
-        missing(&told, |p| p.keywords.conditions),
-        missing(&told, |p| p.keywords.hosts),
-        missing(&told, |p| p.keywords.routers),
+        missing(&reported, |p| p.keywords.faults),
+        missing(&reported, |p| p.keywords.steps),
+        missing(&reported, |p| p.keywords.workloads),
+        missing(&reported, |p| p.keywords.probes),
+        missing(&reported, |p| p.keywords.conditions),
+        missing(&reported, |p| p.keywords.hosts),
+        missing(&reported, |p| p.keywords.routers),
     ];
     assert_eq!(missing.concat(), [""; 0], "no run has these words");
 }

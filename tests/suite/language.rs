@@ -1,12 +1,14 @@
-//! The scenario language as all built-in plugins make it up: synonyms, the schema, the metric catalogue and
-//! `explain`.
+//! Tests the scenario language with all built-in plugins: synonyms, the schema, the metric
+//! catalog and `explain`.
 
+use crate::support::assert_contains;
+use crate::support::runs::errors_of;
 use std::path::Path;
 use winstorm::plugins;
 use winstorm_scenario::grammar::{Kind, Spec};
 use winstorm_scenario::language::{AliasTarget, SCENARIO, all_tables, resolve_alias, synonyms};
 use winstorm_scenario::metrics::catalogue::describe_event;
-use winstorm_scenario::{explain, load, load_file, schema};
+use winstorm_scenario::{explain, load_file, schema};
 use winstorm_sim::LogEntry;
 use winstorm_test_support::generated;
 
@@ -162,7 +164,7 @@ fn each_metric_is_unique_and_found_by_its_own_name() {
     let count = names.len();
     names.sort_unstable();
     names.dedup();
-    assert_eq!(names.len(), count, "two measures share a name");
+    assert_eq!(names.len(), count, "two metrics share a name");
     for definition in catalogue.metrics() {
         // A scenario's only cluster is unnamed, so a name after `cluster` is then a group's.
         let open = definition.name.split('.').filter(|word| *word == word.to_uppercase());
@@ -230,9 +232,9 @@ fn every_shipped_scenario_fits_a_hundred_columns() {
 fn errors_quote_the_file_exactly_and_tell_a_set_from_a_host() {
     let error = |rest: &str| {
         let text = format!("title = 't'\nduration = '1min'\nsubnet.lan = '10.0.0.0/24'\n{rest}");
-        load(&plugins(), "t", &text, &[], &|_| Err(String::new())).unwrap_err().to_string()
+        errors_of(&text)
     };
     assert!(error(r"host.a.on = 'C:\xab'").contains(r"unknown subnet `C:\xab`"));
     let set = error("host.'a-{1..2}' = { on = 'lan', nbt.servers = ['a-*'] }");
-    assert!(set.contains("`a-*` is a set of hosts"), "{set}");
+    assert_contains(&set, &["`a-*` is a set of hosts"]);
 }

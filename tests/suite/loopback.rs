@@ -6,12 +6,16 @@
 //! depends on how long it takes.
 
 use crate::lab::{ONE_SERVER, plan};
-use crate::loopback_support::{Client, Folder, Server, address, expect_exit, program, wait_for};
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::program::{CommandExt, expect_code, output_of, wait_for, winstorm};
+use crate::support::runs::run_plan;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::mpsc::{Sender, channel};
-use winstorm_explore::{RunOptions, run};
+use winstorm_explore::RunOptions;
 use winstorm_sim::net::{Capture, Frame};
 use winstorm_wire::name_service::{Opcode, Rcode, peek};
 
@@ -69,11 +73,13 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
     let objections = |name: &str| {
         let claim = format!("claim = {{ host = \"desk\", server = \"wins\", name = \"{name}\" }}");
         let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
-        let (tell, told) = channel();
+        let (tell, receiver) = channel();
         let options = RunOptions { capture: Some(Box::new(Answers(tell))), ..Default::default() };
-        run("laboratory", &plan, options).expect("a world");
-        let answers = told.try_iter().flatten();
-        answers.filter(|said| said.0 == Opcode::Wack || said.1 != Rcode::Ok).collect::<Vec<_>>()
+        run_plan(&plan, options);
+        let answers = receiver.try_iter().flatten();
+        answers
+            .filter(|output| output.0 == Opcode::Wack || output.1 != Rcode::Ok)
+            .collect::<Vec<_>>()
     };
     assert_eq!(objections("wins"), [REFUSED]);
     assert_eq!(objections("ghost"), [(Opcode::Wack, Rcode::Ok), REFUSED], "others are asked first");
@@ -100,14 +106,10 @@ fn a_restart_keeps_every_name_whatever_ended_the_run() {
         let folder = Folder::new();
         let server = Server::start(address(9), &folder, &["--commit", commit]);
         let client = Client::new(address(10), &server);
-        for n in 0..300 {
-            assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
-        }
+        client.register_many("HOST", 300);
         assert_eq!(server.stop("TERM"), Some(0));
         let server = Server::start(address(9), &folder, &["--commit", commit]);
-        for n in 0..300 {
-            assert!(client.query(&format!("HOST-{n}"), 0x20).is_some(), "HOST-{n}, {commit}");
-        }
+        assert_eq!(client.count_known("HOST", 300), 300, "{commit}");
         assert_eq!(server.stop("INT"), Some(0));
     }
 }
@@ -117,14 +119,10 @@ fn what_a_strict_server_acknowledged_survives_a_kill() {
     let folder = Folder::new();
     let server = Server::start(address(11), &folder, &[]);
     let client = Client::new(address(12), &server);
-    for n in 0..50 {
-        assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
-    }
+    client.register_many("HOST", 50);
     assert_eq!(server.stop("KILL"), None);
     let _server = Server::start(address(11), &folder, &[]);
-    for n in 0..50 {
-        assert!(client.query(&format!("HOST-{n}"), 0x20).is_some(), "HOST-{n}");
-    }
+    assert_eq!(client.count_known("HOST", 50), 50);
 }
 
 #[test]
@@ -132,11 +130,11 @@ fn a_second_server_on_one_store_and_one_on_a_taken_port_refuse() {
     let folder = Folder::new();
     let server = Server::start(address(13), &folder, &[]);
     let store = folder.store();
-    let said = expect_exit(4, &Server::arguments(address(14), &store, &[]));
-    assert!(said.contains("open in another program"), "{said}");
+    let output = output_of(4, &Server::arguments(address(14), &store, &[]));
+    assert_contains(&output, &["open in another program"]);
     let other = folder.path().join("other.db");
-    let said = expect_exit(4, &Server::arguments(address(13), &other, &[]));
-    assert!(said.contains("is in use") && said.contains("--name-port"), "{said}");
+    let output = output_of(4, &Server::arguments(address(13), &other, &[]));
+    assert_contains(&output, &["is in use", "--name-port"]);
     let client = Client::new(address(14), &server);
     assert_eq!(client.register("STILL-THERE", 0), Rcode::Ok);
 }
@@ -160,8 +158,8 @@ fn invalid_settings_are_rejected_before_anything_is_opened() {
         (&["--listen", "0.0.0.0"], "give one address of this machine"),
     ];
     for (options, expected) in cases {
-        let said = expect_exit(2, &Server::arguments(own, &folder.store(), options));
-        assert!(said.contains(expected), "{options:?}: {said}");
+        let output = output_of(2, &Server::arguments(own, &folder.store(), options));
+        assert!(output.contains(expected), "{options:?}: {output}");
     }
     assert!(!folder.store().exists(), "nothing was made");
 }
@@ -176,8 +174,8 @@ fn every_kind_of_bad_static_mapping_line_is_reported_and_skipped() {
     let file = file.display().to_string();
     let server = Server::start(address(16), &folder, &["--static", &file]);
     for line in 1..=bad.len() {
-        let told = format!("--static {file}: line {line}: ");
-        assert!(server.log().iter().any(|said| said.contains(&told)), "{:?}", server.log());
+        let reported = format!("--static {file}: line {line}: ");
+        assert!(server.log().iter().any(|output| output.contains(&reported)), "{:?}", server.log());
     }
     let client = Client::new(address(17), &server);
     assert_eq!(client.query("GOOD", 0x20), Some(vec!["10.0.0.1".parse().expect("an address")]));
@@ -241,17 +239,11 @@ fn peers_that_lie_or_stall_are_dropped_and_the_server_goes_on() {
 #[test]
 fn strangers_may_not_pull() {
     let folder = Folder::new();
-    let server = Server::start(address(23), &folder, &[]);
-    let mut command = program(&["pull", "--server", &server.address.to_string(), "--port"]);
-    command.arg(server.replication().port().to_string());
-    let output = command.output().expect("it starts");
-    assert!(!output.status.success(), "a stranger got records");
-    let refused = || {
-        server.log().iter().any(|line| {
-            line.contains("a pull request from a server that is no partner was refused")
-        })
-    };
-    wait_for("the refusal in the log", refused);
+    let mut server = Server::start(address(23), &folder, &[]);
+    let (at, port) = (server.address.to_string(), server.replication().port().to_string());
+    let output = winstorm(&["pull", "--server", &at, "--port", &port]).finish();
+    assert_ne!(output.code, Some(0), "a stranger got records");
+    server.wait_for_log("a pull request from a server that is no partner was refused");
 }
 
 // rule: partner/port
@@ -259,23 +251,20 @@ fn strangers_may_not_pull() {
 fn two_servers_replicate() {
     let folders = [Folder::new(), Folder::new()];
     let (a, b) = (address(24), address(25));
-    let options =
-        |partner: String| ["--push-after", "20", "--partner", &partner].map(String::from).to_vec();
-    let first_server = Server::start_with(a, &folders[0], &options(b.to_string()));
-    let verbose = [options(a.to_string()), vec!["--verbose".to_string()]].concat();
-    let second_server = Server::start_with(b, &folders[1], &verbose);
+    let [partner_a, partner_b] = [a, b].map(|partner| format!("--partner={partner}"));
+    let first_server = Server::start(a, &folders[0], &["--push-after", "20", &partner_b]);
+    let second_server =
+        Server::start(b, &folders[1], &["--push-after", "20", &partner_a, "--verbose"]);
     let client = Client::new(address(26), &first_server);
     assert_eq!(client.register("TRAVELLER", 0x20), Rcode::Ok);
     // Partners are notified after twenty changes, the minimum for this version.
-    for n in 0..25 {
-        assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
-    }
+    client.register_many("HOST", 25);
     let elsewhere = Client::new(address(26), &second_server);
     let arrived = || elsewhere.query("TRAVELLER", 0x20) == Some(vec![client.address()]);
     wait_for("the record at the partner", arrived);
     // A replica that replaces another without changing state is logged too.
-    let told = |line: &String| line.contains("replica stored") && line.contains("TRAVELLER");
-    wait_for("a line about the replica", || second_server.log().iter().any(told));
+    let reported = |line: &String| line.contains("replica stored") && line.contains("TRAVELLER");
+    wait_for("a line about the replica", || second_server.log().iter().any(reported));
 }
 
 // rule: pull/own-records, backup/own-records
@@ -283,17 +272,15 @@ fn two_servers_replicate() {
 fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reaches_it() {
     let folders = [Folder::new(), Folder::new(), Folder::new()];
     let (a, b) = (address(50), address(51));
-    let partner = |partner: std::net::Ipv4Addr, more: &[&str]| -> Vec<String> {
-        let partner = partner.to_string();
-        let options = ["--pull-interval", "1s", "--partner", &partner];
-        options.iter().chain(more).map(ToString::to_string).collect()
+    let start = |own, folder: usize, more: &[&str]| {
+        let partner = if own == a { b } else { a }.to_string();
+        let options = [&["--pull-interval", "1s", "--partner", &partner], more].concat();
+        Server::start(own, &folders[folder], &options)
     };
-    let first = Server::start_with(a, &folders[0], &partner(b, &["--name", "FIRST"]));
-    let second = Server::start_with(b, &folders[1], &partner(a, &["--name", "SECOND"]));
+    let first = start(a, 0, &["--name", "FIRST"]);
+    let second = start(b, 1, &["--name", "SECOND"]);
     let client = Client::new(address(52), &first);
-    for n in 0..9 {
-        assert_eq!(client.register(&format!("FILES-{n}"), 0x20), Rcode::Ok);
-    }
+    client.register_many("FILES", 9);
     let elsewhere = Client::new(address(52), &second);
     let arrived = || elsewhere.query("FILES-8", 0x20).is_some();
     wait_for("the record at the partner", arrived);
@@ -304,7 +291,7 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
     fs::write(&statics, (1..5).map(mapping).collect::<String>()).expect("written");
     let statics = statics.display().to_string();
     let more = ["--name", "RENAMED", "--static", &statics];
-    let first = Server::start_with(a, &folders[2], &partner(b, &more));
+    let first = start(a, 2, &more);
     let client = Client::new(address(52), &first);
     for n in 0..9 {
         let back = || client.query(&format!("FILES-{n}"), 0x20) == Some(vec![client.address()]);
@@ -334,7 +321,7 @@ fn the_hook_runs_for_every_change() {
     let lines = || fs::read_to_string(&received).unwrap_or_default();
     wait_for("the last change", || lines().contains("delete FILES-1 20 0"));
     let address = client.address();
-    assert!(lines().contains(&format!("add FILES-1 20 518400 {address}")), "{}", lines());
+    assert_contains(&lines(), &[&format!("add FILES-1 20 518400 {address}")]);
     assert!(!lines().contains("BAD"), "{}", lines());
 }
 
@@ -352,9 +339,7 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
         let server = Server::start(address(29), &folder, &options);
         let client = Client::new(address(30), &server);
         let holder = Client::at_name_port(address(31), &server);
-        for n in 0..40 {
-            assert_eq!(client.register(&format!("HOST-{turn}-{n}"), 0x20), Rcode::Ok);
-        }
+        client.register_many(&format!("HOST-{turn}"), 40);
         assert_eq!(client.query("GOOD", 0x20).map(|found| found.len()), Some(1));
         holder.register("PRINTER", 0x20);
         client.register_against("PRINTER", 0x20, &holder, true);
@@ -365,15 +350,13 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
         assert_eq!(server.stop("TERM"), Some(0));
     }
     let again = folder.path().join("again.db").display().to_string();
-    let output = program(&["replay", &shown, "--store", &again]).output().expect("it starts");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(output.status.code(), Some(0), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    assert!(said.contains("the same answers and the same database"), "{said}");
+    let output = expect_code(0, &["replay", &shown, "--store", &again]).stdout;
+    assert_contains(&output, &["the same answers and the same database"]);
     assert_eq!(fs::read(&again).expect("replayed"), fs::read(folder.store()).expect("recorded"));
     // The verdict is printed even if the database cannot be saved.
     let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
-    let said = expect_exit(4, &["replay", &shown, "--store", &nowhere].map(String::from));
-    assert!(said.contains("the same answers") && said.contains(&nowhere), "{said}");
+    let output = output_of(4, &["replay", &shown, "--store", &nowhere]);
+    assert!(output.contains("the same answers") && output.contains(&nowhere), "{output}");
     injected_changes_are_detected(&folder, &fs::read(&recording).expect("the recording"));
 }
 
@@ -386,23 +369,32 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         let at = recording.len() / 20 * part;
         changed[at] ^= 0x10;
         fs::write(&path, changed).expect("written");
-        let output = program(&["replay", &shown]).output().expect("it starts");
-        assert!(!output.status.success(), "byte {at} of {} went unnoticed", recording.len());
+        let output = winstorm(&["replay", &shown]).finish();
+        assert!(output.code != Some(0), "byte {at} of {} went unnoticed", recording.len());
     }
     // A recording from another program version is reported as such; another format is rejected.
     let version =
         recording.windows(11).position(|it| it == br#""program":""#).expect("a header") + 11;
-    for (at, said) in
+    for (at, expected) in
         [(version, "made this recording; this is"), (15, "the recording has format 57")]
     {
         fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
-        let output = program(&["replay", &shown]).output().expect("it starts");
-        assert!(String::from_utf8_lossy(&output.stderr).contains(said), "{output:?}");
+        let output = winstorm(&["replay", &shown]).finish();
+        assert!(output.stderr.contains(expected), "{output:?}");
     }
     // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
-    let output = program(&["replay", &shown]).output().expect("it starts");
-    assert!(String::from_utf8_lossy(&output.stdout).contains("has no end"));
+    let output = winstorm(&["replay", &shown]).finish();
+    assert!(output.stdout.contains("has no end"));
+}
+
+/// Corrupts a byte within the record `HOST-7` in the store, and returns the damaged file.
+fn corrupt_a_record(folder: &Folder) -> Vec<u8> {
+    let mut bytes = fs::read(folder.store()).expect("the store");
+    let at = bytes.windows(6).position(|window| window == b"HOST-7").expect("a record") + 30;
+    bytes[at] ^= 0xFF;
+    fs::write(folder.store(), &bytes).expect("damaged");
+    bytes
 }
 
 // rule: start/database
@@ -411,26 +403,20 @@ fn a_damaged_store_is_left_alone_and_can_be_salvaged() {
     let folder = Folder::new();
     let server = Server::start(address(32), &folder, &[]);
     let client = Client::new(address(33), &server);
-    for n in 0..200 {
-        assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
-    }
+    client.register_many("HOST", 200);
     assert_eq!(server.stop("TERM"), Some(0));
-    let mut bytes = fs::read(folder.store()).expect("the store");
-    // Corrupt a byte within a record in the B-tree.
-    let at = bytes.windows(6).position(|window| window == b"HOST-7").expect("a record") + 30;
-    bytes[at] ^= 0xFF;
-    fs::write(folder.store(), &bytes).expect("damaged");
-    let said = expect_exit(4, &Server::arguments(address(32), &folder.store(), &[]));
-    assert!(said.contains("damaged") && said.contains("--salvage"), "{said}");
+    let bytes = corrupt_a_record(&folder);
+    let output = output_of(4, &Server::arguments(address(32), &folder.store(), &[]));
+    assert_contains(&output, &["damaged", "--salvage"]);
     assert_eq!(fs::read(folder.store()).expect("the store"), bytes, "left as it was");
     let new = folder.path().join("new.db");
     let salvage = ["--salvage", &new.display().to_string()];
-    let said = expect_exit(0, &Server::arguments(address(32), &folder.store(), &salvage));
-    assert!(said.contains("records are in"), "{said}");
+    let output = output_of(0, &Server::arguments(address(32), &folder.store(), &salvage));
+    assert_contains(&output, &["records are in"]);
     let other = Folder::with_store(&new);
     let server = Server::start(address(32), &other, &[]);
     let client = Client::new(address(33), &server);
-    let found = (0..200).filter(|n| client.query(&format!("HOST-{n}"), 0x20).is_some()).count();
+    let found = client.count_known("HOST", 200);
     assert!(found >= 190, "{found} of 200 names were saved");
 }
 
@@ -442,25 +428,22 @@ fn a_salvage_without_the_journal_does_not_say_that_nothing_is_lost() {
     server.stop("KILL");
     let salvage = |name: &str| {
         let new = folder.path().join(name).display().to_string();
-        expect_exit(0, &Server::arguments(address(42), &folder.store(), &["--salvage", &new]))
+        output_of(0, &Server::arguments(address(42), &folder.store(), &["--salvage", &new]))
     };
     let whole = salvage("whole");
-    assert!(
-        whole.contains("; 0 are lost, ") && whole.contains(" 0 commits are missing"),
-        "{whole}"
-    );
+    assert_contains(&whole, &["; 0 are lost, ", " 0 commits are missing"]);
     fs::remove_file(format!("{}.journal", folder.store().display())).expect("it was there");
-    let said = salvage("without");
-    assert!(said.contains("how many are lost cannot be known"), "{said}");
+    let output = salvage("without");
+    assert_contains(&output, &["how many are lost cannot be known"]);
 }
 
 #[test]
 fn a_foreign_file_is_no_store() {
     let folder = Folder::new();
     fs::write(folder.store(), "just some text, longer than a header would be").expect("written");
-    let said = expect_exit(2, &Server::arguments(address(34), &folder.store(), &[]));
-    assert!(said.contains("no WINS database"), "{said}");
-    let text = fs::read_to_string(folder.store()).expect("still there");
+    let output = output_of(2, &Server::arguments(address(34), &folder.store(), &[]));
+    assert_contains(&output, &["no WINS database"]);
+    let text = read_file(folder.store());
     assert!(text.starts_with("just some text"));
 }
 
@@ -472,18 +455,13 @@ fn a_damaged_database_gives_way_to_its_backup_at_start() {
     let backup = ["--backup", &copy.display().to_string()];
     let server = Server::start(address(37), &folder, &backup);
     let client = Client::new(address(38), &server);
-    for n in 0..50 {
-        assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
-    }
+    client.register_many("HOST", 50);
     assert_eq!(server.stop("TERM"), Some(0));
-    let mut bytes = fs::read(folder.store()).expect("the store");
-    let at = bytes.windows(6).position(|window| window == b"HOST-7").expect("a record") + 30;
-    bytes[at] ^= 0xFF;
-    fs::write(folder.store(), &bytes).expect("damaged");
+    let bytes = corrupt_a_record(&folder);
     let server = Server::start(address(37), &folder, &backup);
     assert!(server.log().iter().any(|line| line.contains("takes its place")));
     let client = Client::new(address(38), &server);
-    let found = (0..50).filter(|n| client.query(&format!("HOST-{n}"), 0x20).is_some()).count();
+    let found = client.count_known("HOST", 50);
     assert_eq!(found, 50);
     let mut kept = folder.store().into_os_string();
     kept.push(".damaged");

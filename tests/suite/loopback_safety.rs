@@ -1,7 +1,8 @@
 //! End-to-end tests of the server's safe defaults: backups survive the loss or confusion of
 //! databases, seeds are random, and WPAD cannot be registered.
 
-use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::program::output_of;
 use std::fs;
 use std::path::PathBuf;
 use winstorm_serve::Recording;
@@ -47,9 +48,9 @@ impl Site {
     /// Asserts that the server refuses to start with `words`, and leaves the backup unchanged.
     fn assert_refused(&self, words: &str) {
         let (before, options) = (fs::read(self.copy()).unwrap(), ["--backup", &self.copy()]);
-        let said =
-            expect_exit(2, &Server::arguments(address(self.host), &self.folder.store(), &options));
-        assert!(said.contains(words), "{said}");
+        let output =
+            output_of(2, &Server::arguments(address(self.host), &self.folder.store(), &options));
+        assert!(output.contains(words), "{output}");
         assert_eq!(fs::read(self.copy()).unwrap(), before);
     }
 
@@ -185,7 +186,7 @@ fn wpad_is_blocked_by_default_and_every_start_records_a_new_seed() {
         assert_eq!(holder.register("FILES", 0), Rcode::Ok);
         assert_eq!(client.register_against("FILES", 0, &holder, true), Rcode::Active);
         assert_eq!(server.stop("TERM"), Some(0));
-        expect_exit(0, &["replay".into(), shown.clone()]);
+        output_of(0, &["replay", &shown]);
         seeds.push(Recording::read(&recording).unwrap().header.settings.seed);
     }
     assert_ne!(seeds[0], seeds[1]);

@@ -1,13 +1,16 @@
 //! Support for the loopback tests: servers that can be started and stopped, clients, and unique
 //! addresses.
 
+use crate::support::bytes_from;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::{CommandExt, send_signal, wait_for, winstorm};
 use serde_json::Value;
 use std::cell::Cell;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Child;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use winstorm_wire::name_service::compose::{Claim, Responder};
@@ -17,10 +20,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// The name service port. Tests avoid collisions by using unique addresses.
 const NAME_PORT: u16 = 21_137;
 const REPLICATION_PORT: u16 = 21_042;
-/// Maximum number of polls while waiting. At ten milliseconds each, this allows a minute on a busy
-/// machine.
-const POLLS_MAX: u32 = 6000;
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 /// Maximum number of times that a client sends a request, a second apart.
 const TRIES: u32 = 20;
 
@@ -28,35 +28,6 @@ const TRIES: u32 = 20;
 pub(crate) fn address(n: u8) -> Ipv4Addr {
     let run = std::process::id();
     Ipv4Addr::new(127, 20 + (run / 250 % 200) as u8, 1 + (run % 250) as u8, n)
-}
-
-/// Returns a command that runs the winstorm binary.
-pub(crate) fn program(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    command.args(arguments).stdin(Stdio::null());
-    command
-}
-
-/// Runs the program, asserts its exit code and returns its output.
-pub(crate) fn expect_exit(code: i32, arguments: &[String]) -> String {
-    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let output = program(&arguments).output().expect("the program starts");
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said).into_owned();
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}: {said}");
-    assert!(!said.contains("panicked"), "{said}");
-    said
-}
-
-/// Polls until `happened` returns `true`. Panics on timeout.
-pub(crate) fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
-    for _ in 0..POLLS_MAX {
-        if happened() {
-            return;
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    panic!("waited in vain for {what}");
 }
 
 /// A temporary directory for one store.
@@ -67,7 +38,7 @@ pub(crate) struct Folder {
 
 impl Folder {
     pub(crate) fn new() -> Folder {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = temp_dir();
         let store = folder.path().join("wins.db");
         Folder { folder, store }
     }
@@ -99,40 +70,26 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) fn arguments(address: Ipv4Addr, store: &Path, options: &[&str]) -> Vec<String> {
-        let mut all: Vec<String> = ["serve", "wins", "--store"].map(String::from).to_vec();
-        all.push(store.display().to_string());
+        let [listen, name_port, replication_port] =
+            [address.to_string(), NAME_PORT.to_string(), REPLICATION_PORT.to_string()];
+        let mut all = vec!["serve", "wins", "--store", arg(store)];
         if !options.contains(&"--listen") {
-            all.extend(["--listen".to_string(), address.to_string()]);
+            all.extend(["--listen", &listen]);
         }
-        all.extend(["--name-port".to_string(), NAME_PORT.to_string()]);
-        all.extend(["--replication-port".to_string(), REPLICATION_PORT.to_string()]);
-        all.extend(options.iter().map(ToString::to_string));
-        all
-    }
-
-    pub(crate) fn start(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let options: Vec<String> = options.iter().map(ToString::to_string).collect();
-        Server::start_with(address, folder, &options)
+        all.extend(["--name-port", &name_port, "--replication-port", &replication_port]);
+        all.iter().chain(options).map(ToString::to_string).collect()
     }
 
     /// Starts a server and waits until it is serving.
-    pub(crate) fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
-        let options: Vec<&str> = options.iter().map(String::as_str).collect();
-        let mut server = Server::spawn(address, folder, &options);
+    pub(crate) fn start(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+        let mut server = Server::spawn(address, folder, options);
         server.wait_for_log("serving as");
         server
     }
 
     /// Starts a server without waiting for it.
     pub(crate) fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let arguments = Server::arguments(address, &folder.store(), options);
-        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        let mut command = program(&arguments);
-        let mut child = command
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program starts");
+        let mut child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
         let log = Arc::new(Mutex::new(Vec::new()));
         let (stderr, lines) = (child.stderr.take().expect("a pipe"), log.clone());
         #[allow(clippy::disallowed_methods)] // the log is read while the server runs
@@ -165,26 +122,19 @@ impl Server {
         self.log.lock().expect("nobody panics").clone()
     }
 
-    fn signal(&self, signal: &str) {
-        let id = self.child.id().to_string();
-        let killed = Command::new("kill").args(["-s", signal, &id]).status().expect("kill");
-        assert!(killed.success());
-    }
-
     /// Stops the server with `signal`. Returns its exit code, or `None` if the signal killed it.
     pub(crate) fn stop(mut self, signal: &str) -> Option<i32> {
-        self.signal(signal);
+        send_signal(&self.child, signal);
         let code = self.child.wait().expect("a child").code();
         assert!(!self.log().iter().any(|line| line.contains("panicked")), "{:?}", self.log());
         code
     }
 
-    /// Requests the server's counters and returns them, or an empty object. The log format must be
-    /// JSON.
+    /// Requests the server's counters and returns them as a JSON object, whatever the log format.
     pub(crate) fn counters(&self) -> Value {
         let shown = |log: &[String]| log.iter().filter(|line| line.contains("uptime_s")).count();
         let before = shown(&self.log());
-        self.signal("USR1");
+        send_signal(&self.child, "USR1");
         wait_for("the counters", || shown(&self.log()) > before);
         let line = self.log().into_iter().rfind(|line| line.contains("uptime_s"));
         let line = line.unwrap_or_default();
@@ -273,24 +223,26 @@ impl Client {
     ) -> (u16, Vec<u8>) {
         let (name, scope, id) = (name(base, suffix), ScopeId::none(), self.new_id());
         let nb_flags = NbFlags::new(false, NodeType::H);
-        let address = self.address();
-        let claim = Claim {
-            id,
-            name: &name,
-            scope: &scope,
-            nb_flags,
-            address,
-            ttl: 300_000,
-            broadcast: false,
-        };
-        let mut bytes = Vec::new();
-        compose(&claim, &mut bytes);
-        (id, bytes)
+        let (name, scope, address) = (&name, &scope, self.address());
+        let claim = Claim { id, name, scope, nb_flags, address, ttl: 300_000, broadcast: false };
+        (id, bytes_from(|out| compose(&claim, out)))
     }
 
     pub(crate) fn register(&self, base: &str, suffix: u8) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::registration);
         self.ask(id, &request, |packet| packet.flags.rcode())
+    }
+
+    /// Registers `count` names, `PREFIX-0` and up, and asserts that each is granted.
+    pub(crate) fn register_many(&self, prefix: &str, count: usize) {
+        for n in 0..count {
+            assert_eq!(self.register(&format!("{prefix}-{n}"), 0x20), Rcode::Ok);
+        }
+    }
+
+    /// Returns how many of the first `count` names, `PREFIX-0` and up, resolve.
+    pub(crate) fn count_known(&self, prefix: &str, count: usize) -> usize {
+        (0..count).filter(|n| self.query(&format!("{prefix}-{n}"), 0x20).is_some()).count()
     }
 
     /// Sends a registration and returns the first datagram received, even if it is a WACK.
@@ -332,26 +284,11 @@ impl Client {
         let (challenge, flags) = challenge.expect("a challenge");
         let (name, scope, mut answer) = (name(base, suffix), ScopeId::none(), Vec::new());
         let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: holder.address() };
-        let (who, code) = (Responder::EndNode, Rcode::NameError);
-        match holds {
-            true => compose::positive_query_response(
-                challenge,
-                who,
-                &name,
-                &scope,
-                0,
-                &[entry],
-                &mut answer,
-            ),
-            false => compose::negative_query_response(
-                challenge,
-                who,
-                code,
-                &name,
-                &scope,
-                flags,
-                &mut answer,
-            ),
+        let (who, code, out) = (Responder::EndNode, Rcode::NameError, &mut answer);
+        if holds {
+            compose::positive_query_response(challenge, who, &name, &scope, 0, &[entry], out);
+        } else {
+            compose::negative_query_response(challenge, who, code, &name, &scope, flags, out);
         }
         holder.send(&answer);
         loop {
@@ -380,19 +317,12 @@ impl Client {
         let (any, scope) = (NetbiosName::ANY, ScopeId::none());
         compose::node_status_request(id, &any, &scope, false, &mut request);
         self.ask(id, &request, |packet| {
-            let rdata = packet.answer.as_ref().map_or(&[][..], |answer| answer.rdata);
-            let names = rdata.get(1..).unwrap_or_default().chunks_exact(18);
-            let count = rdata.first().copied().unwrap_or(0);
-            names.take(count.into()).filter_map(|name| shown(name.first_chunk()?)).collect()
+            let status = packet.answer.as_ref().and_then(|answer| answer.node_status());
+            status.expect("a node status").names().map(|entry| entry.name.to_string()).collect()
         })
     }
 }
 
 fn name(base: &str, suffix: u8) -> NetbiosName {
     NetbiosName::new(base, Suffix(suffix)).expect("a name")
-}
-
-fn shown(raw: &[u8; 16]) -> Option<String> {
-    let name = NetbiosName::from_bytes(*raw);
-    Some(format!("{}<{:02X}>", std::str::from_utf8(name.base()).ok()?, name.suffix().0))
 }

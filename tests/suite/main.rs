@@ -4,14 +4,14 @@
 //! These tests are modules of one program, because every program links the libraries again. They
 //! run concurrently in one process: none may change the current directory or the environment, and
 //! each has its own ports, loopback addresses and directories. Tests that count allocations are in
-//! `tests/memory`. Shared fixtures are in `tests/support`, `loopback_support` and `net_support`.
+//! `tests/memory`. Shared fixtures are in `tests/support`, `support`, `loopback_support` and
+//! `net_support`.
 
 mod anonymous;
 mod audit;
 mod audit_files;
 mod can_fail;
 mod captures;
-mod captures_of_scenarios;
 mod cascading_errors;
 mod cli;
 mod client_commands;
@@ -22,13 +22,13 @@ mod diagnosis;
 mod each_of;
 mod expectations;
 mod fault_effects;
-mod figures;
-mod files_of_commands;
+mod file_safety;
 mod formats;
 mod fuzz;
 mod fuzzing;
 mod impact;
 mod import;
+mod ineffective_settings;
 mod injected_bugs;
 mod invariants;
 mod isolation;
@@ -38,10 +38,10 @@ mod language;
 mod loopback;
 mod loopback_safety;
 mod loopback_support;
+mod metrics;
 mod net_faults;
 mod net_support;
 mod net_topology;
-mod nothing_ignored;
 mod packet_costs;
 mod printed_commands;
 mod readme;
@@ -49,14 +49,16 @@ mod real_traffic;
 mod registries;
 mod regressions;
 mod report;
+mod rule_coverage;
 mod run_reporting;
 mod scale;
+mod scenario_captures;
 mod scenario_errors;
 mod scenario_files;
 mod scenarios;
 mod share;
 mod shrink;
-mod stories;
+mod support;
 mod swarms;
 mod sweep;
 mod synthetic;
@@ -66,7 +68,7 @@ mod tidy;
 mod traces;
 mod unfinished_intervals;
 mod verdicts;
-mod wins_rules;
+mod walkthroughs;
 mod wire_golden;
 mod wire_properties;
 mod workloads_and_steps;

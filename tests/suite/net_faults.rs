@@ -4,10 +4,13 @@
 use crate::net_support::{TwoSites, at_ms, ms};
 use winstorm_base::{Odds, SimTime};
 use winstorm_sim::net::{
-    DropCause, Impairment, MediumConfig, RouterConfig, Rule, RuleEffect, RuleId, RuleScope,
-    SideMembers,
+    DropCause, Impairment, LinkId, MediumConfig, RouterConfig, Rule, RuleEffect, RuleId, RuleScope,
+    SideMembers, SubnetId,
 };
 
+const LINK: LinkId = LinkId(0);
+const NORTH: SubnetId = SubnetId(0);
+const SOUTH: SubnetId = SubnetId(1);
 const HALF: Odds = Odds { numerator: 1, denominator: 2 };
 const ALWAYS: Odds = Odds { numerator: 1, denominator: 1 };
 
@@ -25,6 +28,19 @@ fn with_rule(effect: RuleEffect) -> (TwoSites, RuleId) {
     (net, rule)
 }
 
+fn add_permanent_rule(net: &mut TwoSites, name: &str, effect: RuleEffect) -> RuleId {
+    let (begin, end) = (SimTime::ZERO, SimTime::MAX);
+    net.lab.world.network.add_rule(Rule { name: name.into(), begin, end, effect })
+}
+
+/// Sends the hundred datagrams over a link with the given properties.
+fn over_link(link: MediumConfig) -> TwoSites {
+    let mut net = TwoSites::new(1, link);
+    net.send_hundred();
+    net.lab.run();
+    net
+}
+
 fn impair(scope: RuleScope, how: Impairment) -> (TwoSites, RuleId) {
     with_rule(RuleEffect::Impair { scope, impairment: how })
 }
@@ -39,9 +55,7 @@ fn acted(net: &TwoSites, rule: RuleId) -> u64 {
 
 #[test]
 fn nothing_breaks_without_faults() {
-    let mut net = TwoSites::new(1, wan());
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(wan());
     assert_eq!(net.lab.numbers(net.hosts[3]), (0..100).collect::<Vec<_>>());
     assert_eq!(net.lab.world.received[0].0, at_ms(20) + ms(2) / 5, "two subnets and the link");
     assert_eq!(net.lab.world.network.totals().dropped_total(), 0);
@@ -49,7 +63,7 @@ fn nothing_breaks_without_faults() {
 
 #[test]
 fn loss_on_a_link() {
-    let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Loss(HALF));
+    let (net, rule) = impair(RuleScope::Link(LINK), Impairment::Loss(HALF));
     let lost = acted(&net, rule);
     assert!((10..40).contains(&lost), "half of fifty: {lost}");
     assert_eq!(net.lab.count(net.hosts[3]) as u64, 100 - lost);
@@ -59,7 +73,7 @@ fn loss_on_a_link() {
 
 #[test]
 fn loss_on_a_subnet_and_on_everything() {
-    let (net, rule) = impair(RuleScope::Subnet(north()), Impairment::Loss(ALWAYS));
+    let (net, rule) = impair(RuleScope::Subnet(NORTH), Impairment::Loss(ALWAYS));
     assert_eq!((acted(&net, rule), net.lab.count(net.hosts[3])), (50, 50));
     let (net, rule) = impair(RuleScope::Everything, Impairment::Loss(ALWAYS));
     // Twenty packets had already left the first subnet but were still on the link.
@@ -73,8 +87,8 @@ fn loss_on_one_host_spares_the_others() {
     let host = net.lab.world.network.interface(net.hosts[3]).2;
     let effect =
         RuleEffect::Impair { scope: RuleScope::Host(host), impairment: Impairment::Loss(ALWAYS) };
-    let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-    net.lab.world.network.add_rule(Rule { name: "deaf".into(), begin, end, effect });
+
+    add_permanent_rule(&mut net, "deaf", effect);
     net.send_hundred();
     let (from, to) = (net.hosts[0], net.hosts[4]);
     net.lab.stream(SimTime::ZERO, ms(1), from, to, 10);
@@ -84,7 +98,7 @@ fn loss_on_one_host_spares_the_others() {
 
 #[test]
 fn delay() {
-    let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Delay(ms(500), ms(600)));
+    let (net, rule) = impair(RuleScope::Link(LINK), Impairment::Delay(ms(500), ms(600)));
     assert_eq!(acted(&net, rule), 50);
     let late: Vec<_> = net.lab.world.received.iter().filter(|h| h.0 >= at_ms(520)).collect();
     assert_eq!(late.len(), 50);
@@ -93,14 +107,14 @@ fn delay() {
 
 #[test]
 fn duplication() {
-    let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Duplicate(ALWAYS));
+    let (net, rule) = impair(RuleScope::Link(LINK), Impairment::Duplicate(ALWAYS));
     assert_eq!((acted(&net, rule), net.lab.count(net.hosts[3])), (100, 150));
     assert_eq!(net.forward().duplicated, 50);
 }
 
 #[test]
 fn reordering() {
-    let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Reorder(HALF, ms(3)));
+    let (net, rule) = impair(RuleScope::Link(LINK), Impairment::Reorder(HALF, ms(3)));
     let numbers = net.lab.numbers(net.hosts[3]);
     let overtaken = numbers.windows(2).filter(|w| w[0] > w[1]).count();
     assert!(overtaken > 5 && acted(&net, rule) > 10, "{overtaken}");
@@ -109,7 +123,7 @@ fn reordering() {
 
 #[test]
 fn corruption() {
-    let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Corrupt(HALF));
+    let (net, rule) = impair(RuleScope::Link(LINK), Impairment::Corrupt(HALF));
     assert_eq!(net.forward().dropped(DropCause::Corrupted), acted(&net, rule));
     assert!((10..40).contains(&acted(&net, rule)));
 }
@@ -117,8 +131,8 @@ fn corruption() {
 #[test]
 fn a_partition_of_subnets_both_ways() {
     let sides = |both_ways| RuleEffect::Partition {
-        from: SideMembers::subnet(south()),
-        to: SideMembers::subnet(north()),
+        from: SideMembers::subnet(SOUTH),
+        to: SideMembers::subnet(NORTH),
         both_ways,
     };
     let (net, rule) = with_rule(sides(true));
@@ -136,8 +150,8 @@ fn a_partition_of_hosts_cuts_unicast_and_broadcast() {
     let from = SideMembers::host(host(&net, 0));
     let to = SideMembers { subnets: vec![], hosts: vec![host(&net, 1), host(&net, 3)] };
     let effect = RuleEffect::Partition { from, to, both_ways: false };
-    let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-    let id = net.lab.world.network.add_rule(Rule { name: "cut".into(), begin, end, effect });
+
+    let id = add_permanent_rule(&mut net, "cut", effect);
     let address = |net: &TwoSites, i: usize| net.lab.world.network.interface(net.hosts[i]).1;
     for (n, (from, to)) in [(0, 1), (0, 2), (0, 3), (1, 0), (3, 0)].into_iter().enumerate() {
         let (from, to) = (net.hosts[from], address(&net, to));
@@ -155,8 +169,8 @@ fn a_rule_can_be_ended_early() {
     let mut net = TwoSites::new(1, wan());
     let effect =
         RuleEffect::Impair { scope: RuleScope::Everything, impairment: Impairment::Loss(ALWAYS) };
-    let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-    let id = net.lab.world.network.add_rule(Rule { name: "rule".into(), begin, end, effect });
+
+    let id = add_permanent_rule(&mut net, "rule", effect);
     net.lab.at(at_ms(50), move |network, _| network.end_rule(id, at_ms(50)));
     net.send_hundred();
     net.lab.run();
@@ -215,30 +229,20 @@ fn an_interface_that_goes_down_neither_sends_nor_receives() {
 
 #[test]
 fn the_fault_probabilities_of_a_link_take_effect() {
-    let mut net = TwoSites::new(1, MediumConfig { loss: HALF, ..wan() });
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(MediumConfig { loss: HALF, ..wan() });
     assert!((30..70).contains(&net.forward().dropped(DropCause::Loss)));
-    let mut net = TwoSites::new(1, MediumConfig { duplicate: ALWAYS, ..wan() });
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(MediumConfig { duplicate: ALWAYS, ..wan() });
     assert_eq!(net.lab.count(net.hosts[3]), 200);
     let config = MediumConfig { reorder: HALF, reorder_extra: ms(5), ..wan() };
-    let mut net = TwoSites::new(1, config);
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(config);
     assert!(net.forward().reordered > 20 && !net.lab.numbers(net.hosts[3]).is_sorted());
 }
 
 #[test]
 fn a_range_of_delays_reorders_and_jitter_does_not() {
-    let mut net = TwoSites::new(1, MediumConfig { delay: (ms(20), ms(40)), ..wan() });
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(MediumConfig { delay: (ms(20), ms(40)), ..wan() });
     assert!(!net.lab.numbers(net.hosts[3]).is_sorted());
-    let mut net = TwoSites::new(1, MediumConfig { jitter: ms(20), ..wan() });
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(MediumConfig { jitter: ms(20), ..wan() });
     assert!(net.lab.numbers(net.hosts[3]).is_sorted());
     let spread = net.lab.world.received.iter().filter(|h| h.0 > at_ms(30) + ms(u64::from(h.2)));
     assert!(spread.count() > 30);
@@ -249,9 +253,7 @@ fn a_slow_link_queues_and_drops_the_tail() {
     // A 78-byte frame takes 10 ms at 62,400 bit/s. The queue holds ten frames, and one arrives
     // every millisecond.
     let slow = MediumConfig { bandwidth_bits_per_s: Some(62_400), queue_bytes_max: 780, ..wan() };
-    let mut net = TwoSites::new(1, slow);
-    net.send_hundred();
-    net.lab.run();
+    let net = over_link(slow);
     let dropped = net.forward().dropped(DropCause::QueueFull);
     assert_eq!(net.lab.count(net.hosts[3]) as u64, 100 - dropped);
     assert!((79..=81).contains(&dropped), "{dropped}");
@@ -267,9 +269,9 @@ fn a_fault_leaves_other_rng_streams_unchanged() {
         let mut net = TwoSites::with(7, lossy, MediumConfig::default(), RouterConfig::default());
         if with_rule {
             let how = Impairment::Duplicate(HALF);
-            let effect = RuleEffect::Impair { scope: RuleScope::Subnet(south()), impairment: how };
-            let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-            net.lab.world.network.add_rule(Rule { name: "echo".into(), begin, end, effect });
+            let effect = RuleEffect::Impair { scope: RuleScope::Subnet(SOUTH), impairment: how };
+
+            add_permanent_rule(&mut net, "echo", effect);
         }
         net.send_hundred();
         net.lab.run();
@@ -278,16 +280,4 @@ fn a_fault_leaves_other_rng_streams_unchanged() {
         numbers
     };
     assert_eq!(run(false), run(true));
-}
-
-fn net_link() -> winstorm_sim::net::LinkId {
-    winstorm_sim::net::LinkId(0)
-}
-
-fn north() -> winstorm_sim::net::SubnetId {
-    winstorm_sim::net::SubnetId(0)
-}
-
-fn south() -> winstorm_sim::net::SubnetId {
-    winstorm_sim::net::SubnetId(1)
 }

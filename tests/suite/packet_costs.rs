@@ -2,11 +2,9 @@
 //! concerns decodes it once. Only debug builds count decoded packets.
 
 #![cfg(debug_assertions)]
-// Only debug builds count decoded packets.
-#![cfg(debug_assertions)]
 
-use std::sync::Arc;
-use winstorm_explore::{RunOptions, TraceLine, run};
+use crate::support::runs::run_plan;
+use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_sim::net::NETWORK_EVENT;
 use winstorm_wire::name_service::DECODED;
 
@@ -25,16 +23,13 @@ host."desk-{{1..{desks}}}" = {{ on = "south", boot = "1min..2min", nbt = {nbt} }
 step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
 "#
     );
-    let plan = winstorm_scenario::load(&winstorm::plugins(), "counts", &text, &[], &|_: &str| {
-        Err("no files".into())
-    });
-    let plan = Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")));
+    let plan = crate::lab::plan(&text);
     let (before, mut events) = (DECODED.get(), 0);
     let mut count = |line: &TraceLine<'_>| {
         events += u64::from(line.dispatched.event.payload & NETWORK_EVENT != 0);
     };
     let options = RunOptions { tracers: vec![&mut count], ..RunOptions::default() };
-    run("counts", &plan, options).expect("a world");
+    run_plan(&plan, options);
     [events, DECODED.get() - before]
 }
 

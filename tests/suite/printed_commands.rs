@@ -2,10 +2,13 @@
 
 #![cfg(unix)]
 
+use crate::support::assert_contains;
+use crate::support::files::temp_dir;
+use crate::support::program::{CommandExt, Finished, PROGRAM};
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 
 /// A scenario with two settings, one of which fails for every seed.
 const SCENARIO: &str = r#"title = "a small office"
@@ -25,7 +28,7 @@ measure = { name = "lookup.count", at_least = 1 }
 
 /// Creates a directory whose names contain shell metacharacters.
 fn office() -> (tempfile::TempDir, PathBuf) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temp_dir();
     let place = folder.path().join("it's $HOME");
     fs::create_dir(&place).expect("a folder");
     fs::write(place.join("-my office.toml"), SCENARIO).expect("a new file");
@@ -34,15 +37,10 @@ fn office() -> (tempfile::TempDir, PathBuf) {
 
 /// Runs `line` in a shell whose working directory is `place`.
 #[allow(clippy::disallowed_methods)] // the shell finds its own programs where they are
-fn paste(place: &Path, line: &str) -> Output {
-    let program = Path::new(env!("CARGO_BIN_EXE_winstorm")).parent().expect("a folder");
+fn paste(place: &Path, line: &str) -> Finished {
+    let program = Path::new(PROGRAM).parent().expect("a folder");
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
-    Command::new("sh").args(["-c", line]).current_dir(place).env("PATH", path).output().expect("sh")
-}
-
-fn output_text(output: &Output) -> String {
-    let texts = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
-    texts.concat()
+    Command::new("sh").args(["-c", line]).current_dir(place).env("PATH", path).finish()
 }
 
 /// Extracts the commands from `text`. Each runs from the program's name to a backtick or the end of
@@ -59,28 +57,24 @@ fn commands(text: &str) -> Vec<String> {
 #[test]
 fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
     let (_folder, place) = office();
-    let digest = |output: &Output| {
-        let said = output_text(output);
-        let at = said.find("digest ").unwrap_or_else(|| panic!("{said}")) + 7;
-        said[at..at + 16].to_string()
+    let digest = |output: &Finished| {
+        let printed = output.text();
+        let at = printed.find("digest ").unwrap_or_else(|| panic!("{printed}")) + 7;
+        printed[at..at + 16].to_string()
     };
     let first = paste(
         &place,
         "winstorm run './-my office.toml' --seed 5 --until 1min30s --set 'vary.design=as it is'",
     );
-    let [again] = &commands(&output_text(&first))[..] else { panic!("{}", output_text(&first)) };
+    let [again] = &commands(&first.text())[..] else { panic!("{}", first.text()) };
     let second = paste(&place, again);
-    assert_eq!(digest(&first), digest(&second), "{again}: {}", output_text(&second));
+    assert_eq!(digest(&first), digest(&second), "{again}: {}", second.text());
     let sweep = paste(&place, "winstorm sweep './-my office.toml' --seeds 1..2 --out swept");
-    assert_eq!(sweep.status.code(), Some(1), "{}", output_text(&sweep));
-    assert!(
-        output_text(&sweep).contains("2 of 2 runs (100 %), first with seed 1"),
-        "{}",
-        output_text(&sweep)
-    );
-    for again in commands(&output_text(&sweep)) {
+    assert_eq!(sweep.code, Some(1), "{sweep:?}");
+    assert_contains(&sweep.text(), &["2 of 2 runs (100 %), first with seed 1"]);
+    for again in commands(&sweep.text()) {
         let code = if again.starts_with("winstorm why") { 0 } else { 1 };
-        assert_eq!(paste(&place, &again).status.code(), Some(code), "{again}");
+        assert_eq!(paste(&place, &again).code, Some(code), "{again}");
     }
 }
 
@@ -89,7 +83,7 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     let (_folder, place) = office();
     let sweep = "winstorm sweep './-my office.toml' --seeds 1..3 --vary 'design=as it is'";
     let whole = paste(&place, &format!("{sweep} --out 'in one'"));
-    assert_eq!(whole.status.code(), Some(0), "{}", output_text(&whole));
+    assert_eq!(whole.code, Some(0), "{whole:?}");
     for part in [1, 3] {
         paste(&place, &format!("{sweep} --shard {part}/3 --out 'k {part}'"));
     }
@@ -97,22 +91,18 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     // failed.
     for parts in ["'k 1'", "'k 1' 'k 3'"] {
         let put = paste(&place, &format!("winstorm chart {parts} --out together"));
-        let said = output_text(&put);
-        assert!(said.starts_with("NOT JUDGED") && said.contains("of 3 runs"), "{said}");
-        assert_eq!(put.status.code(), Some(5), "{said}");
+        let output = put.text();
+        assert!(output.starts_with("NOT JUDGED") && output.contains("of 3 runs"), "{output}");
+        assert_eq!(put.code, Some(5), "{put:?}");
     }
     let put = paste(&place, "winstorm chart 'k 1' 'k 3' --out together");
-    let lines = commands(&output_text(&put));
-    let [part, chart] = &lines[..] else { panic!("{}", output_text(&put)) };
+    let lines = commands(&put.text());
+    let [part, chart] = &lines[..] else { panic!("{}", put.text()) };
     let made = paste(&place, part);
-    assert_eq!(made.status.code(), Some(0), "{part}: {}", output_text(&made));
-    assert!(
-        output_text(&made).contains("1 run of 3 min"),
-        "only what was missing: {}",
-        output_text(&made)
-    );
+    assert_eq!(made.code, Some(0), "{made:?}");
+    assert!(made.text().contains("1 run of 3 min"), "only what was missing: {}", made.text());
     let put = paste(&place, chart);
-    assert_eq!(put.status.code(), Some(0), "{chart}: {}", output_text(&put));
+    assert_eq!(put.code, Some(0), "{put:?}");
     let table = |folder: &str| fs::read(place.join(folder).join("runs.csv")).expect("a table");
     assert_eq!(table("in one"), table("together"));
 }
@@ -128,18 +118,11 @@ fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
     sweep("1..2", "cut off");
     let summary = fs::read(place.join("cut off/summary.json")).expect("a summary");
     let mut header: Value = serde_json::from_slice(&summary).expect("JSON");
-    let keys = [
-        "scenario",
-        "title",
-        "seeds",
-        "shard",
-        "options",
-        "vary",
-        "combinations",
-        "expectations",
-        "units",
-    ];
-    header.as_object_mut().expect("a table").retain(|key, _| keys.contains(&key.as_str()));
+    let keys = "scenario title seeds shard options vary combinations expectations units";
+    header
+        .as_object_mut()
+        .expect("a table")
+        .retain(|key, _| keys.split(' ').any(|kept| kept == key));
     fs::remove_dir_all(place.join("cut off")).expect("removed");
     fs::create_dir(place.join("cut off")).expect("a folder");
     fs::write(place.join("cut off/unfinished-1.jsonl"), format!("{header}\n")).expect("written");
@@ -147,10 +130,8 @@ fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
         sweep("1..3", "cut off"),
         paste(&place, "winstorm run './-my office.toml' --out 'cut off'"),
     ] {
-        assert_eq!(other.status.code(), Some(2), "{}", output_text(&other));
-        let [command] = &commands(&output_text(&other))[..] else {
-            panic!("{}", output_text(&other))
-        };
-        assert!(command.contains("--seeds 1..2 --out 'cut off'"), "{command}");
+        assert_eq!(other.code, Some(2), "{other:?}");
+        let [command] = &commands(&other.text())[..] else { panic!("{}", other.text()) };
+        assert_contains(&command, &["--seeds 1..2 --out 'cut off'"]);
     }
 }

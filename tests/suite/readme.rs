@@ -11,6 +11,8 @@
 //! run.
 
 use crate::lab;
+use crate::support::files::{read_file, temp_dir};
+use crate::support::program::{CommandExt, PROGRAM};
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
@@ -26,7 +28,7 @@ const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 /// Returns the program's output for a scenario: the verdict and the given sections.
 fn printed(file: &str, sections: &[&str]) -> String {
     let plan = lab::file_plan(file, &[]);
-    let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a world");
+    let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a valid plan runs");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
     let all = text(&result, &SummaryExtras::default(), Style::PLAIN);
     let mut parts = all.split("\n\n").map(str::trim_end);
@@ -39,7 +41,7 @@ fn printed(file: &str, sections: &[&str]) -> String {
 
 /// Checks that the charts shown in the README match the ones that the run produces now.
 fn check_images(scenario: &str, result: &RunResult) {
-    let readme = std::fs::read_to_string(README).expect("the front page");
+    let readme = read_file(README);
     for chart in charts(result) {
         let path = format!("results/{scenario}/{}.png", chart.name());
         if readme.contains(&format!("({path})")) {
@@ -52,11 +54,11 @@ fn check_images(scenario: &str, result: &RunResult) {
 /// unless that is empty.
 fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     let file = format!("results/{name}/printed.txt");
-    let kept = std::fs::read_to_string(&file).expect(&file);
+    let kept = read_file(&file);
     let (history, printed) = kept.split_once('\n').expect("lines");
-    let digests = std::fs::read_to_string("tests/digests.txt").expect("digests");
+    let digests = read_file("tests/digests.txt");
     let same = digests.lines().any(|line| line == history);
-    assert!(same, "{file} tells of a scenario that has changed since: cargo xtask regenerate");
+    assert!(same, "{file} is out of date; run cargo xtask regenerate");
     let part = printed.split("\n\n").find(|part| part.trim_start().starts_with(section));
     let part = part.unwrap_or_else(|| panic!("{file} has no {section:?}"));
     let part = part.trim_matches('\n');
@@ -80,28 +82,25 @@ fn swept(name: &str, section: &str, groups: &[&str]) -> String {
 
 /// Returns what the README's `import` and the following sweep print for one plan.
 fn imported(plan: &str) -> String {
-    let (readme, folder) = (std::fs::read_to_string(README).unwrap(), tempfile::tempdir().unwrap());
+    let (readme, folder) = (read_file(README), temp_dir());
     let commands = readme.lines().skip_while(|line| !line.starts_with("winstorm import")).take(2);
     let commands = Vec::from_iter(commands).join(" >/dev/null && ");
     let commands = commands.replace(" docs/", concat!(" ", env!("CARGO_MANIFEST_DIR"), "/docs/"));
     let script = format!(
         r#"winstorm() {{ "$0" "$@"; }}; {commands} --vary plan={plan} --measure impact.slowed"#
     );
-    let mut shell = std::process::Command::new("sh");
-    let output = shell
+    let output = std::process::Command::new("sh")
         .current_dir(&folder)
-        .args(["-c", &script, env!("CARGO_BIN_EXE_winstorm")])
-        .output()
-        .unwrap();
-    let printed = String::from_utf8_lossy(&output.stdout);
-    let part = printed.split("\n\n").find(|part| part.starts_with(plan));
+        .args(["-c", &script, PROGRAM])
+        .finish();
+    let part = output.stdout.split("\n\n").find(|part| part.starts_with(plan));
     format!("{}\n", part.unwrap_or_else(|| panic!("{output:?}")))
 }
 
 /// Returns the expected contents of the block below `marker`.
 fn expected_block(marker: &str) -> String {
     if let Some(file) = marker.strip_prefix("file: ") {
-        return std::fs::read_to_string(file).expect(file);
+        return read_file(file);
     }
     if let Some(plan) = marker.strip_prefix("imported: ") {
         return imported(plan);
@@ -119,7 +118,7 @@ fn expected_block(marker: &str) -> String {
 
 #[test]
 fn commands_of_the_readme_are_understood() {
-    let readme = std::fs::read_to_string(README).expect("the front page").replace("\\\n", " ");
+    let readme = read_file(README).replace("\\\n", " ");
     let mut seen = 0;
     for line in readme.lines() {
         let line = line.strip_prefix("cargo run --release --").or(line.strip_prefix("winstorm"));
@@ -144,9 +143,12 @@ fn commands_of_the_readme_are_understood() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(
+    debug_assertions,
+    ignore = "runs the scenarios of the README at full size; use --release"
+)]
 fn generated_readme_shows_what_its_commands_print() {
-    let known = std::fs::read_to_string(README).expect("the front page");
+    let known = read_file(README);
     let (mut out, mut marker) = (String::new(), None);
     let mut lines = known.lines();
     while let Some(line) = lines.next() {
@@ -161,7 +163,7 @@ fn generated_readme_shows_what_its_commands_print() {
                 Some(marker) => out.push_str(&expected_block(marker)),
                 None => {
                     let shown = line == "```" && !body.iter().all(is_command);
-                    assert!(!shown, "nobody keeps this output in {README} true: {body:#?}");
+                    assert!(!shown, "no marker checks this output in {README}: {body:#?}");
                     body.iter().for_each(|line| out.extend([line, "\n"]));
                 }
             }

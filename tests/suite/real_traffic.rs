@@ -9,6 +9,7 @@ mod habits;
 mod meaning;
 mod ours;
 
+use crate::support::files::files_in;
 use meaning::{Dissection, Read};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -29,7 +30,7 @@ type NoteCounts = BTreeMap<(u16, String), usize>;
 /// Returns the capture files.
 fn captures() -> Vec<PathBuf> {
     let folder = std::env::var_os(FOLDER).unwrap_or_else(|| panic!("{FOLDER} is not set"));
-    let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
+    let files = files_in(&[&folder], &[".pcap", ".pcapng"]);
     assert!(!files.is_empty(), "{} holds no capture", folder.display());
     files
 }

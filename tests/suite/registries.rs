@@ -1,16 +1,19 @@
 //! Tests users' registry files: they are read in any encoding, apply to every kind of host, cause
 //! warnings where they have no effect, and can be exported after a run.
 
+use crate::support::assert_contains;
+use crate::support::files::{files_in, read_file, temp_dir};
+use crate::support::program::{CommandExt, Finished, winstorm};
+use crate::support::runs::{plan_of, run_default};
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
 use std::sync::Arc;
-use winstorm_explore::RunOptions;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{HostRef, Plan, load_file};
+use winstorm_test_support::{FULL_SIZE, sized};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
 
@@ -44,7 +47,7 @@ struct Folder(tempfile::TempDir);
 
 impl Folder {
     fn new(scenario: &str, files: &[(&str, &[u8])]) -> Folder {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temp_dir();
         fs::write(folder.path().join("case.toml"), scenario).expect("written");
         files.iter().for_each(|(name, bytes)| {
             fs::write(folder.path().join(name), bytes).expect("written");
@@ -53,8 +56,7 @@ impl Folder {
     }
 
     fn plan(&self) -> Arc<Plan> {
-        let plan = load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[]);
-        Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
+        plan_of(self.0.path().join("case.toml"), &[])
     }
 
     fn errors(&self) -> String {
@@ -65,17 +67,15 @@ impl Folder {
 
     /// Runs the scenario and asserts that every expectation holds.
     fn holds(&self) {
-        let result =
-            winstorm_explore::run("case", &self.plan(), RunOptions::default()).expect("a world");
+        let result = run_default(&self.plan());
         assert!(!result.expectations.is_empty());
         for expectation in &result.expectations {
             assert_eq!(expectation.verdict, Verdict::Pass, "{expectation:?}");
         }
     }
 
-    fn program(&self, arguments: &[&str]) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        command.current_dir(self.0.path()).args(arguments).output().expect("the program starts")
+    fn program(&self, arguments: &[&str]) -> Finished {
+        winstorm(arguments).current_dir(&self.0).finish()
     }
 }
 
@@ -91,15 +91,16 @@ fn utf16(text: &str) -> Vec<u8> {
 #[test]
 fn what_a_file_sets_counts_at_a_wins_server() {
     let text = format!(
-        "Windows Registry Editor Version \
-         5.00\r\n\r\n[{PARAMETERS}]\r\n\"RefreshInterval\"=dword:00000960\r\n\"BackupDirPath\"=\"\
-         D:\\\\wins\"\r\n\"BurstHandling\"=dword:0\r\n\"InitTimePause\"=dword:1\r\n[{PARAMETERS}\\\
-         Datafiles]\r\n\"DFile0001\"=\"C:\\\\lmhosts\"\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\\
-         CurrentControlSet\\Services\\Wins\\Partners]\r\n\"PersonaNonGrata\"=hex(7):31,00,30,00,\
-         2e,00,30,00,2e,00,30,00,2e,00,37,00,00,00,00,00\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\\
-         CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.3]\r\n\"TimeInterval\"=dword:\
-         00000708\r\n[HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\\
-         Push\\10.0.0.9]\r\n\"UpdateCount\"=dword:00000020\r\n"
+        "Windows Registry Editor Version 5.00\r\n\r\n[{PARAMETERS}]\r\n\
+         \"RefreshInterval\"=dword:00000960\r\n\"BackupDirPath\"=\"D:\\\\wins\"\r\n\
+         \"BurstHandling\"=dword:0\r\n\"InitTimePause\"=dword:1\r\n[{PARAMETERS}\\Datafiles]\r\n\
+         \"DFile0001\"=\"C:\\\\lmhosts\"\r\n\
+         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners]\r\n\
+         \"PersonaNonGrata\"=hex(7):31,00,30,00,2e,00,30,00,2e,00,30,00,2e,00,37,00,00,00,00,00\r\n\
+         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\10.0.0.3]\r\n\
+         \"TimeInterval\"=dword:00000708\r\n\
+         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Push\\10.0.0.9]\r\n\
+         \"UpdateCount\"=dword:00000020\r\n"
     );
     let key = r"System\CurrentControlSet\Services\Wins\Parameters";
     let partner = r"System\CurrentControlSet\Services\Wins\Partners\Pull\10.0.0.3";
@@ -134,9 +135,8 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
     let key = "SYSTEM\\ControlSet001\\Services\\Wins\\Parameters";
     // Use the format that Samba's `net registry export` writes.
     let text = format!(
-        "Windows Registry Editor Version \
-         5.00\n\n[HKLM\\SYSTEM]\n\n[HKLM\\{key}]\n\"RefreshInterval\"=dword:00000960\n;Local \
-         Variables:\n;coding: UTF-8\n;End:\n"
+        "Windows Registry Editor Version 5.00\n\n[HKLM\\SYSTEM]\n\n[HKLM\\{key}]\n\
+         \"RefreshInterval\"=dword:00000960\n;Local Variables:\n;coding: UTF-8\n;End:\n"
     );
     let key = r"System\CurrentControlSet\Services\Wins\Parameters";
     let scenario = server("wins.reg", &expect("wins", key, "RefreshInterval", "2400"));
@@ -150,10 +150,10 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
 #[test]
 fn unusable_values_are_reported_with_their_line() {
     let text = format!(
-        "REGEDIT4\n\n[{PARAMETERS}]\n\"RefreshInterval\"=\"2400\"\n\"DbFileNm\"=\"C:\\\\wins.mdb\"\
-         \n\"VerifyIntervall\"=dword:1\n[HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\\
-         Wins\\Partners\\Pull\\OTHER]\n\"TimeInterval\"=dword:1\n[HKEY_CURRENT_USER\\Software]\n\"\
-         a\"=dword:1\n"
+        "REGEDIT4\n\n[{PARAMETERS}]\n\"RefreshInterval\"=\"2400\"\n\
+         \"DbFileNm\"=\"C:\\\\wins.mdb\"\n\"VerifyIntervall\"=dword:1\n\
+         [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\Wins\\Partners\\Pull\\OTHER]\n\
+         \"TimeInterval\"=dword:1\n[HKEY_CURRENT_USER\\Software]\n\"a\"=dword:1\n"
     );
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
     let mut found = notes(&folder.plan());
@@ -189,10 +189,10 @@ fn unusable_values_are_reported_with_their_line() {
 fn what_a_file_sets_counts_at_a_client() {
     let key = r"HKEY_LOCAL_MACHINE\SYSTEM\ControlSet001\Services\NetBT";
     let text = format!(
-        "Windows Registry Editor Version \
-         5.00\n\n[{key}\\Parameters]\n\"NameSrvQueryTimeout\"=dword:000003e8\n\"\
-         BcastNameQueryCount\"=dword:5\n\"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n[{key}\\\
-         Adapters\\El90x1]\n\"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
+        "Windows Registry Editor Version 5.00\n\n[{key}\\Parameters]\n\
+         \"NameSrvQueryTimeout\"=dword:000003e8\n\"BcastNameQueryCount\"=dword:5\n\
+         \"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n[{key}\\Adapters\\El90x1]\n\
+         \"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
     );
     let more = "[host.desk]\non = 'office'\nregistry = 'desk.reg'\n";
     let empty = b"REGEDIT4\n";
@@ -209,8 +209,8 @@ fn what_a_file_sets_counts_at_a_client() {
 
 #[test]
 fn keys_of_every_hive_survive_a_boot() {
-    let text = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\SAM\\X]\n\"a\"=dword:1\n[HKLM\\Cluster\\App]\n\"b\"\
-                =hex(b):01,00,00,00,00,00,00,00\n";
+    let text = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\SAM\\X]\n\"a\"=dword:1\n[HKLM\\Cluster\\App]\n\
+                \"b\"=hex(b):01,00,00,00,00,00,00,00\n";
     let more = [
         "[[fault]]\nat = '5min'\nreboot = 'wins'\nlasts = '1min'\n".to_string(),
         expect("wins", r"SAM\X", "a", "1").replace("00:01", "00:10"),
@@ -240,17 +240,17 @@ import_reg = { on = 'wins', file = 'later.reg' }
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn a_node_takes_keys_of_the_cluster_into_its_database() {
-    let text = "REGEDIT4\n[HKLM\\Cluster]\n\"ClusterName\"=\"OTHER\"\n[HKLM\\Cluster\\App]\n\"b\"\
-                =hex(0):01,02\n[HKLM\\Cluster\\Nodes\\7]\n\"NodeName\"=\"X\"\n";
-    let scenario = fs::read_to_string("scenarios/cluster/wins-on-a-cluster.toml").expect("a file");
+    let text = "REGEDIT4\n[HKLM\\Cluster]\n\"ClusterName\"=\"OTHER\"\n[HKLM\\Cluster\\App]\n\
+                \"b\"=hex(0):01,02\n[HKLM\\Cluster\\Nodes\\7]\n\"NodeName\"=\"X\"\n";
+    let scenario = read_file("scenarios/cluster/wins-on-a-cluster.toml");
     let scenario = scenario.replacen(
         "[[expect]]",
         &format!(
             "{}[[expect]]",
-            "[[expect]]\nreach = 'the key is in the database'\nregistry_value = { on = 'node-1', \
-             key = 'Cluster\\App', value = 'b', data = { kind = 'REG_NONE', hex = '0102' } }\n"
+            "[[expect]]\nreach = 'the key is in the database'\n\
+             registry_value = { on = 'node-1', key = 'Cluster\\App', value = 'b', \
+             data = { kind = 'REG_NONE', hex = '0102' } }\n"
         ),
         1,
     );
@@ -258,11 +258,16 @@ fn a_node_takes_keys_of_the_cluster_into_its_database() {
     let line = host + scenario[host..].find('\n').expect("a line");
     let scenario = format!("{}\nregistry = 'a.reg'{}", &scenario[..line], &scenario[line..]);
     let folder = Folder::new(&scenario, &[("a.reg", text.as_bytes())]);
-    folder.holds();
-    let output = folder.program(&["run", "case.toml", "--out", "out"]);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let checkpoints = fs::read_dir(folder.0.path().join("out/checkpoints")).expect("checkpoints");
-    let names: Vec<_> = checkpoints.map(|f| f.expect("a file").path()).collect();
+    if FULL_SIZE {
+        folder.holds();
+    }
+    // A debug build stops early, which leaves the later expectations inconclusive.
+    let until = sized(&[][..], &["--until", "10min"]);
+    let output = folder
+        .program(&[&["run", "case.toml", "--out", "out", "--format", "json"], until].concat());
+    assert!(output.code == Some(0) || !FULL_SIZE && output.code == Some(5), "{output:?}");
+    assert_eq!(output.json()["expectations"][0]["verdict"], "pass");
+    let names = files_in(&[folder.0.path().join("out/checkpoints")], &[""]);
     assert!(names.len() >= 2 && names.iter().all(|n| n.extension().is_some_and(|e| e == "reg")));
     assert!(
         names.iter().any(|name| exported(name).line_of(&wins_key(), "RefreshInterval").is_some())
@@ -286,11 +291,11 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let run = |arguments: &[&str]| {
         let all = [&["run", "case.toml", "--out", "out"], arguments].concat();
         let output = folder.program(&all);
-        (output.status.code(), String::from_utf8(output.stderr).expect("text"))
+        (output.code, output.stderr)
     };
-    let (code, said) = run(&["--registry", "app"]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("note: `LogFilePath` is not modelled"), "{said}");
+    let (code, printed) = run(&["--registry", "app"]);
+    assert_eq!(code, Some(0), "{printed}");
+    assert_contains(&printed, &["note: `LogFilePath` is not modelled"]);
     let out = folder.0.path().join("out");
     assert!(out.join("registry/app.reg").exists() && !out.join("registry/desk.reg").exists());
     let mut registry = Registry::new();
@@ -303,11 +308,11 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let mut again = Registry::new();
     again.apply(&exported(&out.join("registry/wins.reg")));
     assert_eq!(again, registry);
-    let (code, said) = run(&["--registry", "desk"]);
+    let (code, printed) = run(&["--registry", "desk"]);
     assert_eq!(code, Some(2));
-    assert!(said.contains("--registry desk: nothing is installed there"), "{said}");
+    assert_contains(&printed, &["--registry desk: nothing is installed there"]);
     // The notes are included in the machine-readable output.
-    let summary = fs::read_to_string(out.join("summary.json")).expect("a summary");
+    let summary = read_file(out.join("summary.json"));
     let summary: serde_json::Value = serde_json::from_str(&summary).expect("JSON");
     assert_eq!(summary["notes"][0]["file"], "a.reg");
 }
@@ -318,8 +323,8 @@ fn what_a_step_writes_is_checked_against_the_same_limits() {
     let wins = r"System\CurrentControlSet\Services\Wins\Parameters";
     let set = |key: &str, value: &str, data: &str| {
         format!(
-            "[[step]]\nat = '5min'\nset_registry = {{ on = 'wins', key = '{key}', value = \
-             '{value}', data = {data} }}\n"
+            "[[step]]\nat = '5min'\n\
+             set_registry = {{ on = 'wins', key = '{key}', value = '{value}', data = {data} }}\n"
         )
     };
     let more = [
@@ -350,17 +355,18 @@ fn what_a_step_writes_is_checked_against_the_same_limits() {
 fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     let root = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins";
     let text = format!(
-        "REGEDIT4\n[{root}]\n\"Start\"=dword:4\n\"Description\"=\"names\"\n[{root}\\Security]\n\"\
-         Security\"=hex:01\n[{root}\\Parameter]\n\"RefreshInterval\"=dword:00000e10\n[{root}\\\
-         Partner\\Pull\\10.0.0.3]\n\"TimeInterval\"=dword:00000708\n[{root}\\Partners\\Pull]\n\"\
-         PersonaNonGrata\"=hex(7):31,00,00\n[{root}\\Partners\\Pull\\10.0.0.3]\n\"TimeIntervall\"\
-         =dword:00000708\n\"OnlyDynRecs\"=dword:1\n"
+        "REGEDIT4\n[{root}]\n\"Start\"=dword:4\n\"Description\"=\"names\"\n[{root}\\Security]\n\
+         \"Security\"=hex:01\n[{root}\\Parameter]\n\"RefreshInterval\"=dword:00000e10\n\
+         [{root}\\Partner\\Pull\\10.0.0.3]\n\"TimeInterval\"=dword:00000708\n\
+         [{root}\\Partners\\Pull]\n\"PersonaNonGrata\"=hex(7):31,00,00\n\
+         [{root}\\Partners\\Pull\\10.0.0.3]\n\"TimeIntervall\"=dword:00000708\n\
+         \"OnlyDynRecs\"=dword:1\n"
     );
     let wins = r"System\CurrentControlSet\Services\Wins";
     let set = |host: &str, key: &str, value: &str| {
         format!(
-            "[[step]]\nat = '5min'\nset_registry = {{ on = '{host}', key = '{key}', value = \
-             '{value}', data = 4 }}\n"
+            "[[step]]\nat = '5min'\n\
+             set_registry = {{ on = '{host}', key = '{key}', value = '{value}', data = 4 }}\n"
         )
     };
     let more = [
@@ -402,7 +408,7 @@ fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     );
     let hints: String = plan.notes.iter().map(|note| note.rendered.as_str()).collect();
     assert!(hints.contains(r"it belongs in `Partners\Push\<address>`"), "{hints}");
-    assert!(hints.contains("did you mean `Parameters`?"), "{hints}");
+    assert_contains(&hints, &["did you mean `Parameters`?"]);
 }
 
 /// An administrator configures a WINS server on a client that has none, and the client uses it from

@@ -1,18 +1,18 @@
 //! Checks that the files in `scenarios/regressions` pass, and that with an injected bug they fail
 //! as their comments state.
 
-use crate::lab;
 use crate::lab::REGRESSIONS;
+use crate::support::files::{files_in, read_file};
+use crate::support::runs::{plan_of, run_plan, with_seed};
 use std::path::Path;
 use std::sync::Arc;
-use winstorm_explore::{Fingerprint, RunOptions, run};
+use winstorm_explore::Fingerprint;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, load};
 
 /// Returns the fingerprint of the first failure, or `None` if the run passes.
 pub(crate) fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
-    let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    let result = run("", plan, options).expect("the plan makes a world");
+    let result = run_plan(plan, with_seed(seed));
     assert_ne!(result.verdict(), Verdict::Inconclusive, "{}", plan.title);
     result.first_failure().map(|failure| Fingerprint::of(plan, &result, failure).to_string())
 }
@@ -26,23 +26,18 @@ fn without_injected_bugs(text: &str) -> String {
 
 #[test]
 fn each_fails_only_with_its_injected_bug() {
-    let entries = std::fs::read_dir(REGRESSIONS).expect("the folder is there");
-    let paths = entries.map(|entry| entry.expect("an entry").path());
-    let paths =
-        Vec::from_iter(paths.filter(|path| path.extension().is_some_and(|it| it == "toml")));
+    let paths = files_in(&[REGRESSIONS], &[".toml"]);
     assert!(!paths.is_empty());
     let read = |file: &str| {
         std::fs::read_to_string(Path::new(REGRESSIONS).join(file)).map_err(|e| e.to_string())
     };
     for path in paths {
-        let (name, text) = (path.display(), std::fs::read_to_string(&path).expect("a text"));
-        let plan = Arc::new(lab::file_plan(&path, &[]));
-        let sound = Some(without_injected_bugs(&text)).filter(|weeded| *weeded != text);
+        let (name, text) = (path.display(), read_file(&path));
+        let plan = plan_of(&path, &[]);
+        let sound = Some(without_injected_bugs(&text)).filter(|fixed| *fixed != text);
         let sound = sound.map(|text| {
-            Arc::new(
-                load(&winstorm::plugins(), "weeded", &text, &[], &read)
-                    .unwrap_or_else(|all| panic!("{all}")),
-            )
+            let plan = load(&winstorm::plugins(), "fixed", &text, &[], &read);
+            Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
         });
         let others = if text.contains("\nseed = ") { 0 } else { 2 };
         for seed in plan.seed..=plan.seed + others {

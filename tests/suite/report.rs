@@ -2,11 +2,14 @@
 
 mod sample;
 
+use crate::support::files::{read_file, temp_dir};
+use crate::support::runs::summary_of;
 use std::io::Write;
 use std::path::Path;
 use winstorm_base::SimDuration;
 use winstorm_report::{Folder, Style, SummaryExtras};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
+use winstorm_test_support::sized;
 
 #[test]
 fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
@@ -50,8 +53,7 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
 #[test]
 fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_characters() {
     for width in [60, 80, 100] {
-        let style = Style { colour: false, width };
-        let text = winstorm_report::text(&sample::failover(), &SummaryExtras::default(), style);
+        let text = summary_of(&sample::failover(), width);
         // Commands are exempt, because a wrapped command cannot be pasted.
         for line in text.lines().filter(|line| !line.starts_with("again")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
@@ -181,7 +183,7 @@ fn odd_runs_are_drawn_without_panics() {
     run.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
     run.series.push(odd(vec![(0.0, 0.0)], false));
     run.series.extend((0..40).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
-    run.faults = (0..1000)
+    run.faults = (0..sized(1000, 50))
         .map(|i| {
             let name = format!("f{i}");
             FaultSpan { name, from: f64::from(i), until: f64::from(i), ..FaultSpan::default() }
@@ -227,7 +229,7 @@ fn names_in(dir: &Path) -> Vec<String> {
 
 #[test]
 fn an_output_folder_gets_every_file_and_nothing_else() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = temp_dir();
     let out = dir.path().join("deep/out");
     let paths = winstorm_report::write_all(&out, &sample::failover(), Some(1.0)).expect("written");
     assert!(paths.iter().all(|p| p.is_file()));
@@ -257,7 +259,7 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
 
 #[test]
 fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = temp_dir();
     let file = dir.path().join("taken");
     std::fs::write(&file, "mine").expect("written");
     for out in [file.clone(), file.join("below")] {
@@ -265,7 +267,7 @@ fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
             .expect_err("a file is there");
         assert!(error.to_string().contains("taken"), "{error}");
     }
-    assert_eq!(std::fs::read_to_string(&file).expect("still there"), "mine");
+    assert_eq!(read_file(&file), "mine");
 }
 
 #[cfg(unix)]
@@ -273,7 +275,7 @@ fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
 #[ignore = "needs a user other than root"]
 fn a_read_only_folder_is_an_error_and_gets_no_file_on_request() {
     use std::os::unix::fs::PermissionsExt;
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = temp_dir();
     std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o555)).expect("set");
     let error =
         winstorm_report::write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
@@ -319,14 +321,14 @@ fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones_needs_root() {
     let error =
         winstorm_report::write_all(out, &sample::failover(), None).expect_err("64 KB are too few");
     assert_eq!(error.reason.kind(), std::io::ErrorKind::StorageFull, "{error}");
-    assert_eq!(std::fs::read_to_string(out.join("summary.json")).expect("still there"), "old");
+    assert_eq!(read_file(out.join("summary.json")), "old");
     let left: Vec<String> = names_in(out).into_iter().filter(|n| n != "charts").collect();
     assert_eq!(left, ["files.txt", "summary.json"]);
 }
 
 #[test]
 fn a_pending_file_appears_only_when_committed() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = temp_dir();
     let path = dir.path().join("packets.pcapng");
     let folder = Folder::open(dir.path()).expect("a folder");
     let mut file = folder.create("packets.pcapng").expect("created");

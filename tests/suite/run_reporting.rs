@@ -3,23 +3,17 @@
 
 use crate::lab;
 use crate::lab::{ONE_SERVER, SITES, run, run_seed};
-use std::path::Path;
-use std::sync::Arc;
+use crate::support::assert_contains;
+use crate::support::files::{arg, read_file, temp_dir};
+use crate::support::program::expect_code;
+use crate::support::runs::{plan_of, run_default, run_plan, summary_of, warnings_of};
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::metrics::{EventOrigin, RunResult};
 
 /// Returns every output format of a result, with its name.
 fn shown(result: &RunResult) -> [(&'static str, String); 4] {
     [
-        (
-            "terminal",
-            winstorm_report::text(
-                result,
-                &SummaryExtras::default(),
-                Style { colour: false, width: 400 },
-            ),
-        ),
+        ("terminal", summary_of(result, 400)),
         ("timeline", winstorm_report::timeline(result)),
         ("page", winstorm_report::page(result, None, &winstorm_report::charts(result))),
         ("JSON", winstorm_report::json(result, None)),
@@ -33,8 +27,8 @@ fn steps(result: &RunResult) -> Vec<&str> {
 #[test]
 fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
     let text = format!(
-        "{SITES}\n[[fault]]\nlabel = \"outage\"\nat = \"1h\"\nlasts = \"10min\"\npower_cut = \
-         \"one of desk-n*\"\n"
+        "{SITES}\n[[fault]]\nlabel = 'outage'\nat = '1h'\nlasts = '10min'\n\
+         power_cut = 'one of desk-n*'\n"
     );
     let mut hit = Vec::new();
     for seed in 1..=4 {
@@ -50,16 +44,14 @@ fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
         hit.push(victim);
     }
     hit.dedup();
-    assert!(hit.len() > 1, "the dice fell alike each time: {hit:?}");
+    assert!(hit.len() > 1, "every seed chose the same victim: {hit:?}");
 }
 
 #[test]
 fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     let fault = |from: &str, to: &str| {
-        let cut = format!("partition = [\"{from}\", \"{to}\"]");
-        run(&format!(
-            "{SITES}\n[[fault]]\nlabel = \"cut\"\nat = \"1h\"\nlasts = \"30min\"\n{cut}\n"
-        ))
+        let cut = format!("partition = ['{from}', '{to}']");
+        run(&format!("{SITES}\n[[fault]]\nlabel = 'cut'\nat = '1h'\nlasts = '30min'\n{cut}\n"))
     };
     let bites = fault("north", "south");
     let packets = bites.faults[0].packets.expect("counted");
@@ -82,7 +74,7 @@ const STAR: &str = include_str!("data/run_reporting_star.toml");
 /// in minutes, and its definition.
 fn stopped<const N: usize>(faults: [(u32, u32, &str); N]) -> [u64; N] {
     let fault = |(at, lasts, what): (u32, u32, &str)| {
-        format!("[[fault]]\nat = \"{at}min\"\nlasts = \"{lasts}min\"\n{what}\n")
+        format!("[[fault]]\nat = '{at}min'\nlasts = '{lasts}min'\n{what}\n")
     };
     let result = run(&(STAR.to_string() + &faults.map(fault).concat()));
     let counted: Vec<u64> =
@@ -92,7 +84,7 @@ fn stopped<const N: usize>(faults: [(u32, u32, &str); N]) -> [u64; N] {
 
 #[test]
 fn faults_that_overlap_each_say_what_they_stopped() {
-    let (east, west) = ("link_down = \"to-east\"", "router_down = \"gate-w\"");
+    let (east, west) = ("link_down = 'to-east'", "router_down = 'gate-w'");
     let [alone_east] = stopped([(60, 60, east)]);
     let [alone_west] = stopped([(90, 60, west)]);
     assert!(alone_east > 30 && alone_west > 2 * alone_east, "{alone_east} and {alone_west}");
@@ -102,7 +94,7 @@ fn faults_that_overlap_each_say_what_they_stopped() {
     let [first, second] = stopped([(60, 60, east), (90, 60, east)]);
     assert_eq!((first, first + second), (alone_east, all));
     // If two components in series fail, drops are attributed to the one that failed first.
-    let behind = "router_down = \"gate-e\"";
+    let behind = "router_down = 'gate-e'";
     assert_eq!(stopped([(60, 60, east), (70, 10, behind)]), [alone_east, 0]);
 }
 
@@ -126,8 +118,8 @@ fn an_event_log_says_which_name_and_which_partner() {
     // Each side has a static mapping for the same name.
     let mapped = |server: &str, address: &str| {
         format!(
-            "[[step]]\nat = \"20min\"\n[step.add_static]\nserver = \"{server}\"\nname = \
-             \"vault\"\naddresses = [\"{address}\"]\n"
+            "[[step]]\nat = '20min'\n[step.add_static]\nserver = '{server}'\nname = 'vault'\n\
+             addresses = ['{address}']\n"
         )
     };
     let clash = mapped("wins-a", "10.1.0.77") + &mapped("wins-b", "10.2.0.77");
@@ -155,15 +147,15 @@ scavenge = { server = "wins" }
 "#
     );
     let result = run(&text);
-    let told = steps(&result);
+    let reported = steps(&result);
     let ends = [
         "desk finds 10.1.0.12",
         "there is no such record",
         "the end of WINS: WINS stopped on wins",
         "WINS does not run there",
     ];
-    assert_eq!(told.len(), ends.len(), "{told:#?}");
-    for (step, end) in told.iter().zip(ends) {
+    assert_eq!(reported.len(), ends.len(), "{reported:#?}");
+    for (step, end) in reported.iter().zip(ends) {
         assert!(step.ends_with(end), "{step}");
     }
     for (place, text) in shown(&result) {
@@ -173,14 +165,13 @@ scavenge = { server = "wins" }
 
 #[test]
 fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
-    let path = Path::new("scenarios/basics/roaming.toml");
-    let plan = Arc::new(lab::file_plan(path, &[]));
+    let plan = plan_of("scenarios/basics/roaming.toml", &[]);
     let mut said = Vec::new();
     let mut keep =
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
-    let traced = winstorm_explore::run("roaming", &plan, options).expect("a world");
-    let plain = winstorm_explore::run("roaming", &plan, RunOptions::default()).expect("a world");
+    let traced = run_plan(&plan, options);
+    let plain = run_default(&plan);
     assert_eq!(traced.digest, plain.digest);
     assert_eq!(traced.notable, plain.notable);
     assert!(!steps(&plain).is_empty());
@@ -235,15 +226,13 @@ fn stamps(capture: &[u8]) -> Vec<u64> {
 
 #[test]
 fn the_epoch_moves_captures_and_timeline_together() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let first = |epoch: &[&str]| {
         let out = folder.path().join(format!("out{}", epoch.len()));
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        command.args(["run", "scenarios/basics/two-hosts.toml", "--pcap", "--out"]).arg(&out);
-        let done = command.args(epoch).output().expect("the program starts");
-        assert!(done.status.success(), "{done:?}");
+        let run = ["run", "scenarios/basics/two-hosts.toml", "--pcap", "--out", arg(&out)];
+        expect_code(0, &[&run, epoch].concat());
         let capture = std::fs::read(out.join("packets.pcapng")).expect("a capture");
-        let timeline = std::fs::read_to_string(out.join("timeline.txt")).expect("a timeline");
+        let timeline = read_file(out.join("timeline.txt"));
         (stamps(&capture)[0] / 1_000_000_000 / 86_400, timeline)
     };
     let (usual, _) = first(&[]);
@@ -251,8 +240,8 @@ fn the_epoch_moves_captures_and_timeline_together() {
     let (moved, _) = first(&["--set", "epoch=1999-12-31"]);
     assert_eq!(moved, 946_598_400 / 86_400);
     let text = format!(
-        "epoch = \"1999-12-31\"\n{ONE_SERVER}\n[[step]]\nat = \"1h\"\nscavenge = {{ server = \
-         \"wins\" }}\n"
+        "epoch = '1999-12-31'\n{ONE_SERVER}\n[[step]]\nat = '1h'\n\
+         scavenge = {{ server = 'wins' }}\n"
     );
     assert!(winstorm_report::timeline(&run(&text)).starts_with("Friday, 1999-12-31\n"));
 }
@@ -275,9 +264,9 @@ databases_agree = ["wins-a", "wins-b"]
     );
     let result = run(&text);
     let detail = &result.expectations[0].detail;
-    assert!(detail.contains("DESK-N1<00> keeps them apart"), "{detail}");
-    assert!(detail.contains("wins-a has 10.1.0.") && detail.contains("of wins-a)"), "{detail}");
-    assert!(detail.contains("wins-b has no such record"), "{detail}");
+    assert_contains(&detail, &["DESK-N1<00> keeps them apart"]);
+    assert_contains(&detail, &["wins-a has 10.1.0.", "of wins-a)"]);
+    assert_contains(&detail, &["wins-b has no such record"]);
 }
 
 #[test]
@@ -298,9 +287,12 @@ host."dc-{{1..{count}}}" = {{ on = "office", nbt = {{ servers = ["wins"], domain
         ))
     };
     assert!(controllers(25).is_empty(), "{:#?}", controllers(25));
-    let told = controllers(26);
-    assert_eq!(told.len(), 1, "{told:#?}");
-    assert!(told[0].contains("CORP has 26 controllers") && told[0].contains("Q140064"), "{told:?}");
+    let reported = controllers(26);
+    assert_eq!(reported.len(), 1, "{reported:#?}");
+    assert!(
+        reported[0].contains("CORP has 26 controllers") && reported[0].contains("Q140064"),
+        "{reported:?}"
+    );
     let servers = |a: &str, b: &str| {
         notes(&format!(
             r#"
@@ -314,19 +306,19 @@ host.desk = {{ on = "office", nbt = {{ servers = ["a"] }} }}
         ))
         .concat()
     };
-    let both = "pull_interval = \"30min\"";
-    let right = [format!("partners = [\"b\"], {both}"), format!("partners = [\"a\"], {both}")];
+    let both = "pull_interval = '30min'";
+    let right = [format!("partners = ['b'], {both}"), format!("partners = ['a'], {both}")];
     assert_eq!(servers(&right[0], &right[1]), "");
-    let one_way = servers("pull_from = [\"b\"], pull_interval = \"30min\"", "");
-    assert!(one_way.contains("Q137849"), "{one_way}");
-    let mapping = "statics = [{ name = \"DESK\", addresses = [\"10.1.0.99\"] }]";
+    let one_way = servers("pull_from = ['b'], pull_interval = '30min'", "");
+    assert_contains(&one_way, &["Q137849"]);
+    let mapping = "statics = [{ name = 'DESK', addresses = ['10.1.0.99'] }]";
     let mapped = servers(mapping, "");
-    assert!(mapped.contains("Q217199"), "{mapped}");
+    assert_contains(&mapped, &["Q217199"]);
 }
 
 #[test]
 fn ineffective_steps_and_faults_are_reported() {
-    let told = |more: &str| -> String {
+    let reported = |more: &str| -> String {
         let base = r#"
 title = "idle hands"
 duration = "1h"
@@ -336,19 +328,15 @@ link.cable = { joins = ["office", "lab"] }
 host.wins = { on = "office", wins = true }
 host.desk = { on = "office", nbt = { servers = ["wins"] } }
 "#;
-        lab::plan(&(base.to_string() + more))
-            .notes
-            .iter()
-            .map(|note| note.rendered.as_str())
-            .collect()
+        warnings_of(&(base.to_string() + more))
     };
-    let step = |what: &str| told(&format!("[[step]]\nat = \"5min\"\n{what}\n"));
-    let fault = |what: &str| told(&format!("[[fault]]\nat = \"5min\"\nlasts = \"1min\"\n{what}\n"));
-    let release = step("release = { host = \"desk\", name = \"SERVICE\" }");
-    assert!(release.contains("`desk` never holds SERVICE"), "{release}");
-    assert_eq!(step("release = { host = \"desk\", name = \"DESK\" }"), "");
-    let slow = fault("slow_disk = { hosts = \"desk\", factor = 10 }");
-    assert!(slow.contains("write nothing to a disk"), "{slow}");
-    let cut = fault("link_down = \"cable\"");
-    assert!(cut.contains("no host stands behind the link"), "{cut}");
+    let step = |what: &str| reported(&format!("[[step]]\nat = '5min'\n{what}\n"));
+    let fault = |what: &str| reported(&format!("[[fault]]\nat = '5min'\nlasts = '1min'\n{what}\n"));
+    let release = step("release = { host = 'desk', name = 'SERVICE' }");
+    assert_contains(&release, &["`desk` never holds SERVICE"]);
+    assert_eq!(step("release = { host = 'desk', name = 'DESK' }"), "");
+    let slow = fault("slow_disk = { hosts = 'desk', factor = 10 }");
+    assert_contains(&slow, &["write nothing to a disk"]);
+    let cut = fault("link_down = 'cable'");
+    assert_contains(&cut, &["no host stands behind the link"]);
 }

@@ -2,34 +2,35 @@
 //! reported.
 
 use crate::lab;
-use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
-use winstorm_report::{Style, SummaryExtras};
+use crate::support::assert_contains;
+use crate::support::runs::{plan_of, run_plan, summary_of};
+use winstorm_explore::RunOptions;
+use winstorm_report::Style;
 use winstorm_scenario::SMALL;
 use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_test_support::sized;
 
-fn result(file: &str, overrides: &[&str], is_alone: bool) -> RunResult {
-    let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
-    let plan = lab::file_plan(file, &overrides);
-    run(file, &Arc::new(plan), RunOptions { has_spare_core: is_alone, ..RunOptions::default() })
-        .expect("a world")
+fn result(file: &str, overrides: &[&str], has_spare_core: bool) -> RunResult {
+    run_plan(&plan_of(file, overrides), RunOptions { has_spare_core, ..RunOptions::default() })
 }
 
 fn summary(result: &RunResult) -> String {
-    winstorm_report::text(result, &SummaryExtras::default(), Style::PLAIN)
+    summary_of(result, Style::PLAIN.width)
 }
 
 #[test]
 fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
     // Cover collectors that are never queried, that a condition queries constantly, and that write
     // to the timeline.
+    let cluster =
+        sized("scenarios/cluster/failover.toml", "scenarios/cluster/offline-edit-lost.toml");
     for (file, overrides) in winstorm_test_support::sample([
-        ("scenarios/cluster/failover.toml", &[][..]),
+        (cluster, &[][..]),
         (lab::MILLION, &[SMALL]),
         ("scenarios/storms/power-return.toml", &[SMALL]),
         ("scenarios/storms/monday-morning.toml", &[SMALL]),
     ]) {
-        let [one, two] = [false, true].map(|is_alone| result(file, overrides, is_alone));
+        let [one, two] = [false, true].map(|spare_core| result(file, overrides, spare_core));
         assert_eq!(one.verdict(), Verdict::Pass, "{}", summary(&one));
         // Compare the `Debug` text, in which gaps in charts compare equal.
         assert!(format!("{one:?}") == format!("{two:?}"), "{file}");
@@ -37,7 +38,7 @@ fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "needs storms of thousands of hosts; use --release")]
 fn the_summary_says_that_servers_are_overloaded() {
     let warnings = |design| {
         // Scale the queue down by the same factor as the storm.
@@ -56,11 +57,8 @@ fn the_summary_says_that_servers_are_overloaded() {
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),
         "{burst}"
     );
-    let said = warnings("vary.servers=of-1996");
-    assert!(
-        said.contains("wins-2: overloaded;") && said.contains("requests found the queue full"),
-        "{said}"
-    );
+    let output = warnings("vary.servers=of-1996");
+    assert_contains(&output, &["wins-2: overloaded;", "requests found the queue full"]);
 }
 
 #[test]
@@ -100,8 +98,7 @@ step = [{{ at = "5min", {step} }}, {{ at = "6min", stop_wins = "wins-1" }}{}]
         ));
         let mut wake_ups = 0;
         let mut at_end = |world: &winstorm_sim::World| wake_ups = world.wake_ups();
-        run("", &plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() })
-            .expect("a run");
+        run_plan(&plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() });
         wake_ups
     };
     let [few, many] = [2, 50].map(|desks| wake_ups(desks, true) - wake_ups(desks, false));

@@ -3,6 +3,7 @@
 //! The texts are part of the program's interface: each states where the error is, what it is, and
 //! what to write instead. Tools may parse `file:line:column` from the second line.
 
+use crate::support::files::temp_dir;
 use proptest::prelude::*;
 use winstorm_scenario::{load, load_file};
 use winstorm_test_support::diagnostics;
@@ -48,10 +49,10 @@ fn a_service_on_invalid_hosts_causes_no_further_error() {
 #[cfg(unix)]
 #[test]
 fn an_endless_file_is_an_error() {
-    let said = |path: &std::path::Path| {
+    let output = |path: &std::path::Path| {
         load_file(&winstorm::plugins(), path, &[]).expect_err("no plan").to_string()
     };
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let path = folder.path().join("case.toml");
     for added in [
         "[[step]]\nat = '1h'\nimport_lmhosts = { server = 'wins-a', file = '/dev/zero' }",
@@ -60,10 +61,10 @@ fn an_endless_file_is_an_error() {
         "host.more = { on = 'office', registry = '/dev/zero' }",
     ] {
         std::fs::write(&path, format!("{BASE}{added}")).expect("written");
-        assert!(said(&path).contains("it is a device or a pipe"), "{}", said(&path));
+        assert!(output(&path).contains("it is a device or a pipe"), "{}", output(&path));
     }
     // The scenario itself may come through a pipe.
-    assert!(said("/dev/zero".as_ref()).contains("no end after 16777216 bytes"));
+    assert!(output("/dev/zero".as_ref()).contains("no end after 16777216 bytes"));
 }
 
 #[test]
@@ -72,7 +73,7 @@ fn labels_that_metrics_cannot_distinguish_are_rejected() {
         |label: &str| format!("[[fault]]\nlabel = \"{label}\"\nat = \"1h\"\ncrash = \"wins-a\"\n");
     let step = "[[step]]\nlabel = \"POWER cut\"\nat = \"2h\"\nboot = \"wins-a\"\n";
     let vary = "[vary.design]\n\"as it is\" = {}\n\"as-it-is\" = {}\n";
-    for (added, said) in [
+    for (added, expected) in [
         (
             fault("power cut") + &fault("Power: cut!"),
             "another fault is labelled `power cut` already",
@@ -85,7 +86,7 @@ fn labels_that_metrics_cannot_distinguish_are_rejected() {
         let errors =
             load(&winstorm::plugins(), "case.toml", &format!("{BASE}{added}"), &[], &read_file);
         let found = errors.expect_err(&added).to_string();
-        assert!(found.contains(said), "{added}\n{found}");
+        assert!(found.contains(expected), "{added}\n{found}");
     }
 }
 

@@ -1,27 +1,21 @@
 //! Checks that every shipped scenario loads without errors, has a description, and has an
-//! expectation.
+//! expectation. `tidy.rs` checks that the index lists it.
 
 use crate::lab;
 use crate::lab::{REFUSED, shipped_scenarios};
+use crate::support::files::read_file;
 use std::collections::BTreeSet;
 use std::path::Path;
 use winstorm_scenario::load_file;
+use winstorm_test_support::sample;
 
 #[test]
 fn every_shipped_scenario_loads() {
     let files = shipped_scenarios();
     assert!(files.len() >= 9, "only {} scenarios found", files.len());
-    let readme = std::fs::read_to_string("scenarios/README.md").expect("the index");
-    for path in files {
-        let link = path.strip_prefix("scenarios").expect("below scenarios").display().to_string();
-        // Reproduced failures have their own index, which `kb.rs` maintains.
-        let listed = readme.contains(&link) || link.starts_with("kb/");
-        assert!(listed, "scenarios/README.md does not list {link}");
-        if path == Path::new(REFUSED) {
-            continue;
-        }
+    for path in sample(files).into_iter().filter(|path| path != Path::new(REFUSED)) {
         let plan = lab::file_plan(&path, &[]);
-        assert!(!plan.opening_comment.is_empty(), "{} tells no story", path.display());
+        assert!(!plan.opening_comment.is_empty(), "{} has no opening comment", path.display());
         assert!(!plan.expects.is_empty(), "{} expects nothing", path.display());
     }
 }
@@ -31,13 +25,13 @@ fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
     let errors = load_file(&winstorm::plugins(), Path::new(REFUSED), &[])
         .expect_err("it is refused")
         .to_string();
-    let told = [
+    let reported = [
         "WINS is no resource of an NT 4.0 cluster",
         "does not support WINS, DHCP or DNS (Q174956)",
         "two WINS servers as push and pull partners, and clients with both,",
         "type = \"wins\"",
     ];
-    for text in told {
+    for text in reported {
         assert!(errors.contains(text), "{text:?} is not in\n{errors}");
     }
 }
@@ -54,15 +48,14 @@ fn quoted_articles(text: &str) -> BTreeSet<&str> {
 /// An exemption would have no effect if it cited an article that no invariant ever reports.
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
-    let read = |path: &Path| std::fs::read_to_string(path).expect("a file of text");
     let rules = ["invariants", "checkpoint_invariants"]
-        .map(|file| read(Path::new(&format!("src/cluster/model/oracle/{file}.rs"))))
+        .map(|file| read_file(format!("src/cluster/model/oracle/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);
     assert!(named.len() >= 4, "rules name {named:?}");
     let mut excused = 0;
     for path in shipped_scenarios() {
-        let text = read(&path);
+        let text = read_file(&path);
         let of_violations = |line: &&str| line.trim_start().starts_with("violation_");
         for article in text.lines().filter(of_violations).flat_map(quoted_articles) {
             let file = path.display();

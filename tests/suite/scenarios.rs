@@ -7,12 +7,14 @@
 //! Two threads share the scenarios. All failures are listed at the end with their reasons.
 
 use crate::lab;
+use crate::support::assert_no_problems;
+use crate::support::files::arg;
+use crate::support::runs::run_default;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_scenario::{Plan, SMALL, load_file};
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::{SMALL, load_file};
 use winstorm_test_support::digests::{Outcome, Run, compare, events_of, on_two_threads};
 use winstorm_test_support::{FULL_SIZE, generated};
 
@@ -27,7 +29,7 @@ const SMALL_END: &str = "small";
 
 /// Scenarios with more events than this run only in optimized builds such as that of CI,
 /// which are ten times faster.
-const EVENTS_MAX: u64 = 5_000;
+const EVENTS_MAX: u64 = 2_000;
 
 /// Returns `true` if this build leaves a run of the scenario to optimized builds.
 fn is_left_out(name: &str, size: &str) -> bool {
@@ -40,15 +42,16 @@ fn in_full_size() -> bool {
     FULL_SIZE || generated::is_regenerating()
 }
 
-fn once(name: &str, plan: &Arc<Plan>) -> RunResult {
-    run(name, plan, RunOptions::default()).expect("a plan without mistakes makes a world")
-}
-
 /// Returns the sizes at which this build runs a scenario, as they are labeled in
 /// `tests/digests.txt`.
 fn sizes(path: &Path) -> Vec<(PathBuf, &'static str)> {
-    // A load failure is reported later, when the scenario is run.
-    let has_small = load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small);
+    // Loading is slow in a debug build, which relies on the digests instead. A load failure is
+    // reported later, when the scenario is run.
+    let has_small = if in_full_size() {
+        load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small)
+    } else {
+        events_of(arg(path), SMALL_END).is_some()
+    };
     let sizes = [END].into_iter().chain(has_small.then_some(SMALL_END));
     let sizes = sizes.filter(|size| !is_left_out(&path.display().to_string(), size));
     sizes.map(|size| (path.to_owned(), size)).collect()
@@ -64,7 +67,7 @@ fn examine(
         Ok(plan) => Arc::new(plan),
         Err(errors) => return (vec![format!("{name}:\n{errors}")], None, BTreeSet::new()),
     };
-    let result = once(&name, &plan);
+    let result = run_default(&plan);
     let mut wrong = Vec::new();
     for expectation in result.expectations.iter().filter(|e| e.verdict != Verdict::Pass) {
         let (verdict, detail) = (expectation.verdict, &expectation.detail);
@@ -74,7 +77,7 @@ fn examine(
         wrong.push(format!("{name} expects nothing"));
     }
     if result.events <= EVENTS_TWICE_MAX || FULL_SIZE {
-        let again = once(&name, &plan);
+        let again = run_default(&plan);
         if again.digest != result.digest || again.host_digests != result.host_digests {
             let digests = [result.digest, again.digest];
             wrong.push(format!("{name} ran differently the second time: {digests:016x?}"));
@@ -84,12 +87,12 @@ fn examine(
         }
     }
     let mut recorded = BTreeSet::new();
-    for measure in &result.metrics {
-        match winstorm::plugins().catalogue().find(&measure.name) {
-            Some(definition) if definition.unit == measure.unit => {
+    for metric in &result.metrics {
+        match winstorm::plugins().catalogue().find(&metric.name) {
+            Some(definition) if definition.unit == metric.unit => {
                 recorded.insert(definition.name);
             }
-            _ => wrong.push(format!("{name}: {} is not in `winstorm measures`", measure.name)),
+            _ => wrong.push(format!("{name}: {} is not in `winstorm measures`", metric.name)),
         }
     }
     let run = (name, size.to_string(), result.seed);
@@ -102,8 +105,8 @@ fn generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold() {
     assert!(files.len() >= 9, "only {} scenarios found", files.len());
     let runs: Vec<_> = files.iter().flat_map(|path| sizes(path)).collect();
     let (mut wrong, mut outcomes, mut recorded) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
-    for (complaints, outcome, metrics) in on_two_threads(&runs, examine) {
-        wrong.extend(complaints);
+    for (problems, outcome, metrics) in on_two_threads(&runs, examine) {
+        wrong.extend(problems);
         outcomes.extend(outcome);
         recorded.extend(metrics);
     }
@@ -116,5 +119,5 @@ fn generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold() {
     wrong.extend(compare(&outcomes, |(name, until, _)| {
         [END, SMALL_END].contains(&until.as_str()) && !is_left_out(name, until)
     }));
-    assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+    assert_no_problems(&wrong);
 }

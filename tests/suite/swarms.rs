@@ -1,8 +1,11 @@
 //! Tests swarms (fault families, budgets and healing), and sweeps that stop at a budget and report
 //! their coverage.
 
-use crate::cli::{expect_code, stderr, stdout};
 use crate::lab::{figure, run_seed};
+use crate::support::assert_contains;
+use crate::support::files::{read_file, temp_dir};
+use crate::support::program::expect_code;
+use crate::support::runs::errors_of;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Verdict};
@@ -110,7 +113,7 @@ fn faults_that_follow_each_other_on_a_host_last_as_one() {
 
 #[test]
 fn what_a_swarm_cannot_mean_is_refused() {
-    for (text, said) in [
+    for (text, expected) in [
         (pair("always = [\"nap\"]"), "did you mean `naps`"),
         (pair("budget = [{ hosts = \"wins-*\" }]"), "limits nothing"),
         (pair("beyond = \"withhold\""), "no budget to go beyond"),
@@ -118,43 +121,35 @@ fn what_a_swarm_cannot_mean_is_refused() {
         (pair("").replace("\"heal\"", "\"1min\""), "nothing has to converge"),
         (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "only a swarm has families"),
     ] {
-        let errors = winstorm_scenario::load(&winstorm::plugins(), "swarm", &text, &[], &|_| {
-            Err(String::new())
-        })
-        .expect_err(said);
-        assert!(errors.to_string().contains(said), "{errors}");
+        assert_contains(&errors_of(&text), &[expected]);
     }
 }
 
 /// Sweeps a scenario text. Returns the output, the summary and the page.
 fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let [file, out] =
         ["pair.toml", "out"].map(|name| folder.path().join(name).display().to_string());
     std::fs::write(&file, text).expect("written");
     let output =
         expect_code(0, &[&["sweep", &file, "--exit-zero", "--out", &out], options].concat());
-    let read = |name| std::fs::read_to_string(format!("{out}/{name}")).expect("a file");
-    (
-        stdout(&output) + &stderr(&output),
-        serde_json::from_str(&read("summary.json")).expect("JSON"),
-        read("report.html"),
-    )
+    let read = |name| read_file(format!("{out}/{name}"));
+    (output.text(), serde_json::from_str(&read("summary.json")).expect("JSON"), read("report.html"))
 }
 
 #[test]
 fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached() {
     let text = pair("odds = \"1/1000000\"\nalways = [\"naps\"]");
-    let (said, summary, _) =
+    let (output, summary, _) =
         sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min"]);
     let seeds = summary["seeds"][1].as_u64().expect("the last seed");
-    assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{said}");
-    let (reached, never) = said.split_once("never reached").expect("that");
-    assert!(reached.contains("naps: faults (") && never.contains("power cut: faults"), "{said}");
-    assert!(said.contains(&format!("the budget is spent after seed {seeds}")), "{said}");
+    assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{output}");
+    let (reached, never) = output.split_once("never reached").expect("that");
+    assert!(reached.contains("naps: faults (") && never.contains("power cut: faults"), "{output}");
+    assert_contains(&output, &[&format!("the budget is spent after seed {seeds}")]);
     let first = (1..).find(|&seed| run_seed(&pair(""), seed).verdict() == Verdict::Fail);
-    let (said, summary, _) = sweep(&pair(""), &["--seeds", "1..1000", "--until-failure"]);
-    assert!(summary["runs"].as_u64() == first && said.contains("winstorm why"), "{said}");
+    let (output, summary, _) = sweep(&pair(""), &["--seeds", "1..1000", "--until-failure"]);
+    assert!(summary["runs"].as_u64() == first && output.contains("winstorm why"), "{output}");
 }
 
 #[test]

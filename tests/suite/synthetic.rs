@@ -78,18 +78,8 @@ impl SyntheticCapture {
         let (name, scope, mut bytes) =
             (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
         let nb_flags = NbFlags::new(is_group, NodeType::H);
-        how(
-            &Claim {
-                id: 1,
-                name,
-                scope,
-                nb_flags,
-                address: ip(from),
-                ttl: 300_000,
-                broadcast: to == ALL,
-            },
-            &mut bytes,
-        );
+        let (address, broadcast) = (ip(from), to == ALL);
+        how(&Claim { id: 1, name, scope, nb_flags, address, ttl: 300_000, broadcast }, &mut bytes);
         self.udp((from, 137), (to, 137), &bytes)
     }
 
@@ -98,15 +88,9 @@ impl SyntheticCapture {
     }
 
     pub(crate) fn query(&mut self, from: Endpoint, to: u8, name: &str) -> &mut Self {
-        let mut bytes = Vec::new();
+        let (name, mut bytes) = (name.parse().expect("a name"), Vec::new());
         self.id = self.id.wrapping_add(1);
-        compose::query(
-            self.id,
-            &name.parse().expect("a name"),
-            &ScopeId::none(),
-            to == ALL,
-            &mut bytes,
-        );
+        compose::query(self.id, &name, &ScopeId::none(), to == ALL, &mut bytes);
         self.udp(from, (to, 137), &bytes)
     }
 
@@ -125,18 +109,19 @@ impl SyntheticCapture {
         let entries = Vec::from_iter(
             found.iter().map(|host| NbEntry { flags: NbFlags(0), address: ip(*host) }),
         );
-        let (id, by) = (self.id, Responder::Server);
-        match found {
-            [] => compose::negative_query_response(
+        let (id, by, out) = (self.id, Responder::Server, &mut bytes);
+        if found.is_empty() {
+            compose::negative_query_response(
                 id,
                 by,
                 Rcode::NameError,
                 name,
                 scope,
                 Flags(0x0100),
-                &mut bytes,
-            ),
-            _ => compose::positive_query_response(id, by, name, scope, 0, &entries, &mut bytes),
+                out,
+            );
+        } else {
+            compose::positive_query_response(id, by, name, scope, 0, &entries, out);
         }
         self.udp((from, 137), to, &bytes)
     }
@@ -149,12 +134,8 @@ impl SyntheticCapture {
     /// Appends a DNS query and its response.
     pub(crate) fn dns(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
         let (client, found) = ((client, 50_000), Vec::from_iter(found.iter().copied().map(ip)));
-        self.dns_message(client, (DNS, 53), name, None).dns_message(
-            (DNS, 53),
-            client,
-            name,
-            Some(&found),
-        )
+        self.dns_message(client, (DNS, 53), name, None);
+        self.dns_message((DNS, 53), client, name, Some(&found))
     }
 
     /// Appends a DNS query, or its response if `found` is given.

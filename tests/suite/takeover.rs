@@ -1,6 +1,8 @@
 //! Tests `serve wins` as the replacement for another server: `--take-over` and `--metrics`.
 
-use crate::loopback_support::{Client, Folder, Server, address, expect_exit, wait_for};
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::assert_contains;
+use crate::support::program::{expect_code, output_of, wait_for};
 use serde_json::Value;
 use std::fs;
 use std::io::{Read, Write};
@@ -15,8 +17,7 @@ const HERE: &str = "127.0.0.1";
 fn pull(server: &Server, more: &[&str]) -> Value {
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
     let words = [&["pull", "--server", &at, "--port", &port, "--format", "json"], more].concat();
-    let said = expect_exit(0, &Vec::from_iter(words.into_iter().map(String::from)));
-    serde_json::from_str(&said).expect("JSON")
+    expect_code(0, &words).json()
 }
 
 fn record(server: &Server, base: &str) -> Value {
@@ -106,9 +107,12 @@ fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty(
     let old = Server::start(address(185), &folders[0], &[&both[..], &["--partner", &b]].concat());
     let early = register(&old, "EARLY");
     let options = [&both[..], &["--take-over", &a, "--name", "NEW"]].concat();
-    let said = expect_exit(4, &Server::arguments(address(187), &folders[1].store(), &options));
-    assert!(said.contains("configured partners only") && !folders[1].store().exists(), "{said}");
-    assert!(!said.contains("--from"), "{said}");
+    let output = output_of(4, &Server::arguments(address(187), &folders[1].store(), &options));
+    assert!(
+        output.contains("configured partners only") && !folders[1].store().exists(),
+        "{output}"
+    );
+    assert!(!output.contains("--from"), "{output}");
     let new = Server::start(address(186), &folders[1], &options);
     assert_eq!(record(&new, "EARLY"), early);
     register(&old, "LATE");
@@ -139,11 +143,9 @@ fn metrics_count_requests_and_idle_connections_block_no_scrape() {
     assert!(page.starts_with("HTTP/1.1 200") && !page.contains(none), "{page}");
     assert!(get("/metricsx").starts_with("HTTP/1.1 404"));
     assert_eq!(get(&"x".repeat(20_000)), "");
-    let said = expect_exit(
-        4,
-        &Server::arguments(address(189), &Folder::new().store(), &["--metrics", &at]),
-    );
-    assert!(said.contains("--metrics"), "{said}");
+    let output =
+        output_of(4, &Server::arguments(address(189), &Folder::new().store(), &["--metrics", &at]));
+    assert_contains(&output, &["--metrics"]);
 }
 
 #[test]
@@ -177,7 +179,7 @@ fn errors_appear_while_the_old_server_serves_and_keep_the_copy() {
         &["--any-partner", "--partner", &b, "--static", &lmhosts],
     );
     let refused = |code, n, options: &[&str]| {
-        expect_exit(code, &Server::arguments(address(n), &second.store(), options))
+        output_of(code, &Server::arguments(address(n), &second.store(), options))
     };
     assert!(!refused(4, 195, &["--take-over", &b]).contains("--port"));
     for (option, value) in

@@ -1,8 +1,10 @@
 //! Checks that the output of `--trace` conforms to `docs/trace.md` and to Perfetto's rules, and
 //! that the page shows what actually happened.
 
-use crate::cli::expect_code;
 use crate::lab;
+use crate::support::files::{read_file, temp_dir};
+use crate::support::program::expect_code;
+use crate::support::runs::{plan_of, run_plan, stop_at};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +16,7 @@ use winstorm_sim::net::PacketEvent;
 const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
 
 fn shipped(name: &str) -> Arc<Plan> {
-    Arc::new(lab::file_plan(format!("scenarios/{name}.toml"), &[]))
+    plan_of(format!("scenarios/{name}.toml"), &[])
 }
 
 fn minutes(n: u64) -> SimTime {
@@ -23,12 +25,12 @@ fn minutes(n: u64) -> SimTime {
 
 #[test]
 fn both_traces_keep_to_their_formats() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let [file, out] =
         ["sites.toml", "out"].map(|name| folder.path().join(name).display().to_string());
     std::fs::write(&file, lab::SITES.to_string() + OUTAGE).expect("written");
     expect_code(0, &["run", &file, "--until", "25min", "--trace", "--out", &out]);
-    let read = |name| std::fs::read_to_string(format!("{out}/{name}")).expect("a file");
+    let read = |name| read_file(format!("{out}/{name}"));
     let events: Vec<Value> = read("events.jsonl")
         .lines()
         .map(|line| serde_json::from_str(line).expect("JSON"))
@@ -57,7 +59,7 @@ fn documented(events: &[Value]) {
         let inner = value.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
         keys.extend(inner.map(|(inner, _)| format!("{key}[].{inner}")).chain([key.clone()]));
     }
-    let docs = std::fs::read_to_string("docs/trace.md").expect("the page");
+    let docs = read_file("docs/trace.md");
     let cells = docs.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());
     assert_eq!(
         keys,
@@ -71,34 +73,21 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
     let track = |event: &Value| ["pid", "tid"].map(|key| event[key].as_u64().expect(key));
     let mut tracks: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
     for slice in of("X") {
-        assert!(
-            tracks
-                .entry(track(slice))
-                .or_default()
-                .insert(ns(&slice["ts"]), ns(&slice["dur"]))
-                .is_none()
-        );
+        let slices = tracks.entry(track(slice)).or_default();
+        assert!(slices.insert(ns(&slice["ts"]), ns(&slice["dur"])).is_none());
     }
     for slices in tracks.values() {
-        assert!(
-            slices
-                .iter()
-                .zip(slices.keys().skip(1))
-                .all(|((at, length), next)| at + length <= *next),
-            "overlap"
-        );
+        let mut pairs = slices.iter().zip(slices.keys().skip(1));
+        assert!(pairs.all(|((at, length), next)| at + length <= *next), "overlap");
     }
     let names: BTreeMap<_, _> = of("M")
         .filter(|it| it["name"] == "thread_name")
         .map(|it| (track(it), &it["args"]["name"]))
         .collect();
     assert!(tracks.keys().eq(names.keys()), "every track has a name");
-    assert!(
-        lab::plan(lab::SITES)
-            .hosts
-            .iter()
-            .all(|host| names.values().any(|name| **name == host.name))
-    );
+    for host in lab::plan(lab::SITES).hosts.iter() {
+        assert!(names.values().any(|name| **name == host.name));
+    }
     let alone =
         of("X").filter(|slice| slice["cat"] == "transaction" && tracks[&track(slice)].len() == 1);
     assert!(alone.count() >= transactions && transactions > 50);
@@ -141,8 +130,8 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
         };
         let watched =
             RunOptions { until, lanes: true, tracers: vec![&mut keep], ..RunOptions::default() };
-        let [a, b] = [watched, RunOptions { until, ..RunOptions::default() }]
-            .map(|it| winstorm_explore::run(name, &plan, it).expect("a world"));
+        let [a, b] =
+            [watched, RunOptions { until, ..RunOptions::default() }].map(|it| run_plan(&plan, it));
         assert!(a.digest == b.digest && a.notable == b.notable, "{name}");
     }
     let wanted = [
@@ -165,7 +154,7 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
 fn lanes_show_host_state_failover_and_owners_by_name() {
     let lane = |plan: &Arc<Plan>, name: &str| {
         let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
-        let lanes = winstorm_explore::run("lanes", plan, options).expect("a world").lanes;
+        let lanes = run_plan(plan, options).lanes;
         let spans = lanes.into_iter().find(|lane| lane.name == name).expect(name).spans;
         spans.into_iter().map(|span| span.2).collect::<Vec<_>>().join("; ")
     };
@@ -183,19 +172,15 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(debug_assertions, ignore = "needs tens of thousands of trace rows; use --release")]
 fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
     let plan = lab::plan(&(lab::SITES.replace("every = \"1min\"", "every = \"250ms\"") + OUTAGE));
     let rows = |asked| {
-        let mut taker = ExcerptRecorder::new(&plan, asked);
-        let options = RunOptions {
-            until: Some(minutes(24)),
-            tracers: vec![&mut taker],
-            ..RunOptions::default()
-        };
-        winstorm_explore::run("busy", &plan, options).expect("a world");
+        let mut recorder = ExcerptRecorder::new(&plan, asked);
+        let options = RunOptions { tracers: vec![&mut recorder], ..stop_at(minutes(24)) };
+        run_plan(&plan, options);
         Vec::from_iter(
-            taker.finish().into_iter().flat_map(|excerpt| excerpt.rows).map(|row| row.0.at),
+            recorder.finish().into_iter().flat_map(|excerpt| excerpt.rows).map(|row| row.0.at),
         )
     };
     let (usual, whole) = (rows(None), rows(Some((SimTime::ZERO, minutes(24)))));

@@ -3,6 +3,7 @@
 //! whatever other faults occur.
 
 use crate::lab::{count, figure, run, verdict};
+use crate::support::assert_contains;
 use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
@@ -14,9 +15,9 @@ fn fault(label: &str, at: &str, what: &str) -> String {
     format!("[[fault]]\nlabel = \"{label}\"\nat = \"{at}\"\n{what}\n")
 }
 
-fn at_most(measure: &str, limit: &str) -> String {
-    let measure = format!("{{ name = \"{measure}\", at_most = \"{limit}\" }}");
-    format!("[[expect]]\nalways = \"it\"\nmeasure = {measure}\n")
+fn at_most(metric: &str, limit: &str) -> String {
+    let metric = format!("{{ name = \"{metric}\", at_most = \"{limit}\" }}");
+    format!("[[expect]]\nalways = \"it\"\nmeasure = {metric}\n")
 }
 
 fn apart(more: &[String]) -> RunResult {
@@ -26,22 +27,22 @@ fn apart(more: &[String]) -> RunResult {
 #[test]
 fn a_host_that_never_resolves_again_counts_to_the_end() {
     let out = |at| fault("out", at, "power_cut = \"wins\"");
-    for measure in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recover_time"] {
-        let result = apart(&[out("1h"), at_most(measure, "50min")]);
-        assert_eq!(verdict(&result, "it"), Verdict::Fail, "{measure}");
-        assert!((3400.0..=3600.0).contains(&figure(&result, measure)), "{measure}");
+    for metric in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recover_time"] {
+        let result = apart(&[out("1h"), at_most(metric, "50min")]);
+        assert_eq!(verdict(&result, "it"), Verdict::Fail, "{metric}");
+        assert!((3400.0..=3600.0).contains(&figure(&result, metric)), "{metric}");
     }
     let result = apart(&[out("110min"), at_most("fault.out.recover_time", "50min")]);
     assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
-    let said = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
-    assert!(said.contains("not recovered 1 pair"), "{said}");
+    let output = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
+    assert_contains(&output, &["not recovered 1 pair"]);
     assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
     assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
-    let said = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
-    assert!(said.contains("recover time") && !said.contains("not recovered"), "{said}");
+    let output = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
+    assert!(output.contains("recover time") && !output.contains("not recovered"), "{output}");
 }
 
 #[test]

@@ -4,9 +4,9 @@
 
 use crate::lab;
 use crate::lab::{figure, run, verdict};
+use crate::support::assert_contains;
+use crate::support::runs::{errors_of, run_plan, stop_at, summary_of, time_at, warnings_of};
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_report::{Style, SummaryExtras};
-use winstorm_scenario::load;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with a WINS server, a file server, and a client that looks up the file server every
@@ -18,11 +18,11 @@ fn office(more: &str) -> RunResult {
 }
 
 fn terminal(result: &RunResult) -> String {
-    winstorm_report::text(result, &SummaryExtras::default(), Style { colour: false, width: 400 })
+    summary_of(result, 400)
 }
 
 fn expect(kind: &str, condition: &str) -> String {
-    format!("[[expect]]\n{kind} = \"it\"\nfrom = \"5min\"\n{condition}\n")
+    format!("[[expect]]\n{kind} = 'it'\nfrom = '5min'\n{condition}\n")
 }
 
 /// Returns the detail text of an `always` expectation on `condition`, which must fail.
@@ -32,20 +32,16 @@ fn detail(condition: &str) -> String {
     result.expectations[0].detail.clone()
 }
 
-fn notes(text: &str) -> String {
-    lab::plan(text).notes.iter().map(|note| note.rendered.clone()).collect()
-}
-
 #[test]
 fn a_never_condition_is_not_reported_as_if_it_held() {
-    let never = "[[expect]]\nnever = \"the desk loses its name\"\nfrom = \"5min\"\nserver_lacks = \
-                 { server = \"wins\", name = \"desk\" }\n";
+    let never = "[[expect]]\nnever = 'the desk loses its name'\nfrom = '5min'\n\
+                 server_lacks = { server = 'wins', name = 'desk' }\n";
     let result = office(never);
     assert_eq!(verdict(&result, "the desk loses its name"), Verdict::Pass);
     let text = terminal(&result);
-    assert!(text.contains("pass  never: the desk loses its name  "), "{text}");
+    assert_contains(&text, &["pass  never: the desk loses its name  "]);
     let page = winstorm_report::page(&result, None, &[]);
-    assert!(page.contains("<td>never: the desk loses its name</td>"), "{page}");
+    assert_contains(&page, &["<td>never: the desk loses its name</td>"]);
     let json = winstorm_report::json(&result, None);
     assert!(json.contains(r#"{"name":"the desk loses its name","kind":"never","#), "{json}");
 }
@@ -53,10 +49,9 @@ fn a_never_condition_is_not_reported_as_if_it_held() {
 #[test]
 fn periods_without_lookups_do_not_pass() {
     let window = |until: &str| {
-        let work =
-            OFFICE.replace("from = \"2min\"", &format!("from = \"2min\"\nuntil = \"{until}\""));
-        let expect = "lookup_success = { at_least = \"100%\", window = \"15min\" }";
-        let result = run(&format!("{work}[[expect]]\nalways = \"it\"\n{expect}\n"));
+        let work = OFFICE.replace("from = \"2min\"", &format!("from = '2min'\nuntil = '{until}'"));
+        let expect = "lookup_success = { at_least = '100%', window = '15min' }";
+        let result = run(&format!("{work}[[expect]]\nalways = 'it'\n{expect}\n"));
         (verdict(&result, "it"), result.expectations[0].detail.clone())
     };
     let (open, why) = window("20min");
@@ -71,13 +66,11 @@ fn periods_without_lookups_do_not_pass() {
 #[test]
 fn what_a_stopped_run_did_not_finish_is_inconclusive() {
     let text = format!(
-        "{OFFICE}[[expect]]\nalways = \"share\"\nlookup_success = {{ at_least = \"100%\" \
-         }}\n[[expect]]\nalways = \"few\"\nmeasure = {{ name = \"net.packets\", at_most = 9999 \
-         }}\n"
+        "{OFFICE}[[expect]]\nalways = 'share'\nlookup_success = {{ at_least = '100%' }}\n\
+         [[expect]]\nalways = 'few'\nmeasure = {{ name = 'net.packets', at_most = 9999 }}\n"
     );
-    let until = Some(winstorm_base::SimTime(3_600_000_000_000));
-    let stopped = RunOptions { until, ..RunOptions::default() };
-    let result = winstorm_explore::run("office", &lab::plan(&text), stopped).expect("a world");
+    let stopped = stop_at(time_at("1h"));
+    let result = run_plan(&lab::plan(&text), stopped);
     for name in ["share", "few"] {
         assert_eq!(verdict(&result, name), Verdict::Inconclusive, "{name}");
         assert_eq!(verdict(&run(&text), name), Verdict::Pass, "{name}");
@@ -114,9 +107,8 @@ measure = { name = "lookup.count", at_most = 50 }
         (22, [Inconclusive, Inconclusive, Fail, Inconclusive]),
         (60, [Pass, Pass, Fail, Pass]),
     ] {
-        let until = Some(winstorm_base::SimTime(minutes * 60_000_000_000));
-        let stopped = RunOptions { until, ..RunOptions::default() };
-        let result = winstorm_explore::run("office", &lab::plan(text), stopped).expect("a world");
+        let stopped = stop_at(time_at(&format!("{minutes}min")));
+        let result = run_plan(&lab::plan(text), stopped);
         let verdicts: Vec<Verdict> = result.expectations.iter().map(|e| e.verdict).collect();
         assert_eq!(verdicts, wanted, "after {minutes} min: {:#?}", result.expectations);
     }
@@ -144,47 +136,46 @@ lookup_success = {{ at_least = "100%" }}
         )
     };
     assert_eq!(verdict(&run(&text("10.1.0.100")), "it"), Verdict::Pass);
-    assert_eq!(notes(&text("10.1.0.100")), "");
+    assert_eq!(warnings_of(&text("10.1.0.100")), "");
     let nobody = run(&text("10.1.0.200"));
     assert_eq!(verdict(&nobody, "it"), Verdict::Fail);
     assert_eq!(figure(&nobody, "lookup.success"), 0.0);
-    let told = notes(&text("10.1.0.200"));
-    assert!(told.contains("no host of this scenario is a member of `CORP#1C`"), "{told}");
+    let reported = warnings_of(&text("10.1.0.200"));
+    assert_contains(&reported, &["no host of this scenario is a member of `CORP#1C`"]);
 }
 
 #[test]
 fn lookups_of_a_host_that_never_runs_fail_as_the_note_says() {
     let off =
-        OFFICE.replace("host.files = { on = \"a\",", "host.files = { on = \"a\", boot = \"off\",");
-    assert!(notes(&off).contains("every look-up of it fails"));
+        OFFICE.replace("host.files = { on = \"a\",", "host.files = { on = 'a', boot = 'off',");
+    assert!(warnings_of(&off).contains("every look-up of it fails"));
     let result = run(&off);
     assert_eq!(figure(&result, "lookup.failed"), figure(&result, "lookup.count"));
     assert!(figure(&result, "loss.unresolved_time") > 6000.0);
     // A host that boots later is down until then, so those lookups do not count as failures.
-    let later = run(&format!("{off}[[step]]\nat = \"1h\"\nboot = \"files\"\n"));
+    let later = run(&format!("{off}[[step]]\nat = '1h'\nboot = 'files'\n"));
     assert_eq!(figure(&later, "lookup.failed"), 0.0);
 }
 
 #[test]
 fn conditions_on_hosts_that_are_never_on_are_inconclusive() {
-    let off = "[host.spare]\non = \"a\"\nwins = true\nboot = \"off\"\n";
-    let lacks = "server_lacks = { server = \"spare\", name = \"files\" }";
-    let silent = "event_logged = { hosts = \"spare\", id = 4102 }";
+    let off = "[host.spare]\non = 'a'\nwins = true\nboot = 'off'\n";
+    let lacks = "server_lacks = { server = 'spare', name = 'files' }";
+    let silent = "event_logged = { hosts = 'spare', id = 4102 }";
     for (kind, condition) in [("always", lacks), ("never", silent)] {
         let text = format!("{off}{}", expect(kind, condition));
         let result = office(&text);
         assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "{condition}");
         assert_eq!(result.expectations[0].detail, "never on: spare", "{condition}");
-        let later = office(&format!("{text}[[step]]\nat = \"6min\"\nboot = \"spare\"\n"));
+        let later = office(&format!("{text}[[step]]\nat = '6min'\nboot = 'spare'\n"));
         assert_eq!(verdict(&later, "it"), Verdict::Pass, "{condition}");
     }
 }
 
 #[test]
 fn a_stale_answer_counts_as_stale_in_every_metric() {
-    let fault = "[[fault]]\nlabel = \"outage\"\nat = \"1h\"\npower_cut = \
-                 \"files\"\n[[expect]]\nalways = \"it\"\nlookup_success = { at_least = \"100%\" \
-                 }\n";
+    let fault = "[[fault]]\nlabel = 'outage'\nat = '1h'\npower_cut = 'files'\n[[expect]]\n\
+                 always = 'it'\nlookup_success = { at_least = '100%' }\n";
     let result = office(fault);
     let stale = figure(&result, "lookup.stale");
     assert!(stale > 50.0, "{stale}");
@@ -199,73 +190,69 @@ fn a_stale_answer_counts_as_stale_in_every_metric() {
 
 #[test]
 fn an_event_that_no_host_logs_is_an_error() {
-    let refused = |condition: &str| {
-        let text = format!("{OFFICE}[[expect]]\nnever = \"it\"\n{condition}\n");
-        let plan = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()));
-        plan.expect_err(condition).to_string()
-    };
-    let told = refused("event_logged = { id = 9999 }");
-    assert!(told.contains("no machine here ever logs event 9999"), "{told}");
+    let refused =
+        |condition: &str| errors_of(&format!("{OFFICE}[[expect]]\nnever = 'it'\n{condition}\n"));
+    let reported = refused("event_logged = { id = 9999 }");
+    assert_contains(&reported, &["no machine here ever logs event 9999"]);
     assert!(refused("event_logged = { id = 4312 }").contains("ever logs event 4312"));
-    assert!(refused("measure = { name = \"events.9999\", at_most = 0 }").contains("events.9999"));
+    assert!(refused("measure = { name = 'events.9999', at_most = 0 }").contains("events.9999"));
     for id in [26, 1069, 4102, 4319, 4320, 7023] {
-        office(&format!("[[expect]]\nnever = \"it\"\nevent_logged = {{ id = {id} }}\n"));
+        office(&format!("[[expect]]\nnever = 'it'\nevent_logged = {{ id = {id} }}\n"));
     }
 }
 
 #[test]
 fn what_cannot_happen_is_not_reported_as_done() {
     let cases = [
-        ("lookup = { host = \"spare\", name = \"files\" }", "spare is off"),
-        ("register = { host = \"spare\", name = \"EXTRA#20\" }", "spare is off"),
-        ("start_wins = \"wins\"", "wins runs WINS already"),
-        ("boot = \"files\"", "files is on already"),
-        ("shut_down = \"spare\"", "spare is off"),
-        ("release = { host = \"late\", name = \"late\" }", "late is off"),
-        ("release_refresh = [\"desk\", \"spare\"]", "spare is off"),
+        ("lookup = { host = 'spare', name = 'files' }", "spare is off"),
+        ("register = { host = 'spare', name = 'EXTRA#20' }", "spare is off"),
+        ("start_wins = 'wins'", "wins runs WINS already"),
+        ("boot = 'files'", "files is on already"),
+        ("shut_down = 'spare'", "spare is off"),
+        ("release = { host = 'late', name = 'late' }", "late is off"),
+        ("release_refresh = ['desk', 'spare']", "spare is off"),
     ];
-    let spare = "[host.spare]\non = \"a\"\nboot = \"off\"\nnbt.servers = \
-                 [\"wins\"]\n[host.late]\non = \"a\"\nboot = \"90min\"\nnbt.servers = [\"wins\"]\n";
-    let steps = cases.map(|(step, _)| format!("[[step]]\nat = \"30min\"\n{step}\n")).concat();
-    let fault = "[[fault]]\nat = \"10min\"\nlasts = \"5min\"\npower_cut = \"spare\"\n";
+    let spare = "[host.spare]\non = 'a'\nboot = 'off'\nnbt.servers = ['wins']\n[host.late]\n\
+                 on = 'a'\nboot = '90min'\nnbt.servers = ['wins']\n";
+    let steps = cases.map(|(step, _)| format!("[[step]]\nat = '30min'\n{step}\n")).concat();
+    let fault = "[[fault]]\nat = '10min'\nlasts = '5min'\npower_cut = 'spare'\n";
     let result = office(&format!("{spare}{steps}{fault}"));
-    let told: Vec<&str> = result.notable.iter().map(|moment| moment.what.as_str()).collect();
+    let reported: Vec<&str> = result.notable.iter().map(|moment| moment.what.as_str()).collect();
     for (step, why) in cases {
         let end = format!(": {why}");
         let idle = |what: &&&str| what.contains("nothing comes of it") && what.ends_with(&end);
-        assert!(told.iter().any(|what| idle(&what)), "{step}: {told:#?}");
+        assert!(reported.iter().any(|what| idle(&what)), "{step}: {reported:#?}");
     }
-    assert!(told.iter().any(|what| what.contains("at 1 of 2: spare is off")), "{told:#?}");
+    assert!(reported.iter().any(|what| what.contains("at 1 of 2: spare is off")), "{reported:#?}");
     assert!(terminal(&result).contains("(spare, off already)"), "{}", terminal(&result));
     // A step that does happen gets no such warning.
-    let done = office("[[step]]\nat = \"30min\"\nlookup = { host = \"desk\", name = \"files\" }\n");
+    let done = office("[[step]]\nat = '30min'\nlookup = { host = 'desk', name = 'files' }\n");
     assert!(!terminal(&done).contains("nothing comes of it"));
 }
 
 #[test]
 fn impossible_names_and_lookups_are_reported() {
-    let mute = "[host.mute]\non = \"a\"\nnbt = false\nnames = [\"FOO#20\"]\n";
-    let told = notes(&format!("{OFFICE}{mute}"));
-    assert!(told.contains("`names` has no effect: `mute` has no NetBIOS"), "{told}");
-    let off =
-        OFFICE.replace("host.desk = { on = \"a\",", "host.desk = { on = \"a\", boot = \"off\",");
-    let step = "[[step]]\nat = \"1h\"\nlookup = { host = \"desk\", name = \"files\" }\n";
-    let told = notes(&format!("{off}{step}"));
-    assert!(told.contains("nobody makes these look-ups"), "{told}");
-    assert!(told.contains("this step does nothing: `desk` is never on"), "{told}");
-    assert_eq!(notes(OFFICE), "");
+    let mute = "[host.mute]\non = 'a'\nnbt = false\nnames = ['FOO#20']\n";
+    let reported = warnings_of(&format!("{OFFICE}{mute}"));
+    assert_contains(&reported, &["`names` has no effect: `mute` has no NetBIOS"]);
+    let off = OFFICE.replace("host.desk = { on = \"a\",", "host.desk = { on = 'a', boot = 'off',");
+    let step = "[[step]]\nat = '1h'\nlookup = { host = 'desk', name = 'files' }\n";
+    let reported = warnings_of(&format!("{off}{step}"));
+    assert_contains(&reported, &["nobody makes these look-ups"]);
+    assert_contains(&reported, &["this step does nothing: `desk` is never on"]);
+    assert_eq!(warnings_of(OFFICE), "");
 }
 
 #[test]
 fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
-    let again = "[[fault]]\nlabel = \"again\"\nat = \"30min\"\nevery = \"20min\"\nuntil = \
-                 \"80min\"\nlasts = \"5min\"\npower_cut = \"one of files\"\n";
+    let again = "[[fault]]\nlabel = 'again'\nat = '30min'\nevery = '20min'\nuntil = '80min'\n\
+                 lasts = '5min'\npower_cut = 'one of files'\n";
     let text = format!("{OFFICE}{again}");
     let mut said = Vec::new();
     let mut keep =
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
-    let result = winstorm_explore::run("office", &lab::plan(&text), options).expect("a world");
+    let result = run_plan(&lab::plan(&text), options);
     for moment in ["again (files): begins", "again (files): over"] {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
@@ -274,32 +261,30 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
     assert!(lines.len() >= 3, "{shown}");
     for (nth, line) in (1..=3).zip(&lines) {
         let stale = figure(&result, &format!("fault.again.{nth}.stale_answers"));
-        assert!(line.contains(&format!("stale answers {stale} answers")), "{line}");
+        assert_contains(&line, &[&format!("stale answers {stale} answers")]);
         assert!(!line.contains(&format!("{nth} stale answers")), "{line}");
     }
 }
 
 #[test]
 fn a_broken_condition_says_what_was_found() {
-    let knows =
-        detail("server_knows = { server = \"wins\", name = \"files\", addresses = [\"desk\"] }");
-    assert!(knows.contains(": wins has 10.1.0.") && knows.contains("(active, version"), "{knows}");
-    let count = detail("record_count = { server = \"wins\", at_most = 3 }");
-    assert!(count.contains(": wins has 11 records"), "{count}");
-    let lacks = detail("server_lacks = { server = \"wins\", name = \"files\" }");
-    assert!(lacks.contains(": wins has 10.1.0."), "{lacks}");
-    let other = "[host.other]\non = \"a\"\nwins = true\n";
-    let uses =
-        detail(&format!("current_server = {{ hosts = \"desk\", server = \"other\" }}\n{other}"));
-    assert!(uses.contains(": desk uses wins"), "{uses}");
-    let measure =
-        "[[expect]]\nalways = \"it\"\nmeasure = { name = \"wins.answered_yes\", at_most = 3 }\n";
-    let measure = office(measure).expectations[0].detail.clone();
-    assert!(measure.starts_with("wins.answered_yes: ") && measure.ends_with(", wanted at most 3"));
-    let measure =
-        "[[expect]]\nnever = \"it\"\nmeasure = { name = \"wins.answered_yes\", at_least = 3 }\n";
-    let measure = office(measure).expectations[0].detail.clone();
-    assert!(measure.ends_with(", must never be at least 3"), "{measure}");
+    let knows = detail("server_knows = { server = 'wins', name = 'files', addresses = ['desk'] }");
+    assert_contains(&knows, &[": wins has 10.1.0.", "(active, version"]);
+    let count = detail("record_count = { server = 'wins', at_most = 3 }");
+    assert_contains(&count, &[": wins has 11 records"]);
+    let lacks = detail("server_lacks = { server = 'wins', name = 'files' }");
+    assert_contains(&lacks, &[": wins has 10.1.0."]);
+    let other = "[host.other]\non = 'a'\nwins = true\n";
+    let uses = detail(&format!("current_server = {{ hosts = 'desk', server = 'other' }}\n{other}"));
+    assert_contains(&uses, &[": desk uses wins"]);
+    let metric =
+        "[[expect]]\nalways = 'it'\nmeasure = { name = 'wins.answered_yes', at_most = 3 }\n";
+    let metric = office(metric).expectations[0].detail.clone();
+    assert!(metric.starts_with("wins.answered_yes: ") && metric.ends_with(", wanted at most 3"));
+    let metric =
+        "[[expect]]\nnever = 'it'\nmeasure = { name = 'wins.answered_yes', at_least = 3 }\n";
+    let metric = office(metric).expectations[0].detail.clone();
+    assert!(metric.ends_with(", must never be at least 3"), "{metric}");
 }
 
 /// A registry condition on a host without a registry is rejected, instead of being evaluated as if
@@ -308,9 +293,7 @@ fn a_broken_condition_says_what_was_found() {
 fn values_of_a_host_without_a_registry_are_an_error() {
     let value = "registry_value = { on = \"desk\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
-    let told = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()))
-        .expect_err("it is refused");
-    assert!(told.to_string().contains("`desk` has no registry"), "{told}");
+    assert_contains(&errors_of(&text), &["`desk` has no registry"]);
 }
 
 #[test]
@@ -335,13 +318,13 @@ from = "5min"
 #[test]
 fn more_members_than_a_list_holds_are_always_reported() {
     let printers = |count: u32| {
-        notes(&format!(
-            "title = \"printers\"\nduration = \"1h\"\nsubnet.a = \"10.1.0.0/24\"\nhost.wins = {{ \
-             on = \"a\", wins = true }}\n[host.\"printer-{{1..{count}}}\"]\non = \
-             \"a\"\nnbt.servers = [\"wins\"]\ngroup_names = [\"PRINT#1C\"]\n"
+        warnings_of(&format!(
+            "title = 'printers'\nduration = '1h'\nsubnet.a = '10.1.0.0/24'\n\
+             host.wins = {{ on = 'a', wins = true }}\n[host.'printer-{{1..{count}}}']\non = 'a'\n\
+             nbt.servers = ['wins']\ngroup_names = ['PRINT#1C']\n"
         ))
     };
     assert_eq!(printers(25), "");
-    let told = printers(26);
-    assert!(told.contains("PRINT has 26 members, and its list in WINS holds 25"), "{told}");
+    let reported = printers(26);
+    assert_contains(&reported, &["PRINT has 26 members, and its list in WINS holds 25"]);
 }

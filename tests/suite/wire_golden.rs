@@ -6,6 +6,8 @@ pub(crate) mod cluster;
 pub(crate) mod samples;
 mod sessions;
 
+use crate::support::bytes_from;
+use crate::support::files::contents;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_netbios::wire::replication::{
@@ -18,16 +20,12 @@ use winstorm_wire::{NetbiosName, ScopeId, name_service};
 /// Total length of the Ethernet, IPv4 and UDP headers.
 const FRAME_HEADERS: usize = 14 + 20 + 8;
 
-fn encoded(packet: &NamePacket<'_>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    packet.encode(&mut bytes);
-    bytes
+pub(crate) fn encoded(packet: &NamePacket<'_>) -> Vec<u8> {
+    bytes_from(|out| packet.encode(out))
 }
 
-fn encoded_message(message: &Message) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    message.encode(&mut bytes);
-    bytes
+pub(crate) fn encoded_message(message: &Message) -> Vec<u8> {
+    bytes_from(|out| message.encode(out))
 }
 
 fn name_service_bytes(file: &str) -> Vec<u8> {
@@ -70,12 +68,9 @@ fn every_golden_file_is_used() {
         .chain(samples::replication().into_iter().map(|(file, _)| file))
         .map(|file| format!("{file}.hex"))
         .collect();
-    let there: BTreeSet<String> = std::fs::read_dir(samples::folder())
-        .expect("the folder of golden bytes")
-        .map(|entry| entry.expect("an entry").file_name().into_string().expect("plain names"))
-        .filter(|file| file.ends_with(".hex"))
-        .collect();
-    assert_eq!(known, there);
+    let mut there = contents(&samples::folder());
+    there.retain(|file, _| file.ends_with(".hex") && !file.contains('/'));
+    assert_eq!(known, there.into_keys().collect());
 }
 
 // rule: wire/message/*

@@ -4,7 +4,7 @@
 mod browser;
 mod cluster;
 
-use crate::wire_golden::samples;
+use crate::wire_golden::{encoded, encoded_message, samples};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -96,18 +96,6 @@ fn packet<'a>(id: u16, flags: u16, parts: &'a Parts) -> NamePacket<'a> {
         additional,
         trailing: &parts.2,
     }
-}
-
-fn encoded(packet: &NamePacket<'_>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    packet.encode(&mut bytes);
-    bytes
-}
-
-fn encoded_message(message: &Message) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    message.encode(&mut bytes);
-    bytes
 }
 
 /// Asserts that `bytes` round-trip if they decode as a name service packet. Returns `true` if they

@@ -4,15 +4,16 @@
 use crate::lab::{ONE_SERVER, ObservedEvent, SITES, count, events, figure, holds, run, run_seed};
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::RunResult;
+use winstorm_test_support::sized;
 
 /// Runs a scenario without and with `step`, under the same expectations.
 fn without_and_with(base: &str, step: &str) -> (RunResult, RunResult) {
-    (run(base), run(&format!("{base}\n[[step]]\nlabel = \"s\"\n{step}\n")))
+    (run(base), run(&format!("{base}\n[[step]]\nlabel = 's'\n{step}\n")))
 }
 
 /// Asserts that `expect` holds with `step` and does not hold without it.
 fn step_decides(base: &str, step: &str, expect: &str) {
-    let text = format!("{base}\n[[expect]]\nreach = \"it\"\n{expect}\n");
+    let text = format!("{base}\n[[expect]]\nreach = 'it'\n{expect}\n");
     let (without, with) = without_and_with(&text, step);
     assert!(!holds(&without, "it"), "without the step: {expect}");
     assert!(holds(&with, "it"), "with the step: {expect}");
@@ -37,12 +38,12 @@ fn a_probe_counts_what_a_server_knows() {
     let result = run(&format!(
         "{ONE_SERVER}
 [[probe]]
-name = \"known\"
-every = \"30min\"
-records = \"wins\"
+name = 'known'
+every = '30min'
+records = 'wins'
 [[step]]
-at = \"1h 15min\"
-shut_down = \"ghost\"
+at = '1h 15min'
+shut_down = 'ghost'
 "
     ));
     let line = result.series.iter().find(|series| series.chart == "probe-known").expect("a chart");
@@ -96,7 +97,10 @@ law = "{law}"
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
+#[cfg_attr(
+    debug_assertions,
+    ignore = "the statistical bounds need a thousand hosts; use --release"
+)]
 fn boot_storms_follow_their_law() {
     let early = |law: &str, until: f64| {
         let boots = storm(law);
@@ -119,8 +123,8 @@ fn boot_storms_follow_their_law() {
 /// Returns the gaps between the client's lookups, and the times of the first and last lookup.
 fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
     let text = format!(
-        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\nevery = \
-         \"10s\"\nfrom = \"1h\"\nuntil = \"2h\"\nlaw = \"{law}\"\n"
+        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'desk'\nnames = ['ghost']\n\
+         every = '10s'\nfrom = '1h'\nuntil = '2h'\nlaw = '{law}'\n"
     );
     let seen = events(&text, 1, &["workload"]);
     // Exclude the last event, which only finds that the workload has ended.
@@ -149,8 +153,8 @@ fn lookups_come_at_their_law_within_their_time() {
 fn lookups_ask_the_server_or_the_cache() {
     let text = |cache: &str| {
         format!(
-            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\nevery \
-             = \"10s\"\nlaw = \"fixed\"\nfrom = \"1h\"\nuntil = \"2h\"\ncache = {cache}\n"
+            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'desk'\nnames = ['ghost']\n\
+             every = '10s'\nlaw = 'fixed'\nfrom = '1h'\nuntil = '2h'\ncache = {cache}\n"
         )
     };
     let (cached, asked) = (run(&text("true")), run(&text("false")));
@@ -163,7 +167,6 @@ fn lookups_ask_the_server_or_the_cache() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization; run with --release")]
 fn churn_switches_hosts_off_and_on() {
     let churn = |clean: &str| {
         format!(
@@ -197,7 +200,7 @@ stays = "50min"
     let calm = count(&run(SITES), "client.register_time");
     for clean in ["true", "false"] {
         let mut outages = 0;
-        for seed in 2..7 {
+        for seed in 2..sized(7, 3) {
             let churned = run_seed(&churn(clean), seed);
             assert!(holds(&churned, "before, all are there"));
             assert!(!holds(&churned, "meanwhile, all are there"));
@@ -209,7 +212,8 @@ stays = "50min"
             outages += back;
         }
         // Five runs of six clients for an hour each, on for 20 minutes and off for 3.5 on average.
-        assert!((50..=100).contains(&outages), "{outages} outages");
+        // A debug build makes one run.
+        assert!((sized(50, 5)..=sized(100, 30)).contains(&outages), "{outages} outages");
     }
 }
 
@@ -217,10 +221,9 @@ stays = "50min"
 fn clean_churn_releases_names_and_dirty_churn_does_not() {
     let churn = |clean: &str| {
         let text = format!(
-            "{SITES}\n[workload.going.churn]\nhosts = \"desk-n1\"\nevery = \"20min\"\noff_for = \
-             \"10min\"\nclean = {clean}\n[[expect]]\nreach = \"a record is \
-             released\"\nserver_knows = {{ server = \"wins-a\", name = \"desk-n1\", state = \
-             \"released\" }}\n"
+            "{SITES}\n[workload.going.churn]\nhosts = 'desk-n1'\nevery = '20min'\n\
+             off_for = '10min'\nclean = {clean}\n[[expect]]\nreach = 'a record is released'\n\
+             server_knows = {{ server = 'wins-a', name = 'desk-n1', state = 'released' }}\n"
         );
         holds(&run(&text), "a record is released")
     };
@@ -231,9 +234,10 @@ fn clean_churn_releases_names_and_dirty_churn_does_not() {
 #[test]
 fn roaming_moves_hosts_between_subnets() {
     let roaming = format!(
-        "{SITES}\n[workload.on-foot.roaming]\nhosts = \"files\"\nto = [\"north\", \
-         \"south\"]\nevery = \"20min\"\nfrom = \"1h\"\nuntil = \"2h\"\n[[expect]]\nreach = \"it \
-         is seen in the south\"\nanswer = {{ name = \"files\", contains = [\"10.2.0.6\"] }}\n"
+        "{SITES}\n[workload.on-foot.roaming]\nhosts = 'files'\nto = ['north', 'south']\n\
+         every = '20min'\nfrom = '1h'\nuntil = '2h'\n[[expect]]\n\
+         reach = 'it is seen in the south'\n\
+         answer = {{ name = 'files', contains = ['10.2.0.6'] }}\n"
     );
     let result = run(&roaming);
     let moves: Vec<&str> = result.notable.iter().map(|n| n.what.as_str()).collect();
@@ -254,9 +258,10 @@ fn roaming_moves_hosts_between_subnets() {
 fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
     let cabin = |roaming: &str| {
         format!(
-            "{ONE_SERVER}subnet.cabin = \"10.2.0.0/30\"\nrouter.gate = {{ on = [\"office\", \
-             \"cabin\"] }}\nworkload.walk.roaming = {{ hosts = {roaming}, to = [\"cabin\"], every \
-             = \"1min\", from = \"10min\" }}\n"
+            "{ONE_SERVER}subnet.cabin = '10.2.0.0/30'\n\
+             router.gate = {{ on = ['office', 'cabin'] }}\n\
+             workload.walk.roaming = {{ hosts = {roaming}, to = ['cabin'], every = '1min', \
+             from = '10min' }}\n"
         )
     };
     let moved = |result: &RunResult| -> Vec<String> {
@@ -286,8 +291,8 @@ lookup_success = { at_least = "100%" }
 fn each_host_draws_from_a_stream_of_its_own() {
     let text = |names: &str| {
         format!(
-            "{ONE_SERVER}\nhost.more = {{ on = \"office\", nbt = {{ servers = [\"wins\"] }} \
-             }}\n[workload.work.lookups]\nhosts = {names}\nnames = [\"ghost\"]\nevery = \"5min\"\n"
+            "{ONE_SERVER}\nhost.more = {{ on = 'office', nbt = {{ servers = ['wins'] }} }}\n\
+             [workload.work.lookups]\nhosts = {names}\nnames = ['ghost']\nevery = '5min'\n"
         )
     };
     let by_host = |names: &str| {
@@ -308,17 +313,16 @@ fn each_host_draws_from_a_stream_of_its_own() {
 fn add_static_makes_a_static_record() {
     step_decides(
         ONE_SERVER,
-        "at = \"1h\"\n[step.add_static]\nserver = \"wins\"\nname = \"ARCHIVE\"\naddresses = \
-         [\"10.1.0.240\"]",
-        "server_knows = { server = \"wins\", name = \"ARCHIVE#20\", static = true, kind = \
-         \"unique\", addresses = [\"10.1.0.240\"] }",
+        "at = '1h'\n[step.add_static]\nserver = 'wins'\nname = 'ARCHIVE'\n\
+         addresses = ['10.1.0.240']",
+        "server_knows = { server = 'wins', name = 'ARCHIVE#20', static = true, kind = 'unique', \
+         addresses = ['10.1.0.240'] }",
     );
-    let word = "add_static = { server = \"wins\", name = \"CLERKS\", kind = \"group\" }";
+    let word = "add_static = { server = 'wins', name = 'CLERKS', kind = 'group' }";
     step_decides(
         ONE_SERVER,
-        &format!("at = \"1h\"\n{word}"),
-        "server_knows = { server = \"wins\", name = \"CLERKS#1E\", static = true, kind = \
-         \"group\" }",
+        &format!("at = '1h'\n{word}"),
+        "server_knows = { server = 'wins', name = 'CLERKS#1E', static = true, kind = 'group' }",
     );
 }
 
@@ -326,30 +330,29 @@ fn add_static_makes_a_static_record() {
 fn import_lmhosts_makes_static_records() {
     step_decides(
         ONE_SERVER,
-        "at = \"1h\"\nimport_lmhosts = { server = \"wins\", file = \"lmhosts\" }",
-        "server_knows = { server = \"wins\", name = \"SCANNER#20\", static = true, addresses = \
-         [\"10.1.0.78\"] }",
+        "at = '1h'\nimport_lmhosts = { server = 'wins', file = 'lmhosts' }",
+        "server_knows = { server = 'wins', name = 'SCANNER#20', static = true, \
+         addresses = ['10.1.0.78'] }",
     );
 }
 
 /// Two servers that replicate every ten hours only, and a host that comes between two pulls.
 fn lazy_partners() -> String {
-    let sites = SITES.replace("pull_interval = \"10min\"", "pull_interval = \"10h\"");
+    let sites = SITES.replace("pull_interval = \"10min\"", "pull_interval = '10h'");
     format!(
-        "{sites}\n[host.late]\non = \"north\"\nboot = \"30min\"\nnbt = {{ servers = [\"wins-a\"] \
-         }}\n"
+        "{sites}\n[host.late]\non = 'north'\nboot = '30min'\nnbt = {{ servers = ['wins-a'] }}\n"
     )
 }
 
 #[test]
 fn replicate_pulls_and_pushes() {
-    let known = "server_knows = { server = \"wins-b\", name = \"late\" }";
-    let pull = "at = \"1h\"\nreplicate = { server = \"wins-b\" }";
-    let push = "at = \"1h\"\nreplicate = { server = \"wins-a\", direction = \"push\" }";
+    let known = "server_knows = { server = 'wins-b', name = 'late' }";
+    let pull = "at = '1h'\nreplicate = { server = 'wins-b' }";
+    let push = "at = '1h'\nreplicate = { server = 'wins-a', direction = 'push' }";
     step_decides(&lazy_partners(), pull, known);
     step_decides(&lazy_partners(), push, known);
     // Replicating in the wrong direction transfers nothing.
-    let text = format!("{}\n[[expect]]\nreach = \"it\"\n{known}\n", lazy_partners());
+    let text = format!("{}\n[[expect]]\nreach = 'it'\n{known}\n", lazy_partners());
     let (_, wrong) = without_and_with(&text, &pull.replace("wins-b", "wins-a"));
     assert!(!holds(&wrong, "it"));
 }
@@ -360,28 +363,27 @@ fn set_partners_makes_servers_replicate() {
         .replace("wins = { partners = [\"wins-b\"], pull_interval = \"10min\" }", "wins = true")
         .replace(
             "wins = { partners = [\"wins-a\"], pull_interval = \"10min\" }",
-            "wins = { push_to = [\"wins-a\"] }",
+            "wins = { push_to = ['wins-a'] }",
         );
     assert!(!strangers.contains("partners"));
     let strangers = strangers
-        + "\n[[step]]\nat = \"1h\"\nset_partners = { server = \"wins-a\", push_to = [\"wins-b\"] \
-           }\n";
+        + "\n[[step]]\nat = '1h'\nset_partners = { server = 'wins-a', push_to = ['wins-b'] }\n";
     step_decides(
         &strangers,
-        "at = \"61min\"\nset_partners = { server = \"wins-b\", pull_from = [\"wins-a\"], \
-         pull_interval = \"10min\" }",
-        "server_knows = { server = \"wins-b\", name = \"files\" }",
+        "at = '61min'\n\
+         set_partners = { server = 'wins-b', pull_from = ['wins-a'], pull_interval = '10min' }",
+        "server_knows = { server = 'wins-b', name = 'files' }",
     );
 }
 
 #[test]
 fn scavenge_releases_what_is_too_old() {
-    let gone = format!("{ONE_SERVER}\n[[fault]]\nat = \"10min\"\ncrash = \"ghost\"\n");
-    let gone = gone.replace("renewal_interval", "scavenge_every = \"10h\", renewal_interval");
+    let gone = format!("{ONE_SERVER}\n[[fault]]\nat = '10min'\ncrash = 'ghost'\n");
+    let gone = gone.replace("renewal_interval", "scavenge_every = '10h', renewal_interval");
     step_decides(
         &gone,
-        "at = \"2h 30min\"\nscavenge = { server = \"wins\" }",
-        "server_knows = { server = \"wins\", name = \"ghost\", state = \"released\" }",
+        "at = '2h 30min'\nscavenge = { server = 'wins' }",
+        "server_knows = { server = 'wins', name = 'ghost', state = 'released' }",
     );
 }
 
@@ -389,31 +391,31 @@ fn scavenge_releases_what_is_too_old() {
 fn roam_gives_a_host_another_address() {
     step_decides(
         SITES,
-        "at = \"1h\"\nroam = { host = \"files\", to = \"south\", address = \"10.2.0.99\" }",
-        "answer = { name = \"files\", starts_with = [\"10.2.0.99\"], count = 1 }",
+        "at = '1h'\nroam = { host = 'files', to = 'south', address = '10.2.0.99' }",
+        "answer = { name = 'files', starts_with = ['10.2.0.99'], count = 1 }",
     );
 }
 
 #[test]
 fn shut_down_releases_and_boot_claims_again() {
-    let released = "server_knows = { server = \"wins\", name = \"desk\", state = \"released\" }";
-    step_decides(ONE_SERVER, "at = \"1h\"\nshut_down = \"desk\"", released);
-    let off = ONE_SERVER.replace("boot = \"1min\"", "boot = \"off\"");
-    let known = "server_knows = { server = \"wins\", name = \"desk\" }";
-    step_decides(&off, "at = \"1h\"\nboot = \"desk\"", known);
+    let released = "server_knows = { server = 'wins', name = 'desk', state = 'released' }";
+    step_decides(ONE_SERVER, "at = '1h'\nshut_down = 'desk'", released);
+    let off = ONE_SERVER.replace("boot = \"1min\"", "boot = 'off'");
+    let known = "server_knows = { server = 'wins', name = 'desk' }";
+    step_decides(&off, "at = '1h'\nboot = 'desk'", known);
 }
 
 #[test]
 fn register_and_release_are_about_one_name() {
-    let known = "server_knows = { server = \"wins\", name = \"SQL#20\", kind = \"unique\" }";
-    let claim = "at = \"1h\"\nregister = { host = \"desk\", name = \"SQL#20\" }";
+    let known = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'unique' }";
+    let claim = "at = '1h'\nregister = { host = 'desk', name = 'SQL#20' }";
     step_decides(ONE_SERVER, claim, known);
-    let group = "server_knows = { server = \"wins\", name = \"SQL#20\", kind = \"group\" }";
-    let join = claim.replace("\" }", "\", group = true }");
+    let group = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'group' }";
+    let join = claim.replace(" }", ", group = true }");
     step_decides(ONE_SERVER, &join, group);
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{claim}\n");
-    let released = "server_knows = { server = \"wins\", name = \"SQL#20\", state = \"released\" }";
-    let release = "at = \"2h\"\nrelease = { host = \"desk\", name = \"SQL#20\" }";
+    let released = "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }";
+    let release = "at = '2h'\nrelease = { host = 'desk', name = 'SQL#20' }";
     step_decides(&claimed, release, released);
 }
 
@@ -421,8 +423,8 @@ fn register_and_release_are_about_one_name() {
 fn log_on_claims_the_name_of_the_user() {
     step_decides(
         ONE_SERVER,
-        "at = \"1h\"\nlog_on = { host = \"desk\", user = \"ALICE\" }",
-        "server_knows = { server = \"wins\", name = \"ALICE#03\", addresses = [\"desk\"] }",
+        "at = '1h'\nlog_on = { host = 'desk', user = 'ALICE' }",
+        "server_knows = { server = 'wins', name = 'ALICE#03', addresses = ['desk'] }",
     );
 }
 
@@ -462,7 +464,7 @@ fn reload_cache_makes_a_host_ask_again() {
 
 #[test]
 fn lookup_makes_one_lookup_per_host() {
-    let step = "at = \"1h\"\nlookup = { host = [\"desk\", \"ghost\"], name = \"desk\" }";
+    let step = "at = '1h'\nlookup = { host = ['desk', 'ghost'], name = 'desk' }";
     let (without, with) = without_and_with(ONE_SERVER, step);
     assert_eq!(count(&without, "lookup.count"), 0);
     assert_eq!(figure(&with, "lookup.count"), 2.0);
@@ -471,11 +473,11 @@ fn lookup_makes_one_lookup_per_host() {
 
 #[test]
 fn delete_record_and_tombstone_record_end_a_record() {
-    let gone = "from = \"10min\"\nserver_lacks = { server = \"wins\", name = \"desk\" }";
-    let delete = "at = \"1h\"\ndelete_record = { server = \"wins\", name = \"DESK#20\" }";
+    let gone = "from = '10min'\nserver_lacks = { server = 'wins', name = 'desk' }";
+    let delete = "at = '1h'\ndelete_record = { server = 'wins', name = 'DESK#20' }";
     step_decides(ONE_SERVER, delete, gone);
-    let dead = "server_knows = { server = \"wins\", name = \"desk\", state = \"tombstone\" }";
-    let tombstone = "at = \"1h\"\ntombstone_record = { server = \"wins\", name = \"DESK#20\" }";
+    let dead = "server_knows = { server = 'wins', name = 'desk', state = 'tombstone' }";
+    let tombstone = "at = '1h'\ntombstone_record = { server = 'wins', name = 'DESK#20' }";
     step_decides(ONE_SERVER, tombstone, dead);
 }
 
@@ -483,15 +485,15 @@ fn delete_record_and_tombstone_record_end_a_record() {
 fn delete_owner_forgets_an_owner_with_its_records() {
     step_decides(
         SITES,
-        "at = \"1h\"\ndelete_owner = { server = \"wins-b\", owner = \"wins-a\" }",
-        "from = \"30min\"\nowner_known = { server = \"wins-b\", owner = \"wins-a\", at_most = 0 }",
+        "at = '1h'\ndelete_owner = { server = 'wins-b', owner = 'wins-a' }",
+        "from = '30min'\nowner_known = { server = 'wins-b', owner = 'wins-a', at_most = 0 }",
     );
 }
 
 /// A step that inserts a replica that its owner never had.
-const INVENTED: &str = "at = \"1h\"\n[step.put_record]\nserver = \"wins-b\"\nname = \
-                        \"FAKE#20\"\nkind = \"multihomed\"\nowner = \"wins-a\"\nversion = \
-                        3\naddresses = [\"10.1.0.77\", \"10.1.0.78\"]\n";
+const INVENTED: &str = "at = '1h'\n[step.put_record]\nserver = 'wins-b'\nname = 'FAKE#20'\n\
+                        kind = 'multihomed'\nowner = 'wins-a'\nversion = 3\n\
+                        addresses = ['10.1.0.77', '10.1.0.78']\n";
 
 #[test]
 fn put_record_invents_and_check_consistency_finds_out() {
@@ -499,42 +501,42 @@ fn put_record_invents_and_check_consistency_finds_out() {
     step_decides(
         SITES,
         INVENTED,
-        "server_knows = { server = \"wins-b\", name = \"FAKE#20\", kind = \"multihomed\", owner = \
-         \"wins-a\", version_min = 3, version_max = 3 }",
+        "server_knows = { server = 'wins-b', name = 'FAKE#20', kind = 'multihomed', \
+         owner = 'wins-a', version_min = 3, version_max = 3 }",
     );
     step_decides(
         &format!("{SITES}\n[[step]]\n{INVENTED}"),
-        "at = \"2h\"\ncheck_consistency = { server = \"wins-b\" }",
-        "from = \"1h 10min\"\nserver_lacks = { server = \"wins-b\", name = \"FAKE#20\" }",
+        "at = '2h'\ncheck_consistency = { server = 'wins-b' }",
+        "from = '1h 10min'\nserver_lacks = { server = 'wins-b', name = 'FAKE#20' }",
     );
 }
 
 #[test]
 fn stop_wins_and_start_wins_leave_the_host_alone() {
-    let stop = "at = \"1h\"\nstop_wins = \"wins\"";
-    let silent = "from = \"30min\"\nserver_lacks = { server = \"wins\", name = \"wins\" }";
+    let stop = "at = '1h'\nstop_wins = 'wins'";
+    let silent = "from = '30min'\nserver_lacks = { server = 'wins', name = 'wins' }";
     step_decides(ONE_SERVER, stop, silent);
-    let back = "from = \"1h 10min\"\nrecord_count = { server = \"wins\", at_least = 5 }";
+    let back = "from = '1h 10min'\nrecord_count = { server = 'wins', at_least = 5 }";
     let stopped = format!("{ONE_SERVER}\n[[step]]\n{stop}\n");
-    step_decides(&stopped, "at = \"2h\"\nstart_wins = \"wins\"", back);
+    step_decides(&stopped, "at = '2h'\nstart_wins = 'wins'", back);
 }
 
 #[test]
 fn a_claim_is_a_packet_and_nothing_else() {
-    let claim = "at = \"1h\"\nclaim = { host = \"desk\", server = \"wins\", name = \"SQL#20\", \
-                 kind = \"multihomed\", address = \"10.1.0.99\" }";
+    let claim = "at = '1h'\n\
+                 claim = { host = 'desk', server = 'wins', name = 'SQL#20', kind = 'multihomed', \
+                 address = '10.1.0.99' }";
     step_decides(
         ONE_SERVER,
         claim,
-        "server_knows = { server = \"wins\", name = \"SQL#20\", kind = \"multihomed\", addresses \
-         = [\"10.1.0.99\"] }",
+        "server_knows = { server = 'wins', name = 'SQL#20', kind = 'multihomed', \
+         addresses = ['10.1.0.99'] }",
     );
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{}\n", claim.replace("10.1.0.99", "desk"));
     step_decides(
         &claimed,
-        "at = \"2h\"\nclaim = { host = \"desk\", server = \"wins\", name = \"SQL#20\", release = \
-         true }",
-        "server_knows = { server = \"wins\", name = \"SQL#20\", state = \"released\" }",
+        "at = '2h'\nclaim = { host = 'desk', server = 'wins', name = 'SQL#20', release = true }",
+        "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }",
     );
 }
 
@@ -543,20 +545,20 @@ fn release_refresh_gives_every_name_a_new_version() {
     // Eleven names are registered at first: three hosts, three names each, and two groups.
     step_decides(
         ONE_SERVER,
-        "at = \"1h\"\nrelease_refresh = \"desk\"",
-        "server_knows = { server = \"wins\", name = \"desk\", version_min = 12 }",
+        "at = '1h'\nrelease_refresh = 'desk'",
+        "server_knows = { server = 'wins', name = 'desk', version_min = 12 }",
     );
 }
 
 #[test]
 fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
-    let step = "at = \"1h\"\nmalformed_packet = { host = \"desk\", to = \"wins\" }";
-    let logged = "event_logged = { hosts = \"wins\", id = 4119 }";
+    let step = "at = '1h'\nmalformed_packet = { host = 'desk', to = 'wins' }";
+    let logged = "event_logged = { hosts = 'wins', id = 4119 }";
     step_decides(ONE_SERVER, step, logged);
-    let sp3 = ONE_SERVER.replace("host.wins = {", "host.wins = { profile = \"nt40-sp3\",");
+    let sp3 = ONE_SERVER.replace("host.wins = {", "host.wins = { profile = 'nt40-sp3',");
     step_decides(&sp3, step, logged);
-    let known = "[[expect]]\nalways = \"it\"\nserver_knows = { server = \"wins\", name = \"wins\" \
-                 }\nfrom = \"5min\"\n";
+    let known = "[[expect]]\nalways = 'it'\nserver_knows = { server = 'wins', name = 'wins' }\n\
+                 from = '5min'\n";
     for (text, survives) in [(ONE_SERVER, true), (sp3.as_str(), false)] {
         let (without, with) = without_and_with(&format!("{text}\n{known}"), step);
         assert!(holds(&without, "it"));
@@ -567,14 +569,14 @@ fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
 #[test]
 fn a_service_can_start_later_than_its_host() {
     let text = |after: &str| {
-        let wins = format!("wins = {{ starts_after = \"{after}\", renewal_interval");
-        let expect = "[[expect]]\ngoal = \"it\"\nserver_knows = { server = \"wins\", name = \
-                      \"wins\" }\nwithin = \"2min\"\n";
+        let wins = format!("wins = {{ starts_after = '{after}', renewal_interval");
+        let expect = "[[expect]]\ngoal = 'it'\n\
+                      server_knows = { server = 'wins', name = 'wins' }\nwithin = '2min'\n";
         ONE_SERVER.replace("wins = { renewal_interval", &wins) + expect
     };
     assert!(holds(&run(&text("0s")), "it"));
     assert!(!holds(&run(&text("5min")), "it"));
-    let off = "[[step]]\nat = \"2min\"\nshut_down = \"wins\"\n";
+    let off = "[[step]]\nat = '2min'\nshut_down = 'wins'\n";
     assert!(!holds(&run(&(text("5min") + off)), "it"), "off before it came to that");
 }
 

@@ -10,8 +10,9 @@ use std::path::Path;
 use std::sync::{Mutex, OnceLock};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../digests.txt");
-const HEADER: &str = "# scenario, until when, seed, events, digest. Checked by the tests \
-                      `scenarios` and `determinism`,\n# refreshed by: cargo xtask regenerate\n";
+const HEADER: &str = "# scenario, until when, seed, events, digest. \
+                      Checked by the tests `scenarios` and `determinism`,\n\
+                      # refreshed by: cargo xtask regenerate\n";
 
 /// The key of a line in the file: scenario, end time and seed.
 pub type Run = (String, String, u64);

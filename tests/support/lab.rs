@@ -22,20 +22,9 @@ pub const MILLION: &str = "scenarios/storms/million.toml";
 /// Returns the shipped scenarios, sorted, except the regressions and `MILLION`. The current
 /// directory must be the workspace root, as it is for the tests of the root package.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
-    fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
-        for entry in std::fs::read_dir(folder).expect("scenarios/ is there") {
-            let path = entry.expect("an entry").path();
-            if path.is_dir() {
-                walk(&path, found);
-            } else if path.extension().is_some_and(|e| e == "toml") {
-                found.push(path);
-            }
-        }
-    }
-    let mut found = Vec::new();
-    walk(Path::new("scenarios"), &mut found);
+    let mut found = crate::files_in(&["scenarios"], &[".toml"]);
     found.retain(|path| !path.starts_with(REGRESSIONS) && path != Path::new(MILLION));
-    found.sort();
+
     found
 }
 
@@ -88,7 +77,7 @@ pub fn run(plugins: &Plugins, text: &str) -> RunResult {
 /// Runs a scenario text with the given seed.
 pub fn run_seed(plugins: &Plugins, text: &str, seed: u64) -> RunResult {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
-    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a world")
+    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a valid plan runs")
 }
 
 /// A description of a dispatched event.
@@ -118,7 +107,7 @@ pub fn events(plugins: &Plugins, text: &str, seed: u64, kinds: &[&str]) -> Vec<O
     };
     let options =
         RunOptions { seed: Some(seed), tracers: vec![&mut keep], ..RunOptions::default() };
-    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a world");
+    winstorm_explore::run("laboratory", &plan(plugins, text), options).expect("a valid plan runs");
     seen
 }
 
@@ -126,7 +115,7 @@ pub fn events(plugins: &Plugins, text: &str, seed: u64, kinds: &[&str]) -> Vec<O
 /// only when its event occurs defaults to 0.
 pub fn figure(plugins: &Plugins, result: &RunResult, name: &str) -> f64 {
     match result.metrics.iter().find(|m| m.name == name) {
-        Some(measure) => measure.max,
+        Some(metric) => metric.max,
         None if definition(plugins, name).is_counted_when_seen() => 0.0,
         None => panic!("nothing was measured as `{name}`"),
     }
@@ -140,7 +129,7 @@ pub fn count(plugins: &Plugins, result: &RunResult, name: &str) -> u64 {
 
 /// Returns the definition of a metric. Panics if `name` is not a metric.
 fn definition(plugins: &Plugins, name: &str) -> &'static MetricDefinition {
-    plugins.catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
+    plugins.catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is not a metric"))
 }
 
 /// Returns the verdict of the named expectation.

@@ -1,6 +1,7 @@
 //! Fuzz targets for port 138: the three decoders and the datagram service.
 
 use super::Features;
+use crate::support::bytes_from;
 use crate::wire_golden::browser as golden;
 use crate::wire_golden::browser::FRAME_AT;
 use std::net::Ipv4Addr;
@@ -23,27 +24,20 @@ pub(crate) fn frames() -> Vec<Vec<u8>> {
     golden::packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
 }
 
-/// Returns the bytes that `encode` appends.
-pub(crate) fn written(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    encode(&mut bytes);
-    bytes
-}
-
 /// Checks that every layer round-trips and that peeking agrees with the decoders.
 pub(crate) fn datagram(data: &[u8], features: &mut Features) {
     let peeked = peek_frame(data);
     let Ok(packet) = DatagramPacket::decode(data).inspect_err(|e| features.variant(1, e)) else {
         return;
     };
-    assert_eq!(written(|out| packet.encode(out)), data);
+    assert_eq!(bytes_from(|out| packet.encode(out)), data);
     features.reach(2, u64::from(data[0]) << 1 | u64::from(packet.trailing.is_empty()));
     let DatagramBody::Whole { section, .. } = packet.body else { return };
     let Ok(write) = MailslotWrite::decode(section.data).inspect_err(|e| features.variant(3, e))
     else {
         return;
     };
-    assert_eq!(written(|out| write.encode(out)), section.data);
+    assert_eq!(bytes_from(|out| write.encode(out)), section.data);
     let read = BrowseFrame::decode(write.name, write.data).ok();
     assert_eq!(peeked, read.map(|frame| (section.to.0, frame)));
     frame(write.data, features);
@@ -54,7 +48,7 @@ pub(crate) fn frame(data: &[u8], features: &mut Features) {
     for mailslot in [BROWSE, LANMAN] {
         match BrowseFrame::decode_with_trailing(mailslot, data) {
             Ok((frame, trailing)) => {
-                assert_eq!([&written(|out| frame.encode(out)), trailing].concat(), data);
+                assert_eq!([&bytes_from(|out| frame.encode(out)), trailing].concat(), data);
                 features.reach(4, (frame.kind() as u64) << 1 | u64::from(trailing.is_empty()));
             }
             Err(error) => features.variant(5, &error),

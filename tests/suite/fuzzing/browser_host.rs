@@ -1,7 +1,8 @@
 //! Fuzz targets for a host's browser and its sessions, which receive arbitrary bytes in any state.
 
 use super::Features;
-use super::browser::written;
+use crate::support::bytes_from;
+
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{
@@ -100,13 +101,14 @@ pub(crate) fn host(data: &[u8], features: &mut Features) {
     let mut host = IsolatedHost(host, Now { time: SimTime::ZERO, wall: WallTime(1 << 60) });
     host.give(BrowserInput::Boot, features);
     host.wait((choice / 10 % 60) as u64, features);
-    let write = written(|out| MailslotWrite::new(MailslotStyle::Plain, BROWSE, data).encode(out));
+    let write =
+        bytes_from(|out| MailslotWrite::new(MailslotStyle::Plain, BROWSE, data).encode(out));
     let groups = [0x00, 0x1B, 0x1D, 0x1E].map(|suffix| domain.with_suffix(Suffix(suffix)));
     for to in groups.into_iter().chain([own, winstorm_wire::NetbiosName::MSBROWSE]) {
         let mut packet = DatagramPacket::decode(&ENVELOPE).expect("a golden packet");
         let DatagramBody::Whole { section, .. } = &mut packet.body else { unreachable!() };
         (section.to.0, section.data) = (to, &write);
-        let bytes = &written(|out| packet.encode(out));
+        let bytes = &bytes_from(|out| packet.encode(out));
         host.give(BrowserInput::Datagram { adapter: 0, broadcast: to != own, bytes }, features);
     }
     host.wait(60, features);
@@ -166,7 +168,7 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
         now,
         &mut out,
     );
-    let (mut said, mut answers) = (Vec::new(), 0);
+    let (mut messages, mut answers) = (Vec::new(), 0);
     while !out.items.is_empty() {
         let done = std::mem::take(&mut out);
         let mut tell = |stream, event| sessions.stream(stream, event, &TwoServers, now, &mut out);
@@ -178,10 +180,10 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
                 }
                 SessionOutput::Send { stream, bytes } => {
                     let bytes = stranger
-                        .filter(|it| it.0 == said.len())
+                        .filter(|it| it.0 == messages.len())
                         .map_or(done.bytes(bytes), |it| it.1);
-                    said.push(
-                        [&[u8::try_from(said.len()).expect("a session ends")], bytes].concat(),
+                    messages.push(
+                        [&[u8::try_from(messages.len()).expect("a session ends")], bytes].concat(),
                     );
                     tell(stream ^ FIRST_OWN_STREAM, SessionEvent::Data(bytes));
                 }
@@ -191,7 +193,7 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
                 SessionOutput::Fetched { ref lists, .. } => {
                     answers += 1;
                     let entries = lists.as_ref().map(|lists| Vec::from_iter(lists[0].iter()));
-                    features.shape(said.len() as u8, &entries);
+                    features.shape(messages.len() as u8, &entries);
                 }
             }
         }
@@ -200,5 +202,5 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
         }
     }
     assert_eq!((answers, sessions.next_deadline()), (1, None));
-    said
+    messages
 }

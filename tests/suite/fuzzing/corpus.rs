@@ -1,9 +1,11 @@
 //! The seed corpus: the golden bytes, and conversations built from them.
 
 use super::server::{OPERATIONS, Op, push_step};
-use std::fs;
+use crate::support::bytes_from;
+use crate::support::files::{files_in, read_file, relative};
+use crate::wire_golden::samples;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::PathBuf;
 use winstorm_base::{RngFactory, WallTime};
 use winstorm_netbios::wins::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use winstorm_netbios::wire::discovery::Announcement;
@@ -13,28 +15,12 @@ use winstorm_wire::name_service::NodeType;
 /// Returns the golden bytes of the `winsrepl` files if `replication` is set, and of the other files
 /// otherwise.
 fn golden(replication: bool) -> Vec<Vec<u8>> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/wire_golden");
-    let mut paths: Vec<_> = fs::read_dir(folder)
-        .expect("the golden bytes are there")
-        .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.extension().is_some_and(|ending| ending == "hex"))
-        .filter(|path| {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            name.starts_with("winsrepl") == replication
-        })
-        .collect();
-    paths.sort();
-    paths.iter().map(|path| bytes_of(&fs::read_to_string(path).expect("text"))).collect()
-}
-
-/// Decodes hexadecimal text, ignoring whitespace and comments.
-pub(crate) fn bytes_of(text: &str) -> Vec<u8> {
-    let lines = text.lines().map(|line| line.split('#').next().unwrap_or(line));
-    let digits: Vec<u8> = lines
-        .flat_map(|line| line.chars().filter(|c| !c.is_whitespace()))
-        .map(|c| c.to_digit(16).expect("a hexadecimal digit") as u8)
-        .collect();
-    digits.as_chunks::<2>().0.iter().map(|[high, low]| high << 4 | low).collect()
+    let is_wanted = |path: &&PathBuf| {
+        let name = relative(path, samples::folder());
+        !name.contains('/') && name.starts_with("winsrepl") == replication
+    };
+    let paths = files_in(&[samples::folder()], &[".hex"]);
+    paths.iter().filter(is_wanted).map(|path| samples::parse_hex(&read_file(path))).collect()
 }
 
 pub(crate) fn datagrams() -> Vec<Vec<u8>> {
@@ -50,9 +36,9 @@ pub(crate) fn streams() -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn lmhosts() -> Vec<Vec<u8>> {
-    let all = "# a comment\n10.1.0.5 FILES1\n10.1.0.6 DC1 #PRE #DOM:CORP\n10.1.0.7 GATE \
-               #MH\n10.1.0.8 FARM1 #SG:FARM\n10.1.0.9 \"APP            \\0x14\"\n\n\t10.1.0.10\tX \
-               #pre\r\n10.1.0.11 ANAMETHATISFARTOOLONG\n300.1.1.1 BAD\n";
+    let all = "# a comment\n10.1.0.5 FILES1\n10.1.0.6 DC1 #PRE #DOM:CORP\n10.1.0.7 GATE #MH\n\
+               10.1.0.8 FARM1 #SG:FARM\n10.1.0.9 \"APP            \\0x14\"\n\n\
+               \t10.1.0.10\tX #pre\r\n10.1.0.11 ANAMETHATISFARTOOLONG\n300.1.1.1 BAD\n";
     let lines = all.lines().map(|line| line.as_bytes().to_vec());
     let wrong =
         ["10.1.0.5", "10.1.0.5 \"OPEN", "#INCLUDE \\\\a\\b", "1.2.3.4 A B", "1.2.3.4 A #DOM:"];
@@ -84,9 +70,7 @@ pub(crate) fn stored_records() -> Vec<Vec<u8>> {
                 stamp: WallTime(1_700_000_000_000_000_000),
                 members: (0..members).map(member).collect(),
             };
-            let mut bytes = Vec::new();
-            record.encode(&mut bytes);
-            seeds.push(bytes);
+            seeds.push(bytes_from(|out| record.encode(out)));
         }
     }
     seeds
@@ -94,14 +78,10 @@ pub(crate) fn stored_records() -> Vec<Vec<u8>> {
 
 pub(crate) fn announcements() -> Vec<Vec<u8>> {
     let addresses = |n: u8| (1..=n).map(|n| Ipv4Addr::new(10, 0, 0, n)).collect();
-    [(true, 1), (false, 3), (true, 25)]
-        .into_iter()
-        .map(|(up, count)| {
-            let mut bytes = Vec::new();
-            Announcement { up, addresses: addresses(count) }.encode(&mut bytes);
-            bytes
-        })
-        .collect()
+    let encode = |(up, count)| {
+        bytes_from(|out| Announcement { up, addresses: addresses(count) }.encode(out))
+    };
+    [(true, 1), (false, 3), (true, 25)].map(encode).into()
 }
 
 /// Returns server scripts that contain every golden message once, plus random conversations.

@@ -2,6 +2,7 @@
 //! encode to the same bytes.
 
 use super::Features;
+use crate::support::bytes_from;
 use winstorm_cluster::wire as cluster;
 use winstorm_cluster::wire::Wire;
 use winstorm_netbios::wins::{MEMBERS_MAX, NameRecord, parse_lmhosts};
@@ -18,8 +19,7 @@ pub(crate) fn name_service(data: &[u8], features: &mut Features) {
         Ok(packet) => packet,
         Err(error) => return features.shape(1, &error),
     };
-    let mut again = Vec::new();
-    packet.encode(&mut again);
+    let again = bytes_from(|out| packet.encode(out));
     assert_eq!(again, data, "what decodes encodes to the same bytes");
     assert_eq!(peek(data), Some((packet.id, packet.flags)));
     features.reach(2, u64::from(packet.flags.0) >> 11);
@@ -53,8 +53,7 @@ pub(crate) fn replication(data: &[u8], features: &mut Features) {
                 continue;
             }
         };
-        let mut again = Vec::new();
-        message.encode(&mut again);
+        let again = bytes_from(|out| message.encode(out));
         assert_eq!(&again, frame, "what decodes encodes to the same bytes");
         features.shape(13, &message.body);
         let held = format!("{message:?}").len();
@@ -62,8 +61,7 @@ pub(crate) fn replication(data: &[u8], features: &mut Features) {
     }
     // Also decode the input as an unframed message.
     if let Ok(message) = Message::decode(stream) {
-        let mut again = Vec::new();
-        message.encode(&mut again);
+        let again = bytes_from(|out| message.encode(out));
         assert_eq!(again, stream);
     }
 }
@@ -122,8 +120,7 @@ pub(crate) fn stored_record(data: &[u8], features: &mut Features) {
         Err(error) => return features.shape(31, &error),
     };
     assert!(key.is_some() && record.members.len() <= MEMBERS_MAX);
-    let mut again = Vec::new();
-    record.encode(&mut again);
+    let again = bytes_from(|out| record.encode(out));
     assert_eq!(NameRecord::decode(&again).as_ref(), Ok(&record));
     assert!(again.len() <= data.len());
     features.reach(32, record.members.len().min(3) as u64);
@@ -135,8 +132,7 @@ pub(crate) fn discovery(data: &[u8], features: &mut Features) {
     match Announcement::decode(data) {
         Ok(announcement) => {
             assert!(announcement.addresses.len() <= ADDRESSES_MAX);
-            let mut again = Vec::new();
-            announcement.encode(&mut again);
+            let again = bytes_from(|out| announcement.encode(out));
             assert_eq!(Announcement::decode(&again).as_ref(), Ok(&announcement));
             features.size(41, announcement.addresses.len());
         }

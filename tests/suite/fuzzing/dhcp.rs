@@ -15,13 +15,13 @@ const ROUNDS: u8 = 16;
 
 /// Returns the messages of a normal conversation, each also converted to every other message type.
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    let said = converse(None, &mut Features::default());
-    let acks = said.iter().filter(|message| message.kind == MessageType::Ack).count();
+    let messages = converse(None, &mut Features::default());
+    let acks = messages.iter().filter(|message| message.kind == MessageType::Ack).count();
     assert!(acks >= 2, "a lease is given and renewed");
     let all_types = |message: DhcpMessage| {
         (1..=8u8).map(move |kind| bytes_of(&DhcpMessage { kind: kind.into(), ..message.clone() }))
     };
-    said.into_iter().flat_map(all_types).collect()
+    messages.into_iter().flat_map(all_types).collect()
 }
 
 fn bytes_of(message: &DhcpMessage) -> Vec<u8> {
@@ -74,7 +74,7 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
         (Outbox::default(), Outbox::default(), Outbox::default());
     client.handle(ClientInput::Start { remembered: None }, now, &mut asked);
     let read = |bytes: &[u8]| DhcpMessage::decode(bytes).expect("machines send what can be read");
-    let mut said = Vec::new();
+    let mut messages = Vec::new();
     for round in 0..ROUNDS {
         let (of_client, of_server) = (std::mem::take(&mut asked), std::mem::take(&mut answered));
         let mut received = Vec::new();
@@ -93,7 +93,7 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
                 _ => features.shape(round, output),
             }
         }
-        said.extend(received.iter().map(|(_, bytes)| read(bytes)));
+        messages.extend(received.iter().map(|(_, bytes)| read(bytes)));
         if let Some((_, bytes)) = stranger.filter(|(when, _)| *when == round) {
             received.splice(..0, [(true, bytes), (false, bytes)]);
         }
@@ -117,5 +117,5 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
     for &RelayOutput::Send { bytes, .. } in &relayed.items {
         features.reach(ROUNDS, read(relayed.bytes(bytes)).hops.into());
     }
-    said
+    messages
 }

@@ -63,52 +63,33 @@ pub(crate) struct Target {
     pub script: bool,
 }
 
+impl Target {
+    /// Returns a target whose input is plain bytes and not a script.
+    pub(crate) const fn bytes(
+        name: &'static str,
+        run: fn(&[u8], &mut Features),
+        seeds: fn() -> Vec<Vec<u8>>,
+    ) -> Target {
+        Target { name, run, seeds, script: false }
+    }
+}
+
 /// All targets.
 pub(crate) const TARGETS: [Target; 16] = [
-    Target {
-        name: "name_service",
-        run: decoders::name_service,
-        seeds: corpus::datagrams,
-        script: false,
-    },
-    Target {
-        name: "replication",
-        run: decoders::replication,
-        seeds: corpus::streams,
-        script: false,
-    },
-    Target { name: "lmhosts", run: decoders::lmhosts, seeds: corpus::lmhosts, script: false },
-    Target {
-        name: "stored_record",
-        run: decoders::stored_record,
-        seeds: corpus::stored_records,
-        script: false,
-    },
-    Target {
-        name: "discovery",
-        run: decoders::discovery,
-        seeds: corpus::announcements,
-        script: false,
-    },
-    Target { name: "exports", run: exports::export, seeds: exports::seeds, script: false },
-    Target { name: "cluster", run: decoders::cluster, seeds: corpus::cluster, script: false },
-    Target { name: "dhcp", run: dhcp::message, seeds: dhcp::seeds, script: false },
-    Target { name: "dhcp_machines", run: dhcp::machines, seeds: dhcp::seeds, script: false },
-    Target { name: "datagram", run: browser::datagram, seeds: browser::packets, script: false },
-    Target { name: "browse_frame", run: browser::frame, seeds: browser::frames, script: false },
-    Target {
-        name: "datagram_service",
-        run: browser::service,
-        seeds: browser::packets,
-        script: false,
-    },
-    Target { name: "browser_host", run: browser_host::host, seeds: browser::frames, script: false },
-    Target {
-        name: "list_session",
-        run: browser_host::session,
-        seeds: browser_host::messages,
-        script: false,
-    },
+    Target::bytes("name_service", decoders::name_service, corpus::datagrams),
+    Target::bytes("replication", decoders::replication, corpus::streams),
+    Target::bytes("lmhosts", decoders::lmhosts, corpus::lmhosts),
+    Target::bytes("stored_record", decoders::stored_record, corpus::stored_records),
+    Target::bytes("discovery", decoders::discovery, corpus::announcements),
+    Target::bytes("exports", exports::export, exports::seeds),
+    Target::bytes("cluster", decoders::cluster, corpus::cluster),
+    Target::bytes("dhcp", dhcp::message, dhcp::seeds),
+    Target::bytes("dhcp_machines", dhcp::machines, dhcp::seeds),
+    Target::bytes("datagram", browser::datagram, browser::packets),
+    Target::bytes("browse_frame", browser::frame, browser::frames),
+    Target::bytes("datagram_service", browser::service, browser::packets),
+    Target::bytes("browser_host", browser_host::host, browser::frames),
+    Target::bytes("list_session", browser_host::session, browser_host::messages),
     Target { name: "server", run: server::run, seeds: corpus::scripts, script: true },
     Target { name: "server_w2k3", run: server::run_w2k3, seeds: corpus::scripts, script: true },
 ];

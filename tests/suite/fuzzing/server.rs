@@ -22,8 +22,8 @@ use winstorm_netbios::wins::{
     WinsProfile, WinsServer, WinsVersion,
 };
 use winstorm_netbios::wire::replication::{
-    FrameReader, Message, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
-    ReplicaState, ReplicationBody, Start, VERSION_MINOR_W2K,
+    FrameReader, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember,
+    ReplicaRecord, ReplicaState, ReplicationBody, Start, StopReason, VERSION_MINOR_W2K,
 };
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Rcode, compose};
@@ -125,7 +125,7 @@ struct Rig {
     /// Record counts by name and state, according to the server's events.
     reported: BTreeMap<(NetbiosName, RecordState), i64>,
     last_version: VersionId,
-    lines: BTreeMap<StreamId, PeerStream>,
+    streams: BTreeMap<StreamId, PeerStream>,
     opened: u32,
     challenge: Option<(SocketAddrV4, Vec<u8>)>,
     /// Upper bound on the number of records that the input so far can have created.
@@ -165,12 +165,15 @@ fn script_on(version: WinsVersion, script: &[u8], features: &mut Features) {
     features.size(65, rig.server.replication().associations());
 }
 
+/// Returns the first `count` of `PARTNERS` as push and pull partners.
+fn partners(count: usize) -> Vec<Partner> {
+    let partner = |&address| Partner::both_ways(address, SimDuration::from_mins(30));
+    PARTNERS[..count].iter().map(partner).collect()
+}
+
 fn config(version: WinsVersion) -> WinsConfig {
     let profile = WinsProfile::new(version, 4);
-    let partners = PARTNERS
-        .map(|address| Partner::both_ways(address, SimDuration::from_mins(30)))
-        .into_iter()
-        .collect();
+    let partners = partners(PARTNERS.len());
     WinsConfig { address: OWN, profile, partners }
 }
 
@@ -190,7 +193,7 @@ impl Rig {
             handed: 0,
             reported: BTreeMap::new(),
             last_version: VersionId::ZERO,
-            lines: BTreeMap::new(),
+            streams: BTreeMap::new(),
             opened: 0,
             challenge: None,
             records_max: 16,
@@ -225,20 +228,20 @@ impl Rig {
                 let stream = StreamId(self.opened);
                 let peer = [PARTNERS[0], PARTNERS[1], Ipv4Addr::new(10, 9, 9, 9)];
                 let peer = peer[usize::from(byte(0)) % 3];
-                self.lines.insert(stream, PeerStream::new(true));
+                self.streams.insert(stream, PeerStream::new(true));
                 self.input(WinsInput::StreamOpened { stream, peer }, features);
             }
             Op::Connected => {
-                let waiting = self.lines.iter_mut().find(|(_, line)| !line.connected);
+                let waiting = self.streams.iter_mut().find(|(_, line)| !line.connected);
                 if let Some((&stream, line)) = waiting {
                     line.connected = true;
                     self.input(WinsInput::StreamConnected { stream }, features);
                 }
             }
             Op::Refused => {
-                let waiting = self.lines.iter().find(|(_, line)| !line.connected);
+                let waiting = self.streams.iter().find(|(_, line)| !line.connected);
                 if let Some((&stream, _)) = waiting {
-                    self.lines.remove(&stream);
+                    self.streams.remove(&stream);
                     self.input(WinsInput::StreamRefused { stream }, features);
                 }
             }
@@ -249,7 +252,7 @@ impl Rig {
             }
             Op::Closed => {
                 if let Some(stream) = self.choose_stream(byte(0)) {
-                    self.lines.remove(&stream);
+                    self.streams.remove(&stream);
                     self.input(WinsInput::StreamClosed { stream }, features);
                 }
             }
@@ -312,7 +315,7 @@ impl Rig {
             maxima: self.maxima.iter().map(|(&owner, &version)| (owner, version)).collect(),
             reserve: self.reserve,
         });
-        self.lines.clear();
+        self.streams.clear();
         self.backup = false;
         self.challenge = None;
         self.handed = 0;
@@ -323,7 +326,7 @@ impl Rig {
     /// Returns the connected stream selected by `choice`.
     fn choose_stream(&self, choice: u8) -> Option<StreamId> {
         let open: Vec<StreamId> =
-            self.lines.iter().filter(|(_, line)| line.connected).map(|(&s, _)| s).collect();
+            self.streams.iter().filter(|(_, line)| line.connected).map(|(&s, _)| s).collect();
         open.get(usize::from(choice) % open.len().max(1)).copied()
     }
 
@@ -374,18 +377,18 @@ impl Rig {
                 }
                 WinsOutput::Multicast { bytes, .. } => sent += out.bytes(bytes).len(),
                 WinsOutput::Connect { stream, .. } => {
-                    assert!(self.lines.len() < 2 * ASSOCIATIONS_MAX, "streams without end");
-                    let fresh = self.lines.insert(stream, PeerStream::new(false)).is_none();
+                    assert!(self.streams.len() < 2 * ASSOCIATIONS_MAX, "streams without end");
+                    let fresh = self.streams.insert(stream, PeerStream::new(false)).is_none();
                     assert!(fresh && stream.is_outgoing(), "{stream:?} is in use");
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     let bytes = out.bytes(bytes);
                     streamed += bytes.len();
-                    if let Some(line) = self.lines.get_mut(&stream) {
+                    if let Some(line) = self.streams.get_mut(&stream) {
                         line.receive(bytes, features);
                     }
                 }
-                WinsOutput::StreamClose { stream } => drop(self.lines.remove(&stream)),
+                WinsOutput::StreamClose { stream } => drop(self.streams.remove(&stream)),
                 WinsOutput::Store(op) => self.keep(op, &out, features),
                 WinsOutput::Undo(_) => panic!("nobody has asked for that"),
                 WinsOutput::Backup(_) => self.backup = true,
@@ -483,12 +486,12 @@ impl Rig {
         assert_eq!(by_owner, all.len(), "the index by version holds every record once");
         let expiring = all.iter().filter(|record| record.stamp != WallTime::NEVER).count();
         assert_eq!(names.expired(None, WallTime(u64::MAX - 1)).count(), expiring);
-        let mut told = BTreeMap::new();
+        let mut actual = BTreeMap::new();
         let mut key = Vec::new();
         assert_eq!(self.store.len(), all.len(), "as many records are stored as there are");
         for record in &all {
             assert_eq!(names.get(&record.name, &record.scope).as_ref(), Some(record));
-            *told.entry((record.name, record.state)).or_insert(0i64) += 1;
+            *actual.entry((record.name, record.state)).or_insert(0i64) += 1;
             key.clear();
             NameRecord::encode_key(&record.name, &record.scope, &mut key);
             let body = self.store.get(&key).expect("a record in the table is in the store");
@@ -496,7 +499,7 @@ impl Rig {
             assert_eq!(stored.as_ref(), Ok(&**record), "the store holds what the table holds");
         }
         let events = self.reported.iter().filter(|&(_, &count)| count != 0);
-        assert!(events.eq(told.iter()), "events tell of every record that came, changed or went");
+        assert!(events.eq(actual.iter()), "events tell of every record that came, changed or went");
     }
 
     fn answer_challenge(&mut self, payload: &[u8], features: &mut Features) {
@@ -509,25 +512,14 @@ impl Rig {
         let entry = |n: u8| NbEntry { flags, address: Ipv4Addr::new(10, 1, 0, n % 8) };
         let entries: Vec<NbEntry> = payload.iter().skip(2).take(30).map(|&n| entry(n)).collect();
         let mut bytes = Vec::new();
+        let (responder, out) = (Responder::EndNode, &mut bytes);
         match byte(0) % 3 {
-            0 => compose::negative_query_response(
-                id,
-                Responder::EndNode,
-                Rcode::NameError,
-                name,
-                scope,
-                packet.flags,
-                &mut bytes,
-            ),
-            1 => {
-                let responder = Responder::EndNode;
-                compose::positive_query_response(
-                    id, responder, name, scope, 0, &entries, &mut bytes,
-                );
+            0 => {
+                let (rcode, flags) = (Rcode::NameError, packet.flags);
+                compose::negative_query_response(id, responder, rcode, name, scope, flags, out);
             }
-            _ => {
-                compose::release_response(id, Rcode::Ok, name, scope, entry(byte(1)), &mut bytes);
-            }
+            1 => compose::positive_query_response(id, responder, name, scope, 0, &entries, out),
+            _ => compose::release_response(id, Rcode::Ok, name, scope, entry(byte(1)), out),
         }
         self.input(WinsInput::Datagram { from: to, bytes: &bytes }, features);
     }
@@ -535,7 +527,7 @@ impl Rig {
     /// Sends the peer's next expected message on a stream, built from `payload`.
     fn reply(&mut self, choice: u8, payload: &[u8], features: &mut Features) {
         let Some(stream) = self.choose_stream(choice) else { return };
-        let line = &self.lines[&stream];
+        let line = &self.streams[&stream];
         let byte = |i: usize| payload.get(i).copied().unwrap_or(0);
         let body = line.last.as_ref().map(|message| &message.body);
         let message = match (byte(0) % 8, body) {
@@ -557,7 +549,7 @@ impl Rig {
             }
             (5, _) => Message::notification(
                 line.handle,
-                winstorm_netbios::wire::replication::Notification {
+                Notification {
                     propagate: byte(1) & 1 != 0,
                     persistent: byte(1) & 2 != 0,
                     owners: owners(payload),
@@ -565,9 +557,7 @@ impl Rig {
                 },
             ),
             (6, _) => Message::records_response(line.handle, replicas(1, payload)),
-            _ => {
-                Message::stop(line.handle, winstorm_netbios::wire::replication::StopReason::Normal)
-            }
+            _ => Message::stop(line.handle, StopReason::Normal),
         };
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
@@ -712,12 +702,6 @@ fn action(payload: &[u8]) -> Option<OperatorAction> {
             let address = Ipv4Addr::new(10, 1, 0, byte(4));
             OperatorAction::DeleteStaticMember { name, scope, address }
         }
-        _ => OperatorAction::SetPartners(
-            PARTNERS
-                .iter()
-                .take(usize::from(byte(1)) % 3)
-                .map(|&address| Partner::both_ways(address, SimDuration::from_mins(30)))
-                .collect(),
-        ),
+        _ => OperatorAction::SetPartners(partners(usize::from(byte(1)) % 3)),
     })
 }

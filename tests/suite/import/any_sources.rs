@@ -4,6 +4,7 @@
 //! Names and addresses come from small sets of edge cases, so that they collide in every way.
 
 use super::{databases, scenario, unwrap_comments};
+use crate::support::runs::try_load;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -13,7 +14,6 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_import::facts::*;
 use winstorm_netbios::wins::{NameKind, RecordState};
-use winstorm_scenario::load;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -189,8 +189,7 @@ fn export() -> impl Strategy<Value = Export> {
 
 fn holds_its_records(export: &Export) -> Result<(), String> {
     let text = scenario(std::slice::from_ref(export));
-    load(&winstorm::plugins(), "imported", &text, &[], &|_| Err(String::new()))
-        .map_err(|it| format!("{it}\n{text}"))?;
+    try_load(&text, &[]).map_err(|it| format!("{it}\n{text}"))?;
     let marked = unwrap_comments(text.split_once("---- Records that differ").map_or("", |it| it.1));
     let is_marked = |name: &str| {
         let mut name = name.to_string();

@@ -1,8 +1,9 @@
 //! Tests the `import` command against a winstorm server on the loopback interface.
 
 use super::{assert_contains_all, databases};
-use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
-use std::fs;
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::files::read_file;
+use crate::support::program::{CommandExt, output_of, winstorm};
 
 #[test]
 fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
@@ -13,14 +14,13 @@ fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
     let (out, port) = (folder.path().join("ours.toml"), server.replication().port());
     let import = |code, from, more: &str| {
         let line = format!("import --server {own} --port {port} --from {from} {more} --out");
-        expect_exit(
-            code,
-            &Vec::from_iter(
-                line.split_whitespace().map(String::from).chain([out.display().to_string()]),
-            ),
-        )
+        winstorm(&Vec::from_iter(line.split_whitespace()))
+            .arg(&out)
+            .finish()
+            .expect_code(code)
+            .text()
     };
-    let written = || fs::read_to_string(&out).expect("a scenario");
+    let written = || read_file(&out);
     let windows = format!("netsh wins server {own} add partner server={stranger} type=2");
     assert_contains_all(
         &import(4, stranger, ""),
@@ -37,7 +37,7 @@ fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
 #[test]
 fn a_folder_stands_for_its_files() {
     assert_contains_all(
-        &expect_exit(0, &["import", "docs/retire"].map(String::from)),
+        &output_of(0, &["import", "docs/retire"]),
         &["press-1: nt40", "_ldap._tcp.dc._msdcs", "by = \"locator\""],
     );
 }

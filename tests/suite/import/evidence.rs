@@ -1,7 +1,9 @@
 //! Checks that guesses and configurations do not override captured traffic.
 
 use super::{assert_contains_all, captured, file, office, scenario, with_plan};
-use crate::loopback_support::{Folder, expect_exit};
+use crate::loopback_support::Folder;
+use crate::support::files::read_file;
+use crate::support::program::output_of;
 use crate::synthetic::{SyntheticCapture, WINS};
 use winstorm_import::facts::Export;
 
@@ -16,10 +18,9 @@ fn the_capture_of_a_scenario_gives_its_answer_again() {
         let (file, out) =
             (format!("scenarios/retire/{name}.toml"), folder.path().display().to_string());
         let pcap = format!("{out}/packets.pcapng");
-        expect_exit(
+        output_of(
             0,
-            &["run", &file, "--until", "55min", "--set", "expect=[]", "--pcap", "--out", &out]
-                .map(String::from),
+            &["run", &file, "--until", "55min", "--set", "expect=[]", "--pcap", "--out", &out],
         );
         let text = scenario(&captured(&std::fs::read(pcap).expect("a capture")));
         assert_eq!(cut_off(&text, "switch-off"), at_once, "{text}");
@@ -29,8 +30,8 @@ fn the_capture_of_a_scenario_gives_its_answer_again() {
 
 #[test]
 fn a_question_without_its_answer_counts_whatever_dhcp_says() {
-    let dhcp = "option netbios-node-type 1;\nsubnet 10.0.0.0 netmask 255.255.255.0 { range \
-                10.0.0.9 10.0.0.99; }";
+    let dhcp = "option netbios-node-type 1;\n\
+                subnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.9 10.0.0.99; }";
     let mut exports = captured(
         &SyntheticCapture::default()
             .register(20, "JSMITH#03")
@@ -71,7 +72,7 @@ fn factory(but: &str) -> Vec<Export> {
 }
 
 fn of_factory(name: &str) -> String {
-    std::fs::read_to_string(format!("docs/retire/{name}")).expect("an export")
+    read_file(format!("docs/retire/{name}"))
 }
 
 #[test]
@@ -106,8 +107,8 @@ fn a_second_domain_removes_no_host_from_the_first() {
 #[test]
 fn a_host_seen_not_to_use_dns_is_not_helped_by_it() {
     let with = |export| cut_off(&scenario(&[vec![export], factory("")].concat()), "dns-first");
-    let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = \
-               10.20.1.2\nname resolve order = wins host bcast";
+    let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = 10.20.1.2\n\
+               name resolve order = wins host bcast";
     assert_eq!(with(file("smb.conf", &nas.replace(" host", ""))), with(file("smb.conf", nas)) + 1);
     let press = of_factory("ipconfig.txt").replace("Windows NT", "Windows");
     let desk = press.replace("press-1", "old-desk").replace("3.21", "3.9");

@@ -1,10 +1,11 @@
 //! Tests the keywords with which a host template describes real hosts.
 
 use crate::lab;
-use winstorm_scenario::load;
+use crate::support::assert_contains;
+use crate::support::runs::errors_of;
 
-const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = \
-                     '10.1.0.0/24'\n[host.'pc{1..2,7}']\non = 'lan'\n";
+const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\n\
+                     [host.'pc{1..2,7}']\non = 'lan'\n";
 const LOOKUPS: &str = "[workload.w.lookups]\nhosts = 'pc1'\nevery = '1min'\nin_turn = true\n";
 
 #[test]
@@ -16,17 +17,7 @@ fn what_does_not_fit_is_refused() {
         ("nbt.suffixes = ['2']", "`2` is no suffix"),
         (&format!("{LOOKUPS}names = ['pc2']"), "at a fixed pace only"),
     ] {
-        let said =
-            load(
-                &winstorm::plugins(),
-                "t",
-                &format!("{THREE}{keys}"),
-                &[],
-                &|_| Err(String::new()),
-            )
-            .err()
-            .map(|it| it.to_string());
-        assert!(said.as_ref().is_some_and(|it| it.contains(message)), "{keys}: {said:?}");
+        assert_contains(&errors_of(&format!("{THREE}{keys}")), &[message]);
     }
     assert_eq!(lab::plan(&format!("{THREE}user.pc3 = 'ANNA'")).notes.len(), 1);
 }
@@ -34,8 +25,8 @@ fn what_does_not_fit_is_refused() {
 #[test]
 fn names_in_turn_are_asked_equally_often() {
     let text = format!(
-        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = \
-         '10min'\nuntil = '50min'"
+        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = '10min'\n\
+         until = '50min'"
     );
     for seed in 1..=3 {
         assert_eq!(lab::figure(&lab::run_seed(&text, seed), "lookup.success"), 50.0);

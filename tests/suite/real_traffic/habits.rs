@@ -39,9 +39,8 @@ pub(super) fn count(packets: &[SniffedPacket], habits: &mut Habits) {
     }
     for sent in by_sender.values() {
         let system = frames(sent).find_map(|(.., frame)| match frame {
-            BrowseFrame::HostAnnouncement(said) | BrowseFrame::LocalMasterAnnouncement(said) => {
-                system_of(said)
-            }
+            BrowseFrame::HostAnnouncement(fields)
+            | BrowseFrame::LocalMasterAnnouncement(fields) => system_of(fields),
             _ => None,
         });
         let Some(system) = system else { continue };
@@ -51,11 +50,11 @@ pub(super) fn count(packets: &[SniffedPacket], habits: &mut Habits) {
     }
 }
 
-fn system_of(said: ServerAnnouncement<'_>) -> Option<&'static str> {
-    Some(match said.os_version {
-        _ if said.server_type.contains(ServerType::UNIX | ServerType::NT) => "Samba",
-        _ if said.browser_version == BROWSER_VERSION_95 => "Windows 95, 98",
-        [4, 0] if said.server_type.contains(ServerType::NT) => "Windows NT 4.0",
+fn system_of(fields: ServerAnnouncement<'_>) -> Option<&'static str> {
+    Some(match fields.os_version {
+        _ if fields.server_type.contains(ServerType::UNIX | ServerType::NT) => "Samba",
+        _ if fields.browser_version == BROWSER_VERSION_95 => "Windows 95, 98",
+        [4, 0] if fields.server_type.contains(ServerType::NT) => "Windows NT 4.0",
         [5, 0] => "Windows 2000",
         [5, 1] => "Windows XP",
         [5, 2] => "Windows 2003",
@@ -104,8 +103,8 @@ fn of_names(sent: &[&SniffedPacket]) -> Occurrences {
         if let (Some(question), Some(record), true) =
             (packet.question, packet.additional, packet.flags.broadcast())
         {
-            let said = (packet.flags.0, record.ttl);
-            by_name.entry((habit, question.name)).or_default().push((captured.time, said));
+            let fields = (packet.flags.0, record.ttl);
+            by_name.entry((habit, question.name)).or_default().push((captured.time, fields));
         }
     }
     let mut seen = Occurrences::new();
@@ -121,12 +120,12 @@ fn of_names(sent: &[&SniffedPacket]) -> Occurrences {
 fn of_announcements(sent: &[&SniffedPacket]) -> Occurrences {
     let (mut seen, mut periods) = (Occurrences::new(), Vec::new());
     for (packet, _, frame) in frames(sent) {
-        let BrowseFrame::HostAnnouncement(said) = frame else { continue };
+        let BrowseFrame::HostAnnouncement(fields) = frame else { continue };
         let (_, data) = peek_destination(&packet.payload).expect("a frame was read");
         let envelope = MailslotWrite::decode(data).expect("a frame was read").envelope;
         let way = format!("time-out {}, priority {}", envelope.timeout_ms, envelope.priority);
         seen.push(("envelope of host announcements", way));
-        periods.extend((said.server_type != ServerType::NONE).then_some(said.period_ms / 1000));
+        periods.extend((fields.server_type != ServerType::NONE).then_some(fields.period_ms / 1000));
     }
     // A shorter period indicates a restart.
     for rising in periods.chunk_by(|a, b| a <= b) {
@@ -146,15 +145,15 @@ fn of_elections(sent: &[&SniffedPacket]) -> Occurrences {
             BrowseFrame::AnnouncementRequest { .. } if to.suffix() == Suffix::LOCAL_MASTER => {
                 searches.push((packet.time, ()));
             }
-            BrowseFrame::RequestElection(said) if said.criteria.0 > 0 => {
-                stands.push((packet.time, said))
+            BrowseFrame::RequestElection(fields) if fields.criteria.0 > 0 => {
+                stands.push((packet.time, fields))
             }
             _ => {}
         }
     }
     let searches = series(&searches, 12).map(|run| ("requests for the master", rhythm(run)));
     let elections = series(&stands, 4).map(|run| {
-        let is_frozen = run.iter().all(|(_, said)| said.uptime_ms == run[0].1.uptime_ms);
+        let is_frozen = run.iter().all(|(_, fields)| fields.uptime_ms == run[0].1.uptime_ms);
         let uptime = if is_frozen { "one uptime" } else { "uptime runs" };
         (ELECTION, format!("{}, {:?}, {uptime}", rhythm(run), run[0].1.criteria))
     });

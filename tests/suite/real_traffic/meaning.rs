@@ -1,7 +1,7 @@
 //! Converts a decoded packet to tshark's fields, checking that each layer re-encodes to the same
 //! bytes.
 
-use crate::fuzzing::browser::written;
+use crate::support::bytes_from;
 use std::collections::BTreeMap;
 use std::error::Error;
 use winstorm_browser::wire::browse::{
@@ -27,7 +27,7 @@ pub(super) struct Dissection {
 pub(super) type Read = Result<(), Box<dyn Error>>;
 
 fn same(bytes: &[u8], encode: impl FnOnce(&mut Vec<u8>)) -> Read {
-    if written(encode) == bytes { Ok(()) } else { Err("it encodes to other bytes".into()) }
+    if bytes_from(encode) == bytes { Ok(()) } else { Err("it encodes to other bytes".into()) }
 }
 
 /// Formats a name as tshark does.

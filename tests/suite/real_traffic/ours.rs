@@ -2,24 +2,28 @@
 
 use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
 use super::{NoteCounts, captures, check, habits, packets_of};
-use crate::captures_of_scenarios::{by_interface, dissect};
+use crate::scenario_captures::{by_interface, dissect, tshark};
+use crate::support::assert_contains;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::{CommandExt, winstorm};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use winstorm_base::EnumNames;
 use winstorm_browser::wire::browse::FrameKind;
 
 /// Runs a scenario from this directory and returns the path of its capture.
 fn capture_of(scenario: &str, overrides: &[String], folder: &Path) -> PathBuf {
-    let mut program = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    program.args(["run", &format!("tests/suite/real_traffic/{scenario}.toml"), "--pcap", "--out"]);
-    let output = program.arg(folder).args(overrides).output().expect("the program starts");
-    assert!(output.status.success(), "{output:?}");
+    let file = format!("tests/suite/real_traffic/{scenario}.toml");
+    winstorm(&["run", &file, "--pcap", "--out", arg(folder)])
+        .args(overrides)
+        .finish()
+        .expect_code(0);
     folder.join("packets.pcapng")
 }
 
 fn our_habits() -> Habits {
     let mut habits = Habits::new();
     for profile in ["w98", "nt40", "w2k", "xp", "w2k3", "samba"] {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temp_dir();
         let both = ["first", "second"].map(|host| format!("--set=host.{host}.profile={profile}"));
         habits::count(&packets_of(&capture_of("one-system", &both, folder.path())), &mut habits);
     }
@@ -29,23 +33,15 @@ fn our_habits() -> Habits {
 #[test]
 #[ignore = "needs tshark"]
 fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
-    let (folder, mut warnings) =
-        (tempfile::tempdir().expect("a temporary folder"), NoteCounts::new());
+    let (folder, mut warnings) = (temp_dir(), NoteCounts::new());
     let capture = capture_of("every-frame", &[], folder.path());
     assert_eq!(check(&capture, &mut warnings), [""; 0]);
-    for kind in FrameKind::ALL {
+    for kind in FrameKind::VALUES {
         assert!(warnings.contains_key(&(138, format!("frames: {kind:?}"))), "no {kind:?} was sent");
     }
     for part in by_interface(&capture) {
         assert_eq!(dissect(&part).1, [""; 0]);
-        let mut tshark = Command::new("tshark");
-        tshark.arg("-r").arg(part).args(["-n", "-T", "fields", "-e", "lanman.server.name"]);
-        let lists = String::from_utf8(tshark.output().expect("tshark runs").stdout).expect("text");
-        assert!(
-            lists.contains("NT,PDC,W98,WFW,XP"),
-            "{:?}",
-            Vec::from_iter(lists.split_whitespace())
-        );
+        assert_contains(&tshark(&part, &[], &["lanman.server.name"]), &["NT,PDC,W98,WFW,XP"]);
     }
 }
 

@@ -6,6 +6,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, ExpectationKind, ExpectationResult, FaultSpan, Histogram, Metric, NotableEvent,
     PacketsHit, RunResult, Series, Verdict,
 };
+use winstorm_test_support::sized;
 
 const DAY: f64 = 86_400.0;
 const NINE: f64 = 32_400.0;
@@ -24,23 +25,21 @@ impl SampleRng {
 
 /// Returns the synthetic result.
 pub(super) fn failover() -> RunResult {
-    let mut dice = SampleRng(7);
+    let mut rng = SampleRng(7);
     RunResult {
-        labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
         title: "WINS primary failover".into(),
         seed: 1,
-        overrides: Vec::new(),
+
         digest: 0x001a_2b3c_4d5e_6f70,
         events: 1_234_567,
-        missing: SimDuration::ZERO,
-        ends_early: false,
+
         epoch_unix_s: 0,
         sim_time: SimDuration::from_hours(24),
         expectations: expectations(),
         metrics: metrics(),
-        series: series(&mut dice),
-        histograms: histograms(&mut dice),
+        series: series(&mut rng),
+        histograms: histograms(&mut rng),
         faults: vec![FaultSpan {
             name: "power cut of wins-a".into(),
             from: NINE,
@@ -50,9 +49,7 @@ pub(super) fn failover() -> RunResult {
             packets: Some(PacketsHit { how: "stopped", count: 1234 }),
         }],
         notable: notable(),
-        notable_left_out: 0,
-        warnings: Vec::new(),
-        notes: Vec::new(),
+
         host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
         ..RunResult::default()
     }
@@ -79,17 +76,6 @@ fn expectations() -> Vec<ExpectationResult> {
 }
 
 fn metrics() -> Vec<Metric> {
-    let one = |name: &str, unit: &str, v: f64| Metric {
-        name: name.into(),
-        unit: unit.into(),
-        n: 1,
-        min: v,
-        p50: v,
-        p90: v,
-        p99: v,
-        max: v,
-        dispersion: None,
-    };
     let many = |name: &str, unit: &str, n, [min, p50, p90, p99, max]: [f64; 5]| Metric {
         name: name.into(),
         unit: unit.into(),
@@ -101,6 +87,7 @@ fn metrics() -> Vec<Metric> {
         max,
         dispersion: None,
     };
+    let one = |name, unit, value| many(name, unit, 1, [value; 5]);
     vec![
         one("lookup.success", "%", 99.987),
         one("lookup.stale_answers", "1", 12.0),
@@ -119,7 +106,7 @@ fn line(chart: &str, line: &str, unit: &str, steps: bool, points: Vec<(f64, f64)
     Series { chart: chart.into(), line: line.into(), unit: unit.into(), steps, points }
 }
 
-fn series(dice: &mut SampleRng) -> Vec<Series> {
+fn series(rng: &mut SampleRng) -> Vec<Series> {
     let window = 60.0;
     let windows = || (1..=1440).map(|i| f64::from(i) * window);
     let north: Vec<(f64, f64)> = windows()
@@ -129,7 +116,7 @@ fn series(dice: &mut SampleRng) -> Vec<Series> {
             let good = if first {
                 38.0
             } else if down {
-                97.0 + 3.0 * dice.next()
+                97.0 + 3.0 * rng.next()
             } else {
                 100.0
             };
@@ -152,10 +139,10 @@ fn series(dice: &mut SampleRng) -> Vec<Series> {
         points.push((HALF_PAST + 40.0 + lag, 812.0));
         points
     };
-    let queue = (0..86_400).map(|i| {
+    let queue = (0..86_400).step_by(sized(1, 60)).map(|i| {
         let t = f64::from(i);
         let storm = if (HALF_PAST..HALF_PAST + 300.0).contains(&t) { 100.0 } else { 2.0 };
-        (t, (dice.next() * storm).floor())
+        (t, (rng.next() * storm).floor())
     });
     let queue = queue.collect();
     vec![
@@ -169,9 +156,9 @@ fn series(dice: &mut SampleRng) -> Vec<Series> {
     ]
 }
 
-fn histograms(dice: &mut SampleRng) -> Vec<Histogram> {
+fn histograms(rng: &mut SampleRng) -> Vec<Histogram> {
     let mut lags = |low: f64, high: f64, n: usize| {
-        let mut values: Vec<f64> = (0..n).map(|_| low + (high - low) * dice.next()).collect();
+        let mut values: Vec<f64> = (0..n).map(|_| low + (high - low) * rng.next()).collect();
         values.sort_by(f64::total_cmp);
         values
     };

@@ -1,6 +1,7 @@
 //! Hand-written golden bytes of every kind of message between cluster nodes.
 
 use super::samples::parse_hex;
+use crate::support::files::{files_in, read_file};
 use std::collections::BTreeSet;
 use winstorm_base::SimTime;
 use winstorm_cluster::wire::*;
@@ -242,8 +243,8 @@ fn every_kind_of_message_is_its_golden_bytes() {
 #[test]
 fn no_enum_with_a_layout_is_without_samples() {
     let here = include_str!("cluster.rs");
-    let sources = crate::tidy::files(&["src/cluster/wire"], &[".rs"]);
-    let text: String = sources.iter().map(|path| crate::tidy::read(path)).collect();
+    let sources = files_in(&["src/cluster/wire"], &[".rs"]);
+    let text: String = sources.iter().map(read_file).collect();
     let names =
         text.split("layout!(enum ").skip(1).filter_map(|rest| rest.split([' ', '<']).next());
     let without: Vec<&str> =

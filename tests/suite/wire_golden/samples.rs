@@ -1,6 +1,7 @@
 //! Sample messages of every kind, shared by the wire format tests and the capture tests.
 
-// Each test binary uses only part of this module.
+use crate::support::bytes_from;
+use crate::support::files::read_file;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_netbios::wire::replication::{
@@ -25,9 +26,7 @@ pub(crate) fn folder() -> PathBuf {
 
 /// Reads a golden file, which consists of hexadecimal digits, whitespace and `#` comments.
 pub(crate) fn golden(file: &str) -> Vec<u8> {
-    let path = folder().join(file).with_extension("hex");
-    let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
-    parse_hex(&text)
+    parse_hex(&read_file(folder().join(file).with_extension("hex")))
 }
 
 /// Parses text in the format of the golden files.
@@ -46,18 +45,9 @@ fn name(text: &str) -> NetbiosName {
     text.parse().expect("a good name")
 }
 
-fn composed(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    write(&mut bytes);
-    bytes
-}
-
 /// Returns every name service message with the name of its golden file.
 pub(crate) fn name_service() -> Vec<(&'static str, Vec<u8>)> {
-    let mut messages = claims();
-    messages.extend(queries());
-    messages.extend(answers());
-    messages
+    [claims(), queries(), answers()].concat()
 }
 
 fn claims() -> Vec<(&'static str, Vec<u8>)> {
@@ -79,31 +69,31 @@ fn claims() -> Vec<(&'static str, Vec<u8>)> {
     let ending = Claim { ttl: 0, ..unicast };
     let ending_broadcast = Claim { ttl: 0, ..broadcast };
     vec![
-        ("registration_request", composed(|out| compose::registration(&unicast, out))),
-        ("registration_request_broadcast", composed(|out| compose::registration(&b_node, out))),
-        ("group_registration_request", composed(|out| compose::registration(&group, out))),
-        ("scoped_registration_request", composed(|out| compose::registration(&scoped, out))),
+        ("registration_request", bytes_from(|out| compose::registration(&unicast, out))),
+        ("registration_request_broadcast", bytes_from(|out| compose::registration(&b_node, out))),
+        ("group_registration_request", bytes_from(|out| compose::registration(&group, out))),
+        ("scoped_registration_request", bytes_from(|out| compose::registration(&scoped, out))),
         (
             "multihomed_registration_request",
-            composed(|out| compose::multihomed_registration(&unicast, out)),
+            bytes_from(|out| compose::multihomed_registration(&unicast, out)),
         ),
-        ("overwrite_request", composed(|out| compose::overwrite(&unicast, out))),
-        ("overwrite_demand", composed(|out| compose::overwrite(&broadcast, out))),
-        ("refresh_request", composed(|out| compose::refresh(&unicast, out))),
-        ("refresh_request_alternate", composed(|out| compose::refresh_alternate(&unicast, out))),
-        ("release_request", composed(|out| compose::release(&ending, out))),
-        ("release_demand", composed(|out| compose::release(&ending_broadcast, out))),
+        ("overwrite_request", bytes_from(|out| compose::overwrite(&unicast, out))),
+        ("overwrite_demand", bytes_from(|out| compose::overwrite(&broadcast, out))),
+        ("refresh_request", bytes_from(|out| compose::refresh(&unicast, out))),
+        ("refresh_request_alternate", bytes_from(|out| compose::refresh_alternate(&unicast, out))),
+        ("release_request", bytes_from(|out| compose::release(&ending, out))),
+        ("release_demand", bytes_from(|out| compose::release(&ending_broadcast, out))),
     ]
 }
 
 fn queries() -> Vec<(&'static str, Vec<u8>)> {
     let (files, none) = (name("FILES1"), ScopeId::none());
     vec![
-        ("query_request", composed(|out| compose::query(ID, &files, &none, false, out))),
-        ("query_request_broadcast", composed(|out| compose::query(ID, &files, &none, true, out))),
+        ("query_request", bytes_from(|out| compose::query(ID, &files, &none, false, out))),
+        ("query_request_broadcast", bytes_from(|out| compose::query(ID, &files, &none, true, out))),
         (
             "node_status_request",
-            composed(|out| {
+            bytes_from(|out| {
                 compose::node_status_request(ID, &NetbiosName::ANY, &none, false, out);
             }),
         ),
@@ -128,32 +118,32 @@ fn answers() -> Vec<(&'static str, Vec<u8>)> {
     let server = &name("WINS2");
     let other_server = Ipv4Addr::new(10, 2, 0, 2);
     let registered =
-        |rcode, ttl| composed(|out| compose::registration_response(ID, rcode, n, s, ttl, e, out));
-    let released = |rcode| composed(|out| compose::release_response(ID, rcode, n, s, e, out));
+        |rcode, ttl| bytes_from(|out| compose::registration_response(ID, rcode, n, s, ttl, e, out));
+    let released = |rcode| bytes_from(|out| compose::release_response(ID, rcode, n, s, e, out));
     let found = |responder, name, ttl, entries: &[NbEntry]| {
-        composed(|out| {
+        bytes_from(|out| {
             compose::positive_query_response(ID, responder, name, s, ttl, entries, out);
         })
     };
     let missing = |responder, request| {
-        composed(|out| {
+        bytes_from(|out| {
             compose::negative_query_response(ID, responder, NameError, n, s, request, out);
         })
     };
     vec![
         ("positive_registration_response", registered(Ok, six_days)),
         ("negative_registration_response", registered(Active, 0)),
-        ("end_node_challenge", composed(|out| compose::end_node_challenge(ID, n, s, 0, e, out))),
-        ("conflict_demand", composed(|out| compose::conflict_demand(ID, n, s, h_node, out))),
+        ("end_node_challenge", bytes_from(|out| compose::end_node_challenge(ID, n, s, 0, e, out))),
+        ("conflict_demand", bytes_from(|out| compose::conflict_demand(ID, n, s, h_node, out))),
         ("positive_release_response", released(Ok)),
         ("negative_release_response", released(Active)),
-        ("wack", composed(|out| compose::wack(ID, n, s, 9, registration, out))),
+        ("wack", bytes_from(|out| compose::wack(ID, n, s, 9, registration, out))),
         ("positive_query_response", found(Server, n, 0, &[e])),
         ("positive_query_response_end_node", found(EndNode, n, TTL, &[e])),
         ("positive_query_response_group", found(Server, corp, 0, &group)),
         ("negative_query_response", missing(Server, query)),
         ("negative_query_response_plain", missing(EndNode, Flags(0))),
-        ("redirect", composed(|out| compose::redirect(ID, n, s, 60, server, other_server, out))),
+        ("redirect", bytes_from(|out| compose::redirect(ID, n, s, 60, server, other_server, out))),
         ("node_status_response", node_status_response()),
     ]
 }
@@ -165,7 +155,7 @@ fn node_status_response() -> Vec<u8> {
     };
     let names = [entry("FILES1", false), entry("FILES1#00", false), entry("CORP#00", true)];
     let statistics = NodeStatistics::new([2, 10, 1, 0, 7, 0]);
-    composed(|out| {
+    bytes_from(|out| {
         let (name, scope) = (&NetbiosName::ANY, &ScopeId::none());
         compose::node_status_response(ID, name, scope, &names, &statistics, out);
     })

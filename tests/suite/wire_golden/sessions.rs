@@ -2,7 +2,8 @@
 //! messages that Samba accepted.
 
 use super::samples;
-use crate::fuzzing::corpus::bytes_of;
+use crate::support::files::read_file;
+
 use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_browser::fetch::*;
 use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
@@ -45,8 +46,8 @@ fn replay(
     own: &str,
     server: Option<&str>,
 ) -> Option<Result<Vec<FetchedList>, FetchFailure>> {
-    let text = std::fs::read_to_string(samples::folder().join("sessions").join(file)).expect(file);
-    let messages = Vec::from_iter(text.split("\n\n").map(bytes_of));
+    let text = read_file(samples::folder().join("sessions").join(file));
+    let messages = Vec::from_iter(text.split("\n\n").map(samples::parse_hex));
     let side = |is_server: bool| messages.iter().skip(is_server.into()).step_by(2);
     let name = |text: &str| to_netbios_name(text.as_bytes(), Suffix::WORKSTATION);
     let (now, timeout) = (SimTime::ZERO, SimDuration::from_secs(9));

@@ -92,8 +92,7 @@ proptest! {
             prop_assert_eq!(packet.to_bytes(), bytes);
         }
         if let Ok(message) = JoinMessage::decode(&body) {
-            let mut again = Vec::new();
-            message.encode(&mut again);
+            let again = message.to_bytes();
             prop_assert_eq!(again, body);
         }
     }
@@ -107,8 +106,8 @@ fn data() -> impl Strategy<Value = DbData> {
     prop_oneof![
         text().prop_map(DbData::Text),
         any::<u32>().prop_map(DbData::Number),
-        prop::collection::vec(text(), 0..4).prop_map(DbData::Texts),
-        prop::collection::vec(any::<u8>(), 0..40).prop_map(DbData::Bytes),
+        vec(text(), 0..4).prop_map(DbData::Texts),
+        vec(any::<u8>(), 0..40).prop_map(DbData::Bytes),
     ]
 }
 
@@ -127,7 +126,7 @@ fn change() -> impl Strategy<Value = DbChange> {
 
 fn update() -> impl Strategy<Value = Update> {
     prop_oneof![
-        prop::collection::vec(change(), 0..6).prop_map(Update::Database),
+        vec(change(), 0..6).prop_map(Update::Database),
         (any::<u8>(), any::<bool>())
             .prop_map(|(n, paused)| Update::NodePaused { node: NodeId(n), paused }),
         (any::<u8>(), any::<u64>())
@@ -146,26 +145,23 @@ fn update() -> impl Strategy<Value = Update> {
 proptest! {
     #[test]
     fn updates_come_back_as_they_were(update in update()) {
-        let mut bytes = Vec::new();
-        update.encode(&mut bytes);
+        let bytes = update.to_bytes();
         prop_assert_eq!(Update::decode(&bytes), Ok(update));
     }
 
     #[test]
     fn what_is_read_from_any_bytes_has_these_bytes(
-        bytes in prop::collection::vec(0u8..8, 0..60),
+        bytes in vec(0u8..8, 0..60),
     ) {
         if let Ok(update) = Update::decode(&bytes) {
-            let mut again = Vec::new();
-            update.encode(&mut again);
+            let again = update.to_bytes();
             prop_assert_eq!(again, bytes);
         }
     }
 
     #[test]
     fn a_cut_update_is_an_error(update in update(), cut in any::<prop::sample::Index>()) {
-        let mut bytes = Vec::new();
-        update.encode(&mut bytes);
+        let bytes = update.to_bytes();
         let cut = cut.index(bytes.len());
         prop_assert!(Update::decode(&bytes[..cut]).is_err());
     }

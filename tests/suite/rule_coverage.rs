@@ -9,10 +9,11 @@
 //! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and
 //! browsers follow the same scheme.
 
+use crate::support::assert_no_problems;
+use crate::support::files::{files_in, read_file, relative};
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
-use winstorm_test_support::{generated, root};
+use std::path::Path;
+use winstorm_test_support::generated;
 
 /// The rule catalog of one protocol.
 struct RuleCatalog {
@@ -36,8 +37,8 @@ const CATALOGS: [RuleCatalog; 3] = [
         rules: "tests/wins_rules.txt",
         listing: "docs/wins-rules.md",
         protocol: "the WINS server",
-        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, R \
-                 released,\nT tombstone.",
+        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, \
+                 R released,\nT tombstone.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
@@ -46,9 +47,9 @@ const CATALOGS: [RuleCatalog; 3] = [
         rules: "tests/cluster_rules.txt",
         listing: "docs/cluster-rules.md",
         protocol: "the cluster service",
-        legend: "Q and KB are articles of the Knowledge Base, SDK the Windows SDK's pages on \
-                 clusters,\nUS patents, FTCS-28 the paper of Vogels and others on the design of \
-                 the service.",
+        legend: "Q and KB are articles of the Knowledge Base, \
+                 SDK the Windows SDK's pages on clusters,\n\
+                 US patents, FTCS-28 the paper of Vogels and others on the design of the service.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
@@ -78,18 +79,14 @@ struct Mark {
     test: Option<String>,
 }
 
-fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
-}
-
 /// Returns the rules, and the reason for each rule that has no test.
-fn rules(book: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>) {
+fn rules(catalog: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>) {
     let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), BTreeMap::new());
-    for (number, line) in read(&root().join(book.rules)).lines().enumerate() {
+    for (number, line) in read_file(catalog.rules).lines().enumerate() {
         if line.starts_with('#') || line.trim().is_empty() {
             continue;
         }
-        let at = format!("{}:{}: {line}", book.rules, number + 1);
+        let at = format!("{}:{}: {line}", catalog.rules, number + 1);
         if let Some(rest) = line.strip_prefix("not shown: ") {
             let (id, why) = rest.split_once(" | ").unwrap_or_else(|| panic!("{at}"));
             let known = not_shown.insert(id.trim().to_string(), why.trim().to_string());
@@ -103,25 +100,6 @@ fn rules(book: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>) {
         rules.push(Rule { id, text, source });
     }
     (rules, not_shown)
-}
-
-/// Returns the files that may contain rule comments, sorted.
-fn files() -> Vec<PathBuf> {
-    fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
-        let Ok(entries) = fs::read_dir(folder) else { return };
-        for entry in entries {
-            let path = entry.expect("an entry").path();
-            match path.extension().and_then(|end| end.to_str()) {
-                _ if path.is_dir() => walk(&path, found),
-                Some("rs" | "toml") => found.push(path),
-                _ => {}
-            }
-        }
-    }
-    let mut found = Vec::new();
-    ["src", "tests", "scenarios"].iter().for_each(|folder| walk(&root().join(folder), &mut found));
-    found.sort();
-    found
 }
 
 /// Returns the name of the test that begins at line `from`. Only attributes and comments may
@@ -148,13 +126,15 @@ fn case_below<'a>(lines: &[&'a str], from: usize) -> Option<&'a str> {
 }
 
 /// Returns every rule comment in a file.
-fn marks(book: &RuleCatalog, path: &Path) -> Vec<Mark> {
-    let text = read(path);
+fn marks(catalog: &RuleCatalog, path: &Path) -> Vec<Mark> {
+    let text = read_file(path);
+    if !text.contains(catalog.mark) {
+        return Vec::new();
+    }
     let lines: Vec<&str> = text.lines().collect();
-    let file = path.strip_prefix(root()).expect("below the root");
-    let file = file.display().to_string().replace('\\', "/");
+    let file = relative(path, "");
     let scenario = file.ends_with(".toml");
-    let prefix = format!("{} {}", if scenario { "#" } else { "//" }, book.mark);
+    let prefix = format!("{} {}", if scenario { "#" } else { "//" }, catalog.mark);
     let mut found = Vec::new();
     for (index, line) in lines.iter().enumerate() {
         let Some(list) = line.trim().strip_prefix(&prefix) else { continue };
@@ -187,16 +167,16 @@ fn shown(mark: &Mark) -> String {
 }
 
 fn listing(
-    book: &RuleCatalog,
+    catalog: &RuleCatalog,
     rules: &[Rule],
     not_shown: &BTreeMap<String, String>,
     marks: &[Mark],
 ) -> String {
     let mut text = format!(
-        "# What shows which rule of {}\n\nWritten by `cargo xtask regenerate` from `{}` and the \
-         comments above the tests.\n`tests/NAME::` stands for `tests/suite/NAME.rs`; other tests \
-         are below `src/`.\n{}\n",
-        book.protocol, book.rules, book.legend
+        "# What shows which rule of {}\n\n\
+         Written by `cargo xtask regenerate` from `{}` and the comments above the tests.\n\
+         `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
+        catalog.protocol, catalog.rules, catalog.legend
     );
     let mut topic = "";
     for rule in rules {
@@ -220,9 +200,12 @@ fn listing(
 }
 
 /// Returns the rules, the reasons for untested rules, and all rule comments.
-fn found(book: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
-    let (rules, not_shown) = rules(book);
-    let marks = files().iter().flat_map(|path| marks(book, path)).collect();
+fn found(catalog: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
+    let (rules, not_shown) = rules(catalog);
+    let marks = files_in(&["src", "tests", "scenarios"], &[".rs", ".toml"])
+        .iter()
+        .flat_map(|path| marks(catalog, path))
+        .collect();
     (rules, not_shown, marks)
 }
 
@@ -231,9 +214,9 @@ fn every_rule_is_shown_by_a_test() {
     CATALOGS.iter().for_each(check_rules);
 }
 
-fn check_rules(book: &RuleCatalog) {
-    let (rules, not_shown, marks) = found(book);
-    assert!(rules.len() > book.too_few, "only {} rules", rules.len());
+fn check_rules(catalog: &RuleCatalog) {
+    let (rules, not_shown, marks) = found(catalog);
+    assert!(rules.len() > catalog.too_few, "only {} rules", rules.len());
     let mut wrong = Vec::new();
     for Mark { file, line, pattern, test } in &marks {
         if !rules.iter().any(|rule| covers(pattern, &rule.id)) {
@@ -254,25 +237,21 @@ fn check_rules(book: &RuleCatalog) {
         }
     }
     for id in not_shown.keys().filter(|id| !rules.iter().any(|rule| &rule.id == *id)) {
-        wrong.push(format!("{}: there is no rule {id} to be left out", book.rules));
+        wrong.push(format!("{}: there is no rule {id} to be left out", catalog.rules));
     }
     let left_out = not_shown.iter().filter(|(id, _)| !is_shown(id));
-    let mut never = 0;
-    for (id, why) in left_out {
-        never += 1;
-        println!("not shown: {id}: {why}");
-    }
+    let never = left_out.inspect(|(id, why)| println!("not shown: {id}: {why}")).count();
     println!("{} rules, {never} not shown for a reason", rules.len());
-    let most = book.not_shown_max;
+    let most = catalog.not_shown_max;
     assert!(never <= most, "{never} rules are not shown; {most} are allowed");
-    assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+    assert_no_problems(&wrong);
 }
 
 #[test]
 fn generated_listings_are_current() {
-    for book in &CATALOGS {
-        let (rules, not_shown, marks) = found(book);
-        generated::check(book.listing, listing(book, &rules, &not_shown, &marks));
+    for catalog in &CATALOGS {
+        let (rules, not_shown, marks) = found(catalog);
+        generated::check(catalog.listing, listing(catalog, &rules, &not_shown, &marks));
     }
 }
 

@@ -4,9 +4,12 @@
 //! Long and large scenarios are truncated to keep the test fast; the remaining part contains their
 //! distinctive traffic.
 
+use crate::support::assert_no_problems;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::{CommandExt, winstorm};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// The scenarios, each with the end time of its capture.
 const RUNS: [(&str, &str); 12] = [
@@ -59,23 +62,29 @@ const SEVERITY_MAX: u32 = 0x0060_0000;
 const ORDER: [&str; 3] =
     ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
 
+/// Runs tshark with checksum validation. Returns one line per packet, with `fields` separated by `|`.
+pub(crate) fn tshark(capture: &Path, options: &[&str], fields: &[&str]) -> String {
+    let mut command = Command::new("tshark");
+    command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-E", "separator=|"]).args(options);
+    for protocol in ["ip", "udp", "tcp"] {
+        command.args(["-o", &format!("{protocol}.check_checksum:TRUE")]);
+    }
+    command.args(fields.iter().flat_map(|field| ["-e", field])).finish().expect_code(0).stdout
+}
+
 /// Splits a capture by interface.
 ///
 /// A routed datagram appears on both subnets and on the link between them. tshark treats a capture
 /// as one wire and would reassemble streams from all three.
 pub(crate) fn by_interface(capture: &Path) -> Vec<PathBuf> {
-    let mut command = Command::new("tshark");
-    command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-e", "frame.interface_id"]);
-    let output = command.stderr(Stdio::null()).output().expect("tshark runs");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    let text = tshark(capture, &[], &["frame.interface_id"]);
     let interfaces: BTreeSet<&str> = text.lines().collect();
     let part = |interface: &&str| {
         let part = capture.with_file_name(format!("interface-{interface}.pcapng"));
         let mut command = Command::new("tshark");
         command.arg("-r").arg(capture).arg("-w").arg(&part).arg("-n");
         command.args(["-Y", &format!("frame.interface_id == {interface}")]);
-        let status = command.stderr(Stdio::null()).status().expect("tshark runs");
-        assert!(status.success(), "tshark failed: {status}");
+        command.finish().expect_code(0);
         part
     };
     interfaces.iter().map(part).collect()
@@ -83,25 +92,15 @@ pub(crate) fn by_interface(capture: &Path) -> Vec<PathBuf> {
 
 /// Returns the packet count per protocol stack, and a description of each problem found.
 pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
-    let mut command = Command::new("tshark");
-    command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-E", "separator=|"]);
-    command.args(OTHER_ON_3343);
-    for check in ["ip.check_checksum", "udp.check_checksum", "tcp.check_checksum"] {
-        command.args(["-o", &format!("{check}:TRUE")]);
-    }
-    for field in [
+    let fields = [
         "frame.number",
         "frame.protocols",
         "_ws.malformed",
         "_ws.expert.severity",
         "_ws.expert.message",
-    ] {
-        command.args(["-e", field]);
-    }
-    let output = command.stderr(Stdio::inherit()).output().expect("tshark runs");
-    assert!(output.status.success(), "tshark failed: {}", output.status);
+    ];
     let (mut kinds, mut wrong) = (BTreeMap::new(), Vec::new());
-    for line in String::from_utf8_lossy(&output.stdout).lines() {
+    for line in tshark(capture, &OTHER_ON_3343, &fields).lines() {
         let fields: Vec<&str> = line.splitn(5, '|').collect();
         let [_, protocols, malformed, severities, message] = fields[..] else {
             panic!("tshark printed {line}");
@@ -126,29 +125,26 @@ pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
 #[test]
 #[ignore = "needs tshark"]
 fn tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios() {
-    let mut complaints = Vec::new();
+    let mut problems = Vec::new();
     let mut all: BTreeMap<String, u64> = BTreeMap::new();
     for (scenario, until) in RUNS {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temp_dir();
         let file = format!("scenarios/{scenario}");
-        let mut program = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-        program.current_dir(env!("CARGO_MANIFEST_DIR")).args(["run", &file, "--until", until]);
-        program.arg("--pcap").arg("--out").arg(folder.path());
-        let output = program.output().expect("the program starts");
-        let code = output.status.code();
-        let said = String::from_utf8_lossy(&output.stderr);
+        let output =
+            winstorm(&["run", &file, "--until", until, "--pcap", "--out", arg(folder.path())])
+                .finish();
         // A truncated run may be inconclusive.
-        assert!(matches!(code, Some(0 | 1 | 5)), "{scenario}: {code:?}\n{said}");
+        assert!(matches!(output.code, Some(0 | 1 | 5)), "{scenario}: {output:?}");
         for part in by_interface(&folder.path().join("packets.pcapng")) {
             let (kinds, wrong) = dissect(&part);
             assert!(!kinds.is_empty(), "{scenario}: {} is empty", part.display());
             for line in wrong.iter().take(5) {
-                complaints.push(format!("{scenario}, {} packets such as: {line}", wrong.len()));
+                problems.push(format!("{scenario}, {} packets such as: {line}", wrong.len()));
             }
             kinds.into_iter().for_each(|(kind, count)| *all.entry(kind).or_default() += count);
         }
     }
-    assert!(complaints.is_empty(), "\n{}\n", complaints.join("\n"));
+    assert_no_problems(&problems);
     for protocol in PROTOCOLS {
         assert!(all.get(protocol).is_some_and(|count| *count > 100), "{protocol} in {all:?}");
     }

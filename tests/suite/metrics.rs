@@ -4,7 +4,9 @@
 
 use crate::lab;
 use crate::lab::{count, figure, run, verdict};
-use winstorm_scenario::load;
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::runs::{errors_of, warnings_of};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario in which a client looks up the domain name `{name}`. `{dc}` may add a controller.
@@ -21,7 +23,7 @@ always = "it is found"
 lookup_success = { at_least = "100%" }
 "#;
 const CONTROLLER: &str =
-    "host.dc = { on = \"a\", nbt = { servers = [\"wins\"], domain = \"corp\", role = \"pdc\" } }\n";
+    "host.dc = { on = 'a', nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }\n";
 
 fn domain(name: &str, before: &str, after: &str) -> RunResult {
     let text = DOMAIN.replace("{name}", name).replace("host.desk", &format!("{before}host.desk"));
@@ -48,7 +50,7 @@ fn a_domain_is_found_as_long_as_one_of_its_controllers_lives() {
         let found = domain(name, CONTROLLER, "");
         assert_eq!(verdict(&found, "it is found"), Verdict::Pass, "{name}");
         assert_eq!(figure(&found, "lookup.failed"), 0.0);
-        let crash = "[[fault]]\nlabel = \"gone\"\nat = \"30min\"\ncrash = \"dc\"\n";
+        let crash = "[[fault]]\nlabel = 'gone'\nat = '30min'\ncrash = 'dc'\n";
         let gone = domain(name, CONTROLLER, crash);
         assert_eq!(verdict(&gone, "it is found"), Verdict::Fail, "{name}");
         // The server has not noticed yet, so its responses point to a dead host.
@@ -60,120 +62,105 @@ fn a_domain_is_found_as_long_as_one_of_its_controllers_lives() {
 #[test]
 fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
     let holders = [
-        ("SALES#20", "register = { host = \"wins\", name = \"SALES#20\" }"),
-        ("SALES#20", "register = { host = \"wins\", name = \"SALES#20\", group = true }"),
-        ("ANNA#03", "log_on = { host = \"wins\", user = \"ANNA\" }"),
+        ("SALES#20", "register = { host = 'wins', name = 'SALES#20' }"),
+        ("SALES#20", "register = { host = 'wins', name = 'SALES#20', group = true }"),
+        ("ANNA#03", "log_on = { host = 'wins', user = 'ANNA' }"),
         (
             "PLOTTER#20",
-            "add_static = { server = \"wins\", name = \"PLOTTER\", addresses = [\"10.1.0.99\"] }",
+            "add_static = { server = 'wins', name = 'PLOTTER', addresses = ['10.1.0.99'] }",
         ),
-        ("AGENT#21", "claim = { host = \"desk\", server = \"wins\", name = \"AGENT#21\" }"),
-        ("PRINTER#20", "import_lmhosts = { server = \"wins\", file = \"lmhosts\" }"),
+        ("AGENT#21", "claim = { host = 'desk', server = 'wins', name = 'AGENT#21' }"),
+        ("PRINTER#20", "import_lmhosts = { server = 'wins', file = 'lmhosts' }"),
     ];
     for (name, step) in holders {
-        let result = domain(name, "", &format!("[[step]]\nat = \"5min\"\n{step}\n"));
+        let result = domain(name, "", &format!("[[step]]\nat = '5min'\n{step}\n"));
         assert_eq!(verdict(&result, "it is found"), Verdict::Pass, "{name} by {step}");
     }
-}
-
-/// Returns the loader's warnings for a valid scenario.
-fn warnings(text: &str) -> String {
-    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
-    plan.unwrap_or_else(|errors| panic!("\n{errors}\n"))
-        .notes
-        .into_iter()
-        .map(|note| note.rendered)
-        .collect()
-}
-
-fn errors(text: &str) -> String {
-    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
-    plan.expect_err("it is refused").to_string()
 }
 
 #[test]
 fn a_name_that_is_never_held_is_reported_before_the_run() {
     let asks = |name: &str| DOMAIN.replace("{name}", name);
-    let told = warnings(&asks("DEKS#20"));
-    for part in ["note: nobody in this scenario ever holds `DEKS#20`", "figures:8:", "`DESK#20`?"] {
-        assert!(told.contains(part), "{part} is missing:\n{told}");
-    }
-    let told = warnings(&asks("CORP#1C"));
-    assert!(told.contains("ever holds") && told.contains("pdc"), "{told}");
-    assert!(!told.contains("CORP#1E"), "elections are something else:\n{told}");
-    // Names that resemble no known name share one warning, while a likely typo gets its own.
-    let told = warnings(&asks("ARC1#20\", \"ARC2#20\", \"DEKS#20\", \"ARC3#20\", \"ARC4#20"));
-    assert_eq!(told.matches("note: ").count(), 3, "{told}");
-    assert!(told.contains("ever holds `ARC1#20` or `ARC2#20`"), "{told}");
-    let told = warnings(&asks("ARC1#20\", \"ARC2#20\", \"ARC3#20"));
-    assert!(told.contains("ever holds any of the 3 names `ARC1#20` to `ARC3#20`"), "{told}");
-    assert_eq!(warnings(&asks("CORP#1E")), "", "every member of the domain holds it");
-    let one = "[[expect]]\nalways = \"it\"\none_holder = \"DEKS#20\"\n";
-    let told = warnings(&(asks("CORP#1E") + one));
-    assert!(
-        told.contains("how many hold it cannot be judged") && !told.contains("look-up"),
-        "{told}"
+    let reported = warnings_of(&asks("DEKS#20"));
+    assert_contains(
+        &reported,
+        &["note: nobody in this scenario ever holds `DEKS#20`", "laboratory:8:", "`DESK#20`?"],
     );
-    let late = "[[step]]\nat = \"50min\"\nregister = { host = \"desk\", name = \"DEKS#20\" }\n";
-    assert_eq!(warnings(&(asks("DEKS#20") + late)), "");
+    let reported = warnings_of(&asks("CORP#1C"));
+    assert_contains(&reported, &["ever holds", "pdc"]);
+    assert!(!reported.contains("CORP#1E"), "elections are something else:\n{reported}");
+    // Names that resemble no known name share one warning, while a likely typo gets its own.
+    let reported =
+        warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"DEKS#20\", \"ARC3#20\", \"ARC4#20"));
+    assert_eq!(reported.matches("note: ").count(), 3, "{reported}");
+    assert_contains(&reported, &["ever holds `ARC1#20` or `ARC2#20`"]);
+    let reported = warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"ARC3#20"));
+    assert_contains(&reported, &["ever holds any of the 3 names `ARC1#20` to `ARC3#20`"]);
+    assert_eq!(warnings_of(&asks("CORP#1E")), "", "every member of the domain holds it");
+    let one = "[[expect]]\nalways = 'it'\none_holder = 'DEKS#20'\n";
+    let reported = warnings_of(&(asks("CORP#1E") + one));
+    assert!(
+        reported.contains("how many hold it cannot be judged") && !reported.contains("look-up"),
+        "{reported}"
+    );
+    let late = "[[step]]\nat = '50min'\nregister = { host = 'desk', name = 'DEKS#20' }\n";
+    assert_eq!(warnings_of(&(asks("DEKS#20") + late)), "");
 }
 
 /// Invalid metric limits, each with the expected diagnostic.
 const REFUSED: &[(&str, &str)] = &[
-    ("name = \"lookup.tiem\", at_most = \"5s\"", "did you mean `lookup.time`?"),
-    ("name = \"lookup.time\", at_most = 5", "write \"5s\""),
-    ("name = \"lookup.success\", at_least = 99", "write \"99%\""),
-    ("name = \"lookup.failed\", at_most = \"5s\"", "without a unit"),
-    ("name = \"lookup.failed\", at_most = 5, figure = \"p90\"", "`lookup.failed` is one number"),
-    ("name = \"lookup.time\", at_most = \"5s\", figure = \"count\"", "without a unit"),
-    ("name = \"replication.lag\", at_most = \"5s\"", "it takes two WINS servers"),
-    ("name = \"fault.outage.detect_time\", at_most = \"5s\"", "the scenario has none"),
-    ("name = \"server.wisn.queue_peak\", at_most = 5", "did you mean `server.wins.queue_peak`?"),
-    ("name = \"cluster.formed\", at_most = 5", "unknown measure `cluster.formed`"),
-    ("name = \"events.many\", at_most = 5", "a number"),
+    ("name = 'lookup.tiem', at_most = '5s'", "did you mean `lookup.time`?"),
+    ("name = 'lookup.time', at_most = 5", "write \"5s\""),
+    ("name = 'lookup.success', at_least = 99", "write \"99%\""),
+    ("name = 'lookup.failed', at_most = '5s'", "without a unit"),
+    ("name = 'lookup.failed', at_most = 5, figure = 'p90'", "`lookup.failed` is one number"),
+    ("name = 'lookup.time', at_most = '5s', figure = 'count'", "without a unit"),
+    ("name = 'replication.lag', at_most = '5s'", "it takes two WINS servers"),
+    ("name = 'fault.outage.detect_time', at_most = '5s'", "the scenario has none"),
+    ("name = 'server.wisn.queue_peak', at_most = 5", "did you mean `server.wins.queue_peak`?"),
+    ("name = 'cluster.formed', at_most = 5", "unknown measure `cluster.formed`"),
+    ("name = 'events.many', at_most = 5", "a number"),
 ];
 
 #[test]
 fn an_unknown_or_unrecorded_metric_is_an_error() {
     let text = DOMAIN.replace("{name}", "wins");
-    for (measure, said) in REFUSED {
-        let told =
-            errors(&format!("{text}[[expect]]\nalways = \"it\"\nmeasure = {{ {measure} }}\n"));
-        assert!(told.contains(said) && told.contains("1 mistake in"), "{measure}:\n{told}");
+    for (metric, expected) in REFUSED {
+        let reported =
+            errors_of(&format!("{text}[[expect]]\nalways = 'it'\nmeasure = {{ {metric} }}\n"));
+        assert!(
+            reported.contains(expected) && reported.contains("1 mistake in"),
+            "{metric}:\n{reported}"
+        );
     }
-    let part = "[[expect]]\nalways = \"it\"\nfrom = \"5min\"\nmeasure = { name = \"net.packets\", \
-                at_most = 5 }\n";
-    assert!(errors(&(text + part)).contains("a measure is of the whole run"));
+    let part = "[[expect]]\nalways = 'it'\nfrom = '5min'\n\
+                measure = { name = 'net.packets', at_most = 5 }\n";
+    assert!(errors_of(&(text + part)).contains("a measure is of the whole run"));
 }
 
 /// Additions to a one-hour scenario that could never happen or be evaluated, each with the expected
 /// diagnostic.
 const NEVER: &[(&str, &str)] = &[
     (
-        "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n[[expect]]\ngoal = \
-         \"back\"\nafter = \"heal\"\nwithin = \"1min\"\ndatabases = true\n",
+        "[[fault]]\nat = '50min'\nlasts = '30min'\ncrash = 'wins'\n[[expect]]\ngoal = 'back'\n\
+         after = 'heal'\nwithin = '1min'\ndatabases = true\n",
         "the deadline, 01:21:00.000, is after the end of the run",
     ),
     (
-        "[[fault]]\nlabel = \"late\"\nbetween = \"50min..55min\"\nlasts = \"30min\"\ncrash = \
-         \"wins\"\n[[expect]]\nalways = \"back\"\nfrom = \"heal of late\"\none_holder = true\n",
+        "[[fault]]\nlabel = 'late'\nbetween = '50min..55min'\nlasts = '30min'\ncrash = 'wins'\n\
+         [[expect]]\nalways = 'back'\nfrom = 'heal of late'\none_holder = true\n",
         "nothing of the run is left after 01:20:00.000",
     ),
     (
-        "[[step]]\nlabel = \"first\"\nat = \"10min\"\nrelease_refresh = \
-         \"desk\"\n[[expect]]\nalways = \"it\"\nfrom = \"20min\"\nuntil = \"first\"\none_holder = \
-         true\n",
+        "[[step]]\nlabel = 'first'\nat = '10min'\nrelease_refresh = 'desk'\n[[expect]]\n\
+         always = 'it'\nfrom = '20min'\nuntil = 'first'\none_holder = true\n",
         "it ends before it begins",
     ),
+    ("[[expect]]\nalways = 'it'\nfrom = '1h'\none_holder = true\n", "nothing of the run is left"),
+    ("[[probe]]\nname = 'p'\nevery = '2h'\nrecords = 'wins'\n", "is longer than the run"),
+    ("[[step]]\nat = '1h'\nrelease_refresh = 'desk'\n", "the run is over when this begins"),
     (
-        "[[expect]]\nalways = \"it\"\nfrom = \"1h\"\none_holder = true\n",
-        "nothing of the run is left",
-    ),
-    ("[[probe]]\nname = \"p\"\nevery = \"2h\"\nrecords = \"wins\"\n", "is longer than the run"),
-    ("[[step]]\nat = \"1h\"\nrelease_refresh = \"desk\"\n", "the run is over when this begins"),
-    (
-        "workload.x.churn = { hosts = \"desk\", every = \"5min\", off_for = \"1min\", from = \
-         \"1h\" }\n",
+        "workload.x.churn = { hosts = 'desk', every = '5min', off_for = '1min', from = '1h' }\n",
         "the run is over when this begins",
     ),
 ];
@@ -181,40 +168,38 @@ const NEVER: &[(&str, &str)] = &[
 #[test]
 fn what_can_never_happen_or_be_evaluated_is_an_error() {
     let text = DOMAIN.replace("{name}", "wins");
-    for (more, said) in NEVER {
-        let more = more.replace("databases = true", "hosts_resolve = { name = \"wins\" }");
+    for (more, expected) in NEVER {
+        let more = more.replace("databases = true", "hosts_resolve = { name = 'wins' }");
         let at = if more.starts_with("workload") { "workload.w" } else { "" };
         let whole = match at {
             "" => format!("{text}{more}"),
             at => text.replacen(at, &format!("{more}{at}"), 1),
         };
-        let told = errors(&whole);
-        assert!(told.contains(said), "{more}:\n{told}");
+        let reported = errors_of(&whole);
+        assert!(reported.contains(expected), "{more}:\n{reported}");
     }
-    let outlives = "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n";
-    assert!(warnings(&(text + outlives)).contains("this fault outlives the run"));
+    let outlives = "[[fault]]\nat = '50min'\nlasts = '30min'\ncrash = 'wins'\n";
+    assert!(warnings_of(&(text + outlives)).contains("this fault outlives the run"));
 }
 
 #[test]
 fn a_goal_after_a_step_is_not_reached_by_what_the_step_takes_away() {
-    let shipped =
-        std::fs::read_to_string("scenarios/cluster/failover.toml").expect("it is shipped");
+    let shipped = read_file("scenarios/cluster/failover.toml");
     let moved = "move_group = { group = \"files\" }";
     assert!(shipped.contains(moved));
     let goal = "everything is online after the move";
     assert_eq!(verdict(&run(&shipped), goal), Verdict::Pass);
-    let gone = run(&shipped.replace(moved, "offline_group = \"files\""));
+    let gone = run(&shipped.replace(moved, "offline_group = 'files'"));
     assert_eq!(verdict(&gone, goal), Verdict::Fail, "it is offline for good");
     assert_eq!(count(&gone, "cluster.files.downtime"), 2, "the crash, and from then to the end");
 }
 
 #[test]
 fn what_is_gone_is_reported_as_gone() {
-    let shipped =
-        std::fs::read_to_string("scenarios/cluster/failover.toml").expect("it is shipped");
-    let more = "[[step]]\nat = \"01:10\"\noffline_group = \"files\"\n[[step]]\nat = \
-                \"01:15\"\ndelete_resource = \"inventory\"\n[[expect]]\nalways = \"it\"\nfrom = \
-                \"01:20\"\nresource_state = { resource = \"inventory\", state = \"online\" }\n";
+    let shipped = read_file("scenarios/cluster/failover.toml");
+    let more = "[[step]]\nat = '01:10'\noffline_group = 'files'\n[[step]]\nat = '01:15'\n\
+                delete_resource = 'inventory'\n[[expect]]\nalways = 'it'\nfrom = '01:20'\n\
+                resource_state = { resource = 'inventory', state = 'online' }\n";
     let result = run(&(shipped + more));
     let it = result.expectations.iter().find(|it| it.name == "it").expect("it is judged");
     assert!(it.detail.ends_with(": inventory is deleted"), "{}", it.detail);
@@ -222,8 +207,8 @@ fn what_is_gone_is_reported_as_gone() {
 
 #[test]
 fn a_goal_that_held_before_its_clock_started_says_so() {
-    let late = "[[expect]]\ngoal = \"one holder\"\nafter = \"30min\"\nwithin = \
-                \"1min\"\none_holder = true\n";
+    let late = "[[expect]]\ngoal = 'one holder'\nafter = '30min'\nwithin = '1min'\n\
+                one_holder = true\n";
     let result = domain("wins", "", late);
     let goal = result.expectations.iter().find(|e| e.name == "one holder").expect("it is judged");
     assert_eq!(goal.verdict, Verdict::Pass);
@@ -256,8 +241,7 @@ fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
     let text = include_str!("../../scenarios/kb/Q197047.toml");
     let meant = "event 1006 (the cluster service had to stop)";
     assert_eq!(run(text).labels["events.1006"], meant);
-    let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()))
-        .expect("it is shipped");
+    let plan = lab::plan(text);
     assert!(format!("{:?}", plan.expects).contains(meant));
 }
 

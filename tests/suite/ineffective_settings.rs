@@ -1,6 +1,7 @@
 //! Checks that no input is silently ignored: a setting without effect causes one warning, with its
 //! location. Each error is reported once, with a message that points to the intended input.
 
+use crate::support::assert_contains;
 use winstorm_scenario::{Plan, explain, load};
 
 const OFFICE: &str = r#"title = "an office"
@@ -39,36 +40,35 @@ fn notes(more: &str, overrides: &[&str]) -> Vec<String> {
 fn a_key_without_its_prerequisite_causes_a_warning() {
     assert_eq!(notes("", &[]), [""; 0]);
     for (set, key) in [
-        ("subnet.office={ network = \"10.0.0.0/24\", queue = \"1KB\" }", "queue"),
+        ("subnet.office={ network = '10.0.0.0/24', queue = '1KB' }", "queue"),
         ("link.wan.reorder_by=50ms", "reorder_by"),
-        ("host.wins.wins={ pull_interval = \"10min\" }", "pull_interval"),
+        ("host.wins.wins={ pull_interval = '10min' }", "pull_interval"),
         ("host.wins.wins={ push_after_changes = 30 }", "push_after_changes"),
         ("host.wins.wins={ pull_retries = 5 }", "pull_retries"),
-        ("host.files.disk={ sync = \"1s\" }", "disk"),
-        ("host.files.cpu={ query = \"1s\" }", "cpu"),
-        ("host.files.nbt={ node_type = \"B\", server_tries = 9 }", "server_tries"),
-        ("host.files.nbt={ node_type = \"B\", servers = [\"wins\"] }", "servers"),
+        ("host.files.disk={ sync = '1s' }", "disk"),
+        ("host.files.cpu={ query = '1s' }", "cpu"),
+        ("host.files.nbt={ node_type = 'B', server_tries = 9 }", "server_tries"),
+        ("host.files.nbt={ node_type = 'B', servers = ['wins'] }", "servers"),
         (
-            "host.files.nbt={ servers = [\"wins\"], node_type = \"P\", broadcast_tries = 5 }",
+            "host.files.nbt={ servers = ['wins'], node_type = 'P', broadcast_tries = 5 }",
             "broadcast_tries",
         ),
         ("domain.corp=CORP", "corp"),
-        (
-            "workload.own={ lookups = { hosts = \"desk\", names = [\"desk\"], every = \"5min\" } }",
-            "desk",
-        ),
+        ("workload.own={ lookups = { hosts = 'desk', names = ['desk'], every = '5min' } }", "desk"),
     ] {
-        let told = notes("", &[set]);
-        assert!(told.len() == 1 && told[0].contains(&format!("`{key}`")), "{set}: {told:?}");
+        let reported = notes("", &[set]);
+        assert!(
+            reported.len() == 1 && reported[0].contains(&format!("`{key}`")),
+            "{set}: {reported:?}"
+        );
     }
     // The key has an effect if its prerequisite is present or a sweep varies it.
     for more in [
-        "host.b = { on = \"office\", wins = { partners = [\"c\"], pull_interval = \"10min\" } \
-         }\nhost.c = { on = \"office\", wins = { partners = [\"b\"], push_after_changes = 30 } }\n",
-        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\", bandwidth = \"64kbit/s\" \
-         }\n",
-        "link.more = { joins = [\"office\", \"far\"], queue = \"9KB\" \
-         }\nvary.\"link.more.bandwidth\" = [\"64kbit/s\", \"2Mbit/s\"]\n",
+        "host.b = { on = 'office', wins = { partners = ['c'], pull_interval = '10min' } }\n\
+         host.c = { on = 'office', wins = { partners = ['b'], push_after_changes = 30 } }\n",
+        "link.more = { joins = ['office', 'far'], queue = '9KB', bandwidth = '64kbit/s' }\n",
+        "link.more = { joins = ['office', 'far'], queue = '9KB' }\n\
+         vary.'link.more.bandwidth' = ['64kbit/s', '2Mbit/s']\n",
     ] {
         assert_eq!(notes(more, &[]), [""; 0], "{more}");
     }
@@ -76,47 +76,47 @@ fn a_key_without_its_prerequisite_causes_a_warning() {
 
 #[test]
 fn ineffective_host_table_lines_cause_warnings_and_bad_ones_are_counted() {
-    let import = ["host.wins.wins={ lmhosts = \"table\" }"];
+    let import = ["host.wins.wins={ lmhosts = 'table' }"];
     let table = "10.0.0.21 BOX\n10.0.0.22 BOX\n10.0.0.23 DC1 #PRE #dom:CORP\n";
     let plan = office_with("", &import, table).expect("a scenario");
-    let told: Vec<_> = plan.notes.iter().map(|n| (&*n.file, n.line, &*n.message)).collect();
+    let reported: Vec<_> = plan.notes.iter().map(|n| (&*n.file, n.line, &*n.message)).collect();
     let replaced = "line 2 replaces it: BOX<20> is at 10.0.0.22";
     let comment = "`#dom:CORP` begins a comment: the keyword is `#DOM:CORP`";
-    assert_eq!(told, [("table", 1, replaced), ("table", 3, comment)]);
-    let told = office_with("", &import, &"10.0.0.999 BOX\n".repeat(8)).expect_err("bad lines");
-    assert!(told.contains("line 5: ") && told.contains("and so would 3 more lines"), "{told}");
+    assert_eq!(reported, [("table", 1, replaced), ("table", 3, comment)]);
+    let reported = office_with("", &import, &"10.0.0.999 BOX\n".repeat(8)).expect_err("bad lines");
+    assert_contains(&reported, &["line 5: ", "and so would 3 more lines"]);
 }
 
 #[test]
 fn one_error_has_one_message_and_hides_no_other() {
-    let expect = |kind: &str, more: &str| format!("[[expect]]\n{kind} = \"it\"\n{more}\n");
-    let late = expect("always", "registered = { hosts = \"desk\" }\nfrom = \"3h\"");
+    let expect = |kind: &str, more: &str| format!("[[expect]]\n{kind} = 'it'\n{more}\n");
+    let late = expect("always", "registered = { hosts = 'desk' }\nfrom = '3h'");
     let event = expect("never", "event_logged = { id = 99999 }");
     for (more, overrides) in
         [(late, &[][..]), (event, &[]), (String::new(), &["host.wins.wins=false"])]
     {
-        let told = refused(&more, overrides);
-        assert!(told.ends_with("1 mistake in 1 file"), "{told}");
+        let reported = refused(&more, overrides);
+        assert!(reported.ends_with("1 mistake in 1 file"), "{reported}");
     }
     assert!(refused("", &["host.wins.wins=false"]).contains("the same in line 8, 9"));
     // A goal that has no deadline and starts at an unknown moment.
-    let goal = expect("goal", "registered = { hosts = \"desk\" }\nafter = \"heal of nothing\"");
-    let told = refused(&goal, &[]);
-    assert!(told.contains("needs a deadline") && told.contains("heal of nothing"), "{told}");
+    let goal = expect("goal", "registered = { hosts = 'desk' }\nafter = 'heal of nothing'");
+    let reported = refused(&goal, &[]);
+    assert_contains(&reported, &["needs a deadline", "heal of nothing"]);
 }
 
 #[test]
 fn a_message_leads_to_what_was_meant() {
-    let flap = "[[fault]]\nlabel = \"flap\"\nat = \"1h\"\nevery = \"10min\"\nlasts = \
-                \"1min\"\nlink_down = \"wan\"\n[[expect]]\nalways = \"few\"\nmeasure = { name = \
-                \"fault.flap.failed_lookups\", at_most = 9 }\n";
-    let told = refused(flap, &[]);
-    assert!(told.contains("did you mean `fault.flap.1.failed_lookups`?"), "{told}");
-    let told = refused("", &["host.desk.nbt={ node = \"b\" }"]);
-    assert!(told.contains("did you mean `node_type`?"), "{told}");
-    let design = "[vary.design]\nas-it-is = {}\nfast = { \"link.wan.delay\" = \"1ms\" }\n";
-    let told = refused(design, &["vary.desing=fast"]);
-    assert!(told.contains("did you mean `design`?") && told.contains("1 mistake"), "{told}");
+    let flap = "[[fault]]\nlabel = 'flap'\nat = '1h'\nevery = '10min'\nlasts = '1min'\n\
+                link_down = 'wan'\n[[expect]]\nalways = 'few'\n\
+                measure = { name = 'fault.flap.failed_lookups', at_most = 9 }\n";
+    let reported = refused(flap, &[]);
+    assert_contains(&reported, &["did you mean `fault.flap.1.failed_lookups`?"]);
+    let reported = refused("", &["host.desk.nbt={ node = 'b' }"]);
+    assert_contains(&reported, &["did you mean `node_type`?"]);
+    let design = "[vary.design]\nas-it-is = {}\nfast = { 'link.wan.delay' = '1ms' }\n";
+    let reported = refused(design, &["vary.desing=fast"]);
+    assert_contains(&reported, &["did you mean `design`?", "1 mistake"]);
 }
 
 #[test]
@@ -133,10 +133,10 @@ disk.quorum = { letter = "Q" }
 at = "30min"
 cluster_registry = { key = 'Software\X', value = "Limit", data = 5 }
 "#;
-    let told = explain(&plan(cluster, &[]));
+    let reported = explain(&plan(cluster, &[]));
     assert!(
-        told.contains(r"the cluster registry is changed: Limit of Software\X set to 5"),
-        "{told}"
+        reported.contains(r"the cluster registry is changed: Limit of Software\X set to 5"),
+        "{reported}"
     );
 }
 
@@ -145,7 +145,7 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
     let host = |keys: &str| format!("host.x = {{ on = 'office', {keys} }}\n");
     let zone = |keys: &str| host(&format!("dns_server.zones = [{{ name = 'a.example', {keys} }}]"));
     let step = |what: &str| zone("ttl = '1h'") + &format!("[[step]]\nat = '1h'\n{what}");
-    for (more, said) in [
+    for (more, expected) in [
         (host("dns.search = ['a.example']"), "it has no DNS server"),
         (host("dns.servers = ['10.0.0.99']"), "without `domain` or `search`"),
         (host("dns = { servers = ['files'], domain = 'a.example' }"), "has no `dns_server`"),
@@ -157,9 +157,9 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         ),
     ] {
         let notes = plan(&more, &[]).notes;
-        assert!(matches!(&notes[..], [one] if one.message.contains(said)), "{more}{notes:?}");
+        assert!(matches!(&notes[..], [one] if one.message.contains(expected)), "{more}{notes:?}");
     }
-    for (more, said) in [
+    for (more, expected) in [
         (host("dns.hosts_file = ['files 10.0.0.9']"), "no line of a hosts file"),
         (host("dns.order = ['sockets']"), "a stage of `smb_order`"),
         (host("dns_server.global_names = {}"), "came with Server 2008"),
@@ -170,6 +170,6 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (step("netbios_off = 'wins'"), "needs NetBIOS"),
         (step("lookup = { host = 'desk', name = 'files', by = 'locator' }"), "for names with 1C"),
     ] {
-        assert!(refused(&more, &[]).contains(said), "{}", refused(&more, &[]));
+        assert!(refused(&more, &[]).contains(expected), "{}", refused(&more, &[]));
     }
 }

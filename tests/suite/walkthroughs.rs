@@ -5,34 +5,33 @@
 //! The commands take hundreds of runs, so only release builds check them.
 //! `cargo xtask regenerate` regenerates the blocks.
 
-use crate::tidy::files;
-use std::process::Command;
+use crate::support::assert_contains;
+use crate::support::files::{files_in, read_file, temp_dir};
+use crate::support::program::expect_code;
 use winstorm_test_support::generated;
 
 const OPENING: &str = "```\n$ winstorm ";
 
 fn printed(command: &str) -> String {
-    let out = tempfile::tempdir().expect("a folder");
+    let out = temp_dir();
     let words = command.split(' ').map(|word| {
         if word.starts_with("out/") { out.path().into() } else { std::ffi::OsString::from(word) }
     });
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_winstorm")).args(words).output().expect("it starts");
-    let (text, is_sweep) = (String::from_utf8_lossy(&output.stdout), command.starts_with("sweep"));
-    assert_eq!(output.status.code(), Some(is_sweep.into()), "{command}: {output:?}");
+    let is_sweep = command.starts_with("sweep");
+    let text = expect_code(is_sweep.into(), &Vec::from_iter(words)).stdout;
     match text.split("\n\n").find(|part| is_sweep && part.starts_with("failures")) {
         Some(failures) => format!("...\n{failures}\n...\n"),
-        None => text.into_owned(),
+        None => text,
     }
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "hundreds of runs; needs --release")]
-fn generated_stories_show_what_their_commands_print() {
-    let stories = files(&["docs/stories"], &[".md"]);
-    assert_eq!(stories.len(), 3);
-    for path in stories {
-        let known = std::fs::read_to_string(&path).expect("a story");
+#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+fn generated_walkthroughs_show_what_their_commands_print() {
+    let pages = files_in(&["docs/stories"], &[".md"]);
+    assert_eq!(pages.len(), 3);
+    for path in pages {
+        let known = read_file(&path);
         let mut blocks = known.split(OPENING);
         let mut right = blocks.next().expect("its beginning").to_string();
         for block in blocks {
@@ -40,11 +39,9 @@ fn generated_stories_show_what_their_commands_print() {
                 block.lines().next().zip(block.split_once("```\n")).expect("a block");
             right += &format!("{OPENING}{command}\n{}```\n{prose}", printed(command));
         }
-        assert!(
-            ["sweep", "why", "shrink"]
-                .iter()
-                .all(|verb| right.contains(&format!("{OPENING}{verb}")))
-        );
+        for verb in ["sweep", "why", "shrink"] {
+            assert_contains(&right, &[&format!("{OPENING}{verb}")]);
+        }
         generated::check(&path, right);
     }
 }
