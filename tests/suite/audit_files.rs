@@ -72,8 +72,7 @@ fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
         );
     }
     let table = command(0, &file, &["--csv", "--persons"]);
-    assert_contains(&table, &["ANNA BERG"]);
-    assert_contains(&table, &[",'=1+2<20>,"]);
+    assert_contains(&table, &["ANNA BERG", ",'=1+2<20>,"]);
     assert_contains(
         &table,
         &[

@@ -56,7 +56,7 @@ fn success_is_0_and_a_failed_expectation_is_1() {
     });
     let output = expect_code(1, &["run", arg(&path)]);
     let printed = &output.stdout;
-    assert_contains(&printed, &["nothing is asked"]);
+    assert_contains(printed, &["nothing is asked"]);
     assert_eq!(json(&["run", arg(&path)])["verdict"], "fail");
 }
 
@@ -96,15 +96,13 @@ fn a_partial_sweep_is_not_charted_as_complete() {
     expect_code(0, &sweep);
     let output = expect_code(5, &["chart", arg(&part), "--out", arg(&drawn)]);
     let printed = &output.stdout;
-    assert_contains(&printed, &["not complete: 1 of 2 runs is missing"]);
-    assert_contains(&printed, &["--seeds 1..2 --shard 2/2"]);
+    assert_contains(printed, &["not complete: 1 of 2 runs is missing", "--seeds 1..2 --shard 2/2"]);
     // A partial sweep also counts as incomplete when charted with other results.
     let run = folder.path().join("run");
     expect_code(0, &["run", arg(&path), "--out", arg(&run)]);
     let output = expect_code(5, &["chart", arg(&part), arg(&run), "--out", arg(&drawn)]);
     let printed = &output.stdout;
-    assert_contains(&printed, &["not complete: 1 of 3 runs is missing"]);
-    assert_contains(&printed, &["--seeds 1..2 --out"]);
+    assert_contains(printed, &["not complete: 1 of 3 runs is missing", "--seeds 1..2 --out"]);
 }
 
 #[test]
@@ -186,7 +184,7 @@ fn all_errors_in_a_file_are_reported_at_once_and_nothing_is_written() {
     let output = expect_code(2, &["run", arg(&path), "--out", arg(&out), "--trace", "--pcap"]);
     let printed = &output.stderr;
     assert_contains(
-        &printed,
+        printed,
         &["1 minit", "offize", "did you mean `office`", "colour", "3 mistakes"],
     );
     for line in ["changed.toml:6:", "changed.toml:10:", "changed.toml:11:"] {
@@ -489,16 +487,14 @@ fn names_of_a_scenario_go_through_its_code_page() {
     scenario("müller", "");
     expect_code(0, &["run", arg(&file)]);
     let explained = expect_code(0, &["explain", arg(&file)]).stdout;
-    assert_contains(&explained, &["files registers MÜLLER<14>"]);
-    assert_contains(&explained, &["\nnames in code page 850\n"]);
+    assert_contains(&explained, &["files registers MÜLLER<14>", "\nnames in code page 850\n"]);
     scenario("łódź", "");
     let output = expect_code(2, &["check", arg(&file)]).stderr;
     assert_contains(&output, &["`łódź`: code page 850 has no `ł`"]);
     expect_code(0, &["run", arg(&file), "--set", "code_page=852"]);
     scenario("łódź", "code_page = 852");
     let explained = expect_code(0, &["explain", arg(&file)]).stdout;
-    assert_contains(&explained, &["files registers ŁÓDŹ<14>"]);
-    assert_contains(&explained, &["\nnames in code page 852\n"]);
+    assert_contains(&explained, &["files registers ŁÓDŹ<14>", "\nnames in code page 852\n"]);
     scenario("files", "");
     let explained = expect_code(0, &["explain", arg(&file)]).stdout;
     assert!(!explained.contains("code page"), "it does not matter there: {explained}");

@@ -224,8 +224,7 @@ fn requests_are_repeated_and_then_given_up() {
     let Finished { stdout: out, stderr: err, .. } =
         ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
     assert_eq!(out, "");
-    assert_contains(&err, &["no answer from 127.0.0.1:", "2 requests"]);
-    assert_contains(&err, &["--timeout"]);
+    assert_contains(&err, &["no answer from 127.0.0.1:", "2 requests", "--timeout"]);
     silent.seen();
 }
 

@@ -458,7 +458,7 @@ pub(crate) fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
 
 #[test]
 fn each_format_alone_becomes_a_scenario_that_runs() {
-    for (name, _) in samples() {
+    for (name, _) in winstorm_test_support::sample(samples()) {
         let wanted = match name.as_str() {
             "browse.dat" | "ipconfig.txt" | "lmhosts" | "netsh-show.txt" | "winsdmp.txt" => "kiln4",
             "console.csv" | "wins.dat" | "wins.ldif" => "10.7.4.45",

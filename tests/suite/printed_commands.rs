@@ -132,6 +132,6 @@ fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
     ] {
         assert_eq!(other.code, Some(2), "{other:?}");
         let [command] = &commands(&other.text())[..] else { panic!("{}", other.text()) };
-        assert_contains(&command, &["--seeds 1..2 --out 'cut off'"]);
+        assert_contains(command, &["--seeds 1..2 --out 'cut off'"]);
     }
 }

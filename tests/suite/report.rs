@@ -182,7 +182,7 @@ fn odd_runs_are_drawn_without_panics() {
         winstorm_report::text(&run, &SummaryExtras::default(), Style { colour: true, width: 1 });
     run.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
     run.series.push(odd(vec![(0.0, 0.0)], false));
-    run.series.extend((0..40).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
+    run.series.extend((0..sized(40, 12)).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
     run.faults = (0..sized(1000, 50))
         .map(|i| {
             let name = format!("f{i}");

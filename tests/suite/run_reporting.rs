@@ -264,9 +264,8 @@ databases_agree = ["wins-a", "wins-b"]
     );
     let result = run(&text);
     let detail = &result.expectations[0].detail;
-    assert_contains(&detail, &["DESK-N1<00> keeps them apart"]);
-    assert_contains(&detail, &["wins-a has 10.1.0.", "of wins-a)"]);
-    assert_contains(&detail, &["wins-b has no such record"]);
+    assert_contains(detail, &["DESK-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"]);
+    assert_contains(detail, &["wins-b has no such record"]);
 }
 
 #[test]

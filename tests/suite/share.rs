@@ -226,7 +226,7 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
     let (one, other) = (SweepFixture::new(), SweepFixture::new());
     fs::write(&other.file, TINY.replace("40s", "41s")).expect("written");
     let digests = [&one, &other].map(|fixture| (fixture.share(0, "1"), digest(fixture)).1);
-    for round in 0..8 {
+    for round in 0..sized(8, 2) {
         let both = one.root.path().join(format!("both-{round}"));
         let started = [&one, &other].map(|fixture| {
             let mut words = fixture.arguments("1");

@@ -213,7 +213,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
                 let page = std::str::from_utf8(bytes).expect("text");
                 assert!(!page.contains("<script") && !page.contains("<link"), "it opens offline");
                 assert_contains(
-                    &page,
+                    page,
                     &["Settings", "Failures", "Compared on the same seeds", "Failed runs"],
                 );
             }
@@ -261,8 +261,7 @@ fn what_is_set_is_named_and_does_not_vary() {
         .expect("written");
     let all = ["sweep", arg(&path), "--seeds", "1", "--set", "duration=7min", "--out", arg(&out)];
     let output = winstorm(&all).finish().stdout;
-    assert_contains(&output, &["\n  duration=7min  "]);
-    assert_contains(&output, &["seed 1 · 1 run of 7 min"]);
+    assert_contains(&output, &["\n  duration=7min  ", "seed 1 · 1 run of 7 min"]);
 }
 
 #[test]
@@ -364,7 +363,7 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let more = ["--set", again, "--measure", wanted, "--out", arg(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).finish();
     let printed = &output.stderr;
-    assert_contains(&printed, &["60min` made no difference to `"]);
+    assert_contains(printed, &["60min` made no difference to `"]);
     assert!(!printed.contains("warning"), "it is measured, and drawn: {printed}");
     let drawn = contents(&out.join("charts"))
         .into_keys()

@@ -261,7 +261,7 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
     assert!(lines.len() >= 3, "{shown}");
     for (nth, line) in (1..=3).zip(&lines) {
         let stale = figure(&result, &format!("fault.again.{nth}.stale_answers"));
-        assert_contains(&line, &[&format!("stale answers {stale} answers")]);
+        assert_contains(line, &[&format!("stale answers {stale} answers")]);
         assert!(!line.contains(&format!("{nth} stale answers")), "{line}");
     }
 }
