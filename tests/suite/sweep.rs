@@ -92,7 +92,8 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let output = expect_code(5, &[&merge, charts].concat());
     assert!(output.stdout.contains("not complete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
-        let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} --out ", arg(&path));
+        let next = sized("--out ", "--"); // A debug build may repeat `--measure` first.
+        let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} {next}", arg(&path));
         assert!(output.stdout.contains(&command), "{output:?}");
     }
 }
