@@ -3,7 +3,7 @@
 use crate::formats::{FACTORY, imported, samples};
 use crate::support::files::read_file;
 use crate::support::program::expect_code;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::read;
@@ -66,7 +66,7 @@ fn equal_names_stay_equal() {
 fn what_differed_still_differs_when_words_run_out() {
     let names = ('A'..='Z').chain('0'..='9').chain("ÄÖÜ".chars());
     let [export] = disguised([&names.map(|name| format!("10.0.0.1 {name}\n")).collect::<String>()]);
-    assert_eq!(export.lmhosts.iter().map(|line| line.1.name).collect::<BTreeSet<_>>().len(), 39);
+    assert_eq!(export.lmhosts.iter().map(|line| line.1.name).collect::<SortedSet<_>>().len(), 39);
 }
 
 #[test]

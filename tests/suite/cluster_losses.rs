@@ -5,7 +5,7 @@ use crate::lab;
 use crate::support::files::{arg, temp_dir};
 use crate::support::program::expect_code;
 use crate::support::runs::{plan_of, run_plan, with_seed};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_scenario::VaryValue;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_test_support::sized;
@@ -52,7 +52,7 @@ fn a_crash_takes_the_more_the_later_a_change_is_saved() {
 }
 
 /// Parses an unquoted CSV file into rows keyed by column name.
-fn rows(csv: &str) -> Vec<BTreeMap<String, String>> {
+fn rows(csv: &str) -> Vec<SortedMap<String, String>> {
     let mut lines = csv.lines().map(|line| line.split(',').map(str::to_owned));
     let head: Vec<String> = lines.next().expect("a head").collect();
     lines.map(|cells| head.iter().cloned().zip(cells).collect()).collect()
@@ -65,7 +65,7 @@ struct Losses {
     lost: f64,
 }
 
-fn losses(row: &BTreeMap<String, String>) -> Losses {
+fn losses(row: &SortedMap<String, String>) -> Losses {
     let of = |name: &str| row[name].parse().unwrap_or_else(|_| panic!("{name} in {row:?}"));
     Losses {
         unresolved: of("loss.unresolved_time"),

@@ -4,7 +4,7 @@
 use crate::cluster_reports::{BASE as CLUSTER, last_reported};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
 use crate::support::files::read_file;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_test_support::sized;
 
@@ -42,8 +42,8 @@ fn south_is_alone_only_with(fault: &str) {
 /// Returns the kinds of fault on which an expectation in a shipped scenario depends, as verified by
 /// `check --each-entry`. Entries that combine several faults are excluded, because removing one
 /// proves nothing about any single fault.
-fn needed_by_scenarios() -> BTreeSet<String> {
-    let mut keys = BTreeSet::new();
+fn needed_by_scenarios() -> SortedSet<String> {
+    let mut keys = SortedSet::new();
     for path in running_scenarios() {
         let file: toml::Table = read_file(&path).parse().expect("a scenario");
         let faults = file.get("fault").and_then(toml::Value::as_array).into_iter().flatten();

@@ -9,8 +9,8 @@ use crate::lab;
 use crate::support::assert_contains;
 use crate::support::runs::{run_default, run_plan, try_load};
 use crate::synthetic::{SyntheticCapture, WINS};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_explore::RunOptions;
 use winstorm_import::facts::Export;
 use winstorm_import::traffic::TrafficDigest;
@@ -21,7 +21,7 @@ use winstorm_sim::World;
 use winstorm_wire::CodePage;
 
 /// Maps each name to whether it is static, and its addresses.
-type RecordsByName = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
+type RecordsByName = SortedMap<String, (bool, SortedSet<Ipv4Addr>)>;
 
 const DHCP: &str = "option netbios-name-servers 10.1.0.2, 10.1.0.3; default-lease-time 691200;
 option domain-name-servers 10.1.0.2; option domain-name \"corp.example\";
@@ -81,8 +81,8 @@ fn assert_contains_all(text: &str, parts: &[&str]) {
 }
 
 /// Returns each server's records at the time the plans begin.
-fn databases(text: &str) -> BTreeMap<Ipv4Addr, RecordsByName> {
-    let (plan, mut all) = (lab::plan(text), BTreeMap::new());
+fn databases(text: &str) -> SortedMap<Ipv4Addr, RecordsByName> {
+    let (plan, mut all) = (lab::plan(text), SortedMap::new());
     let mut look = |world: &World| {
         for host in plan.host_refs().map(|host| world.host(host.id())) {
             let Some(wins) = host.wins() else { continue };

@@ -11,9 +11,9 @@ mod ours;
 
 use crate::support::files::files_in;
 use meaning::{Dissection, Read};
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_browser::wire::datagram;
 use winstorm_import::traffic::{TcpFlow, read_capture};
 use winstorm_netbios::wire::replication;
@@ -25,7 +25,7 @@ const FOLDER: &str = "WINSTORM_CAPTURES";
 const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && !icmp";
 
 /// The number of occurrences of each note, by port.
-type NoteCounts = BTreeMap<(u16, String), usize>;
+type NoteCounts = SortedMap<(u16, String), usize>;
 
 /// Returns the capture files.
 fn captures() -> Vec<PathBuf> {
@@ -46,8 +46,8 @@ fn packets_of(path: &Path) -> Vec<SniffedPacket<'static>> {
 
 /// Decodes a capture and compares the result with tshark's. Returns the problems found.
 fn check(path: &Path, warnings: &mut NoteCounts) -> Vec<String> {
-    let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
-    let mut streams: BTreeMap<_, (TcpFlow, FrameReader)> = BTreeMap::new();
+    let (mut wrong, mut meanings) = (Vec::new(), SortedMap::new());
+    let mut streams: SortedMap<_, (TcpFlow, FrameReader)> = SortedMap::new();
     for packet in packets_of(path) {
         let ports: &[u16] = match packet.tcp {
             Some(_) => &[replication::PORT],
@@ -90,8 +90,9 @@ fn read_messages(frames: &mut FrameReader, meaning: &mut Dissection) -> Read {
 }
 
 /// Returns the differences between tshark's packets and values and `ours`.
-fn differences(path: &Path, mut ours: BTreeMap<u64, Dissection>) -> Vec<String> {
-    let fields: BTreeSet<&str> = ours.values().flat_map(|one| one.fields.keys().copied()).collect();
+fn differences(path: &Path, mut ours: SortedMap<u64, Dissection>) -> Vec<String> {
+    let fields: SortedSet<&str> =
+        ours.values().flat_map(|one| one.fields.keys().copied()).collect();
     let mut command = Command::new("tshark");
     command.arg("-r").arg(path).args(["-n", "-Y", FILTER, "-T", "json", "-e", "frame.number"]);
     let output =

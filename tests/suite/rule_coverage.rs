@@ -11,8 +11,8 @@
 
 use crate::support::assert_no_problems;
 use crate::support::files::{files_in, read_file, relative};
-use std::collections::BTreeMap;
 use std::path::Path;
+use winstorm_base::SortedMap;
 use winstorm_test_support::generated;
 
 /// The rule catalog of one protocol.
@@ -80,8 +80,8 @@ struct Mark {
 }
 
 /// Returns the rules, and the reason for each rule that has no test.
-fn rules(catalog: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>) {
-    let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), BTreeMap::new());
+fn rules(catalog: &RuleCatalog) -> (Vec<Rule>, SortedMap<String, String>) {
+    let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), SortedMap::new());
     for (number, line) in read_file(catalog.rules).lines().enumerate() {
         if line.starts_with('#') || line.trim().is_empty() {
             continue;
@@ -169,7 +169,7 @@ fn shown(mark: &Mark) -> String {
 fn listing(
     catalog: &RuleCatalog,
     rules: &[Rule],
-    not_shown: &BTreeMap<String, String>,
+    not_shown: &SortedMap<String, String>,
     marks: &[Mark],
 ) -> String {
     let mut text = format!(
@@ -200,7 +200,7 @@ fn listing(
 }
 
 /// Returns the rules, the reasons for untested rules, and all rule comments.
-fn found(catalog: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
+fn found(catalog: &RuleCatalog) -> (Vec<Rule>, SortedMap<String, String>, Vec<Mark>) {
     let (rules, not_shown) = rules(catalog);
     let marks = files_in(&["src", "tests", "scenarios"], &[".rs", ".toml"])
         .iter()

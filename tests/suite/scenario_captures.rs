@@ -7,9 +7,9 @@
 use crate::support::assert_no_problems;
 use crate::support::files::{arg, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The scenarios, each with the end time of its capture.
 const RUNS: [(&str, &str); 12] = [
@@ -78,7 +78,7 @@ pub(crate) fn tshark(capture: &Path, options: &[&str], fields: &[&str]) -> Strin
 /// as one wire and would reassemble streams from all three.
 pub(crate) fn by_interface(capture: &Path) -> Vec<PathBuf> {
     let text = tshark(capture, &[], &["frame.interface_id"]);
-    let interfaces: BTreeSet<&str> = text.lines().collect();
+    let interfaces: SortedSet<&str> = text.lines().collect();
     let part = |interface: &&str| {
         let part = capture.with_file_name(format!("interface-{interface}.pcapng"));
         let mut command = Command::new("tshark");
@@ -91,7 +91,7 @@ pub(crate) fn by_interface(capture: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the packet count per protocol stack, and a description of each problem found.
-pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
+pub(crate) fn dissect(capture: &Path) -> (SortedMap<String, u64>, Vec<String>) {
     let fields = [
         "frame.number",
         "frame.protocols",
@@ -99,7 +99,7 @@ pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
         "_ws.expert.severity",
         "_ws.expert.message",
     ];
-    let (mut kinds, mut wrong) = (BTreeMap::new(), Vec::new());
+    let (mut kinds, mut wrong) = (SortedMap::new(), Vec::new());
     for line in tshark(capture, &OTHER_ON_3343, &fields).lines() {
         let fields: Vec<&str> = line.splitn(5, '|').collect();
         let [_, protocols, malformed, severities, message] = fields[..] else {
@@ -126,7 +126,7 @@ pub(crate) fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
 #[ignore = "needs tshark"]
 fn tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios() {
     let mut problems = Vec::new();
-    let mut all: BTreeMap<String, u64> = BTreeMap::new();
+    let mut all: SortedMap<String, u64> = SortedMap::new();
     for (scenario, until) in RUNS {
         let folder = temp_dir();
         let file = format!("scenarios/{scenario}");

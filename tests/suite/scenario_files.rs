@@ -4,8 +4,8 @@
 use crate::lab;
 use crate::lab::{REFUSED, shipped_scenarios};
 use crate::support::files::read_file;
-use std::collections::BTreeSet;
 use std::path::Path;
+use winstorm_base::SortedSet;
 use winstorm_scenario::load_file;
 use winstorm_test_support::sample;
 
@@ -37,7 +37,7 @@ fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
 }
 
 /// Returns the quoted article numbers in `text`.
-fn quoted_articles(text: &str) -> BTreeSet<&str> {
+fn quoted_articles(text: &str) -> SortedSet<&str> {
     let is_article = |word: &&str| {
         let digits = word.strip_prefix('Q').unwrap_or_default();
         digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit())

@@ -7,7 +7,7 @@ use crate::support::files::{read_file, temp_dir};
 use crate::support::program::expect_code;
 use crate::support::runs::errors_of;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Verdict};
 
 fn pair(swarm: &str) -> String {
@@ -50,7 +50,7 @@ fn are_both_down(result: &RunResult) -> bool {
 
 #[test]
 fn seeds_have_whole_families_and_all_of_them_heal() {
-    let mut mixes = BTreeSet::new();
+    let mut mixes = SortedSet::new();
     for seed in 1..=12 {
         let [some, all] = ["", "odds = \"100%\""].map(|swarm| run_seed(&pair(swarm), seed));
         let on = some.swarm.expect("a swarm").on;

@@ -5,9 +5,8 @@
 
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::{Field, Row, RowAccessor};
-use std::collections::BTreeMap;
 use std::io::Write;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_report::{RowWriter, read_sweep, render_all, resume_rows, sweep_files};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
@@ -149,7 +148,7 @@ fn histograms_of_runs_add_up_and_a_plain_number_has_none() {
         ]
     );
     assert_eq!(cell(&rows[0], "histogram"), &Field::Null);
-    let mut pooled = BTreeMap::new();
+    let mut pooled = SortedMap::new();
     for row in [&rows[1], &rows[3]] {
         let Field::ListInternal(bins) = cell(row, "histogram") else { panic!("{row}") };
         for bin in bins.elements() {

@@ -6,9 +6,8 @@ use crate::support::files::{read_file, temp_dir};
 use crate::support::program::expect_code;
 use crate::support::runs::{plan_of, run_plan, stop_at};
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_explore::{ExcerptRecorder, RunOptions, TraceLine, describe_packet};
 use winstorm_scenario::Plan;
 use winstorm_sim::net::PacketEvent;
@@ -38,11 +37,11 @@ fn both_traces_keep_to_their_formats() {
     let all =
         |key: &'static str| events.iter().flat_map(move |event| event[key].as_array()).flatten();
     documented(&events);
-    let sent: BTreeSet<_> = all("sends").map(|it| it["message"].as_u64()).collect();
+    let sent: SortedSet<_> = all("sends").map(|it| it["message"].as_u64()).collect();
     assert!(all("takes").chain(all("loses")).all(|it| sent.contains(&it["message"].as_u64())));
     assert!(all("sends").any(|it| it["says"] == "the answer that FILES<20> is at 10.1.0.50"));
     assert!(all("incidents").any(|it| it["by"] == "wins-a" && it["says"] == "loses power"));
-    let transactions: BTreeSet<_> =
+    let transactions: SortedSet<_> =
         all("sends").filter_map(|it| it["transaction"].as_str()).collect();
     let trace: Value = serde_json::from_str(&read("trace.perfetto.json")).expect("JSON");
     fit_for_perfetto(
@@ -54,7 +53,7 @@ fn both_traces_keep_to_their_formats() {
 
 /// Asserts that the events have exactly the keys listed in the documentation.
 fn documented(events: &[Value]) {
-    let mut keys = BTreeSet::new();
+    let mut keys = SortedSet::new();
     for (key, value) in events.iter().flat_map(|event| event.as_object().expect("an object")) {
         let inner = value.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
         keys.extend(inner.map(|(inner, _)| format!("{key}[].{inner}")).chain([key.clone()]));
@@ -71,7 +70,7 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
     let of = |phase: &'static str| events.iter().filter(move |event| event["ph"] == phase);
     let ns = |micros: &Value| (micros.as_f64().expect("a time") * 1000.0).round() as u64;
     let track = |event: &Value| ["pid", "tid"].map(|key| event[key].as_u64().expect(key));
-    let mut tracks: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
+    let mut tracks: SortedMap<_, SortedMap<u64, u64>> = SortedMap::new();
     for slice in of("X") {
         let slices = tracks.entry(track(slice)).or_default();
         assert!(slices.insert(ns(&slice["ts"]), ns(&slice["dur"])).is_none());
@@ -80,7 +79,7 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
         let mut pairs = slices.iter().zip(slices.keys().skip(1));
         assert!(pairs.all(|((at, length), next)| at + length <= *next), "overlap");
     }
-    let names: BTreeMap<_, _> = of("M")
+    let names: SortedMap<_, _> = of("M")
         .filter(|it| it["name"] == "thread_name")
         .map(|it| (track(it), &it["args"]["name"]))
         .collect();
@@ -98,7 +97,7 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
         "from the start of the run"
     );
     assert_eq!(
-        (of("s").map(|it| it["id"].as_u64()).collect::<BTreeSet<_>>().len(), of("f").count()),
+        (of("s").map(|it| it["id"].as_u64()).collect::<SortedSet<_>>().len(), of("f").count()),
         (taken, taken)
     );
     for (start, finish) in of("s").zip(of("f")) {
@@ -112,7 +111,7 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
 
 #[test]
 fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
-    let mut labels = BTreeSet::new();
+    let mut labels = SortedSet::new();
     for name in [
         "cluster/crash-loses-last-change",
         "dhcp/server-dies",

@@ -8,8 +8,8 @@ mod sessions;
 
 use crate::support::bytes_from;
 use crate::support::files::contents;
-use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_netbios::wire::replication::{
     FrameError, FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaMember,
     ReplicaRecord, ReplicationError,
@@ -62,7 +62,7 @@ fn replication_messages_are_the_golden_bytes() {
 
 #[test]
 fn every_golden_file_is_used() {
-    let known: BTreeSet<String> = samples::name_service()
+    let known: SortedSet<String> = samples::name_service()
         .into_iter()
         .map(|(file, _)| file)
         .chain(samples::replication().into_iter().map(|(file, _)| file))

@@ -2,7 +2,7 @@
 //! occur without it.
 
 use crate::lab::{ONE_SERVER, ObservedEvent, SITES, count, events, figure, holds, run, run_seed};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_test_support::sized;
 
@@ -296,7 +296,7 @@ fn each_host_draws_from_a_stream_of_its_own() {
         )
     };
     let by_host = |names: &str| {
-        let mut by_host: BTreeMap<String, Vec<f64>> = BTreeMap::new();
+        let mut by_host: SortedMap<String, Vec<f64>> = SortedMap::new();
         for ObservedEvent { at, on, .. } in events(&text(names), 1, &["workload"]) {
             by_host.entry(on).or_default().push(at);
         }

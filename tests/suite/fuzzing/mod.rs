@@ -14,11 +14,11 @@ pub(crate) mod exports;
 pub(crate) mod mutate;
 pub(crate) mod server;
 
-use std::collections::BTreeSet;
+use winstorm_base::SortedSet;
 
 /// The set of features that an input reached.
 #[derive(Default, Debug)]
-pub(crate) struct Features(pub BTreeSet<u64>);
+pub(crate) struct Features(pub SortedSet<u64>);
 
 impl Features {
     /// Records that feature `number` of `kind` was reached.

@@ -12,9 +12,10 @@
 //! or removed.
 
 use super::{Features, shape_of};
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SortedMap, SortedSet, WallTime,
+};
 use winstorm_netbios::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
 use winstorm_netbios::wins::{
     LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState,
@@ -109,7 +110,7 @@ struct PeerStream {
 }
 
 /// The records, per-owner maximum versions and version reservation as of the last durable commit.
-type Durable = (BTreeMap<Vec<u8>, Vec<u8>>, BTreeMap<Owner, VersionId>, VersionId);
+type Durable = (SortedMap<Vec<u8>, Vec<u8>>, SortedMap<Owner, VersionId>, VersionId);
 
 struct Rig {
     server: WinsServer,
@@ -117,15 +118,15 @@ struct Rig {
     now: Now,
     out: Outbox<WinsOutput>,
     /// The store's records after all operations so far; `durable` holds the last durable state.
-    store: BTreeMap<Vec<u8>, Vec<u8>>,
-    maxima: BTreeMap<Owner, VersionId>,
+    store: SortedMap<Vec<u8>, Vec<u8>>,
+    maxima: SortedMap<Owner, VersionId>,
     reserve: VersionId,
     durable: Durable,
     handed: u64,
     /// Record counts by name and state, according to the server's events.
-    reported: BTreeMap<(NetbiosName, RecordState), i64>,
+    reported: SortedMap<(NetbiosName, RecordState), i64>,
     last_version: VersionId,
-    streams: BTreeMap<StreamId, PeerStream>,
+    streams: SortedMap<StreamId, PeerStream>,
     opened: u32,
     challenge: Option<(SocketAddrV4, Vec<u8>)>,
     /// Upper bound on the number of records that the input so far can have created.
@@ -186,14 +187,14 @@ impl Rig {
             version,
             now,
             out: Outbox::default(),
-            store: BTreeMap::new(),
-            maxima: BTreeMap::new(),
+            store: SortedMap::new(),
+            maxima: SortedMap::new(),
             reserve: VersionId::ZERO,
             durable: Default::default(),
             handed: 0,
-            reported: BTreeMap::new(),
+            reported: SortedMap::new(),
             last_version: VersionId::ZERO,
-            streams: BTreeMap::new(),
+            streams: SortedMap::new(),
             opened: 0,
             challenge: None,
             records_max: 16,
@@ -469,7 +470,7 @@ impl Rig {
         assert_eq!(all.len(), names.len());
         let sorted = all.is_sorted_by(|a, b| (a.name, &a.scope) < (b.name, &b.scope));
         assert!(sorted, "names come in their order, each once");
-        let owners: BTreeSet<Owner> = all.iter().map(|record| record.owner).collect();
+        let owners: SortedSet<Owner> = all.iter().map(|record| record.owner).collect();
         let mut by_owner = 0;
         for &owner in &owners {
             let every = VersionId::ZERO..=VersionId(u64::MAX);
@@ -486,7 +487,7 @@ impl Rig {
         assert_eq!(by_owner, all.len(), "the index by version holds every record once");
         let expiring = all.iter().filter(|record| record.stamp != WallTime::NEVER).count();
         assert_eq!(names.expired(None, WallTime(u64::MAX - 1)).count(), expiring);
-        let mut actual = BTreeMap::new();
+        let mut actual = SortedMap::new();
         let mut key = Vec::new();
         assert_eq!(self.store.len(), all.len(), "as many records are stored as there are");
         for record in &all {

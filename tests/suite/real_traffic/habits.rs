@@ -4,8 +4,7 @@
 //! A sender's system is identified from the versions in its announcements. Senders without
 //! announcements are not counted.
 
-use std::collections::BTreeMap;
-use winstorm_base::WallTime;
+use winstorm_base::{SortedMap, WallTime};
 use winstorm_browser::wire::browse::{
     BROWSER_VERSION_95, BrowseFrame, ServerAnnouncement, ServerType, peek_frame,
 };
@@ -25,14 +24,14 @@ pub(super) const ELECTION: &str = "frames of an election";
 const GRAIN_MS: u64 = 250;
 
 /// For each system and behavior, the number of times that each variant was seen.
-pub(super) type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
+pub(super) type Habits = SortedMap<(&'static str, &'static str), SortedMap<String, usize>>;
 
 /// The behaviors of one sender, with one entry per occurrence.
 type Occurrences = Vec<(&'static str, String)>;
 
 /// Adds the behaviors in a capture to `habits`.
 pub(super) fn count(packets: &[SniffedPacket], habits: &mut Habits) {
-    let mut by_sender: BTreeMap<_, Vec<&SniffedPacket>> = BTreeMap::new();
+    let mut by_sender: SortedMap<_, Vec<&SniffedPacket>> = SortedMap::new();
     let mut duplicates = DuplicateFilter::default();
     for packet in packets.iter().filter(|it| it.tcp.is_none() && !duplicates.is_repeated(it)) {
         by_sender.entry(*packet.from.ip()).or_default().push(packet);
@@ -92,7 +91,7 @@ fn rhythm<T>(run: &[(WallTime, T)]) -> String {
 }
 
 fn of_names(sent: &[&SniffedPacket]) -> Occurrences {
-    let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut by_name: SortedMap<_, Vec<_>> = SortedMap::new();
     for captured in sent.iter().filter(|packet| packet.has_port(name_service::PORT)) {
         let Ok(packet) = NamePacket::decode(&captured.payload) else { continue };
         let habit = match packet.opcode() {

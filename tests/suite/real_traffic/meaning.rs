@@ -2,8 +2,8 @@
 //! bytes.
 
 use crate::support::bytes_from;
-use std::collections::BTreeMap;
 use std::error::Error;
+use winstorm_base::SortedMap;
 use winstorm_browser::wire::browse::{
     BrowseFrame, BrowseFrameError, PaddedName, ServerAnnouncement,
 };
@@ -19,7 +19,7 @@ use winstorm_wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
 #[derive(Default)]
 pub(super) struct Dissection {
     /// The values by tshark field name. Numbers are decimal.
-    pub fields: BTreeMap<&'static str, Vec<String>>,
+    pub fields: SortedMap<&'static str, Vec<String>>,
     /// The packet's kind and any peculiarities.
     pub notes: Vec<String>,
 }

@@ -1,9 +1,9 @@
 //! File access that panics with the path if it fails.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
+use winstorm_base::SortedMap;
 pub(crate) use winstorm_test_support::files_in;
 
 pub(crate) fn temp_dir() -> TempDir {
@@ -34,14 +34,14 @@ pub(crate) fn relative(path: &Path, base: impl AsRef<Path>) -> String {
 }
 
 /// Returns the contents of every file under `folder`, by relative path.
-pub(crate) fn contents(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+pub(crate) fn contents(folder: &Path) -> SortedMap<String, Vec<u8>> {
     let entry = |path: &PathBuf| (relative(path, folder), fs::read(path).expect("a readable file"));
     files_in(&[folder], &[""]).iter().map(entry).collect()
 }
 
 /// Asserts that two results of [`contents`] are equal, and names the first file that differs.
 #[track_caller]
-pub(crate) fn assert_same_files(a: &BTreeMap<String, Vec<u8>>, b: &BTreeMap<String, Vec<u8>>) {
+pub(crate) fn assert_same_files(a: &SortedMap<String, Vec<u8>>, b: &SortedMap<String, Vec<u8>>) {
     assert_eq!(Vec::from_iter(a.keys()), Vec::from_iter(b.keys()));
     assert_eq!(a.keys().find(|name| a[*name] != b[*name]), None, "a file differs");
 }

@@ -3,9 +3,8 @@
 
 use super::samples;
 use BrowseFrame::*;
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{EnumNames, Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_base::{EnumNames, Machine, Now, Outbox, SimTime, SortedSet, WallTime};
 use winstorm_browser::datagram::*;
 use winstorm_browser::wire::browse::*;
 use winstorm_browser::wire::datagram::*;
@@ -152,7 +151,7 @@ fn frames_of_every_kind_are_the_golden_bytes() {
         assert_eq!(peek_frame(&golden(file)), Some((to.parse().expect("a name"), frame)), "{file}");
     }
     assert_eq!(
-        BTreeSet::from_iter(all().map(|sample| sample.4.kind())),
+        SortedSet::from_iter(all().map(|sample| sample.4.kind())),
         FrameKind::VALUES.iter().copied().collect()
     );
     let files = std::fs::read_dir(samples::folder().join("browser")).expect("the folder");

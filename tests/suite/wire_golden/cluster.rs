@@ -2,8 +2,7 @@
 
 use super::samples::parse_hex;
 use crate::support::files::{files_in, read_file};
-use std::collections::BTreeSet;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_cluster::wire::*;
 
 const HEADER: ClusterHeader = ClusterHeader {
@@ -54,7 +53,7 @@ macro_rules! samples {
 }
 
 fn has_every_kind(name: &str, codes: &[u8], samples: &[Sample], code_at: usize) {
-    let shown: BTreeSet<u8> = samples.iter().map(|sample| sample.bytes[code_at]).collect();
+    let shown: SortedSet<u8> = samples.iter().map(|sample| sample.bytes[code_at]).collect();
     for code in codes {
         assert!(shown.contains(code), "kind {code} of {name} has no golden bytes");
     }

@@ -5,7 +5,7 @@
 //! writes in place without validation, so it may also restore a mixture, which must be reported.
 
 use crate::lab::{holds, run_seed};
-use std::collections::BTreeMap;
+use winstorm_base::SortedMap;
 
 /// A scenario that sets two values of a checkpointed key, A and Z, first to 1, then to 2, then
 /// to 3. The two values lie in different disk sectors.
@@ -66,8 +66,8 @@ data = {number}
 ///
 /// An outcome is a tuple. The first two fields are the restored values `A` and `Z`, each minus its
 /// value in the preceding state. The third is `true` if a violation was reported.
-fn sweep(host: &str, cluster: &str, cuts: &[(u32, u64)]) -> BTreeMap<(u32, u32, bool), u32> {
-    let mut seen = BTreeMap::new();
+fn sweep(host: &str, cluster: &str, cuts: &[(u32, u64)]) -> SortedMap<(u32, u32, bool), u32> {
+    let mut seen = SortedMap::new();
     for &(at, seeds) in cuts {
         let before = if at < 2000 { 1 } else { 2 };
         let text = scenario_text(host, cluster, at);

@@ -1,8 +1,8 @@
 //! Checks that every event ID that the cluster service can log is either expected by a shipped
 //! scenario or listed here with the reason why it is not.
 
-use std::collections::BTreeSet;
 use std::path::Path;
+use winstorm_base::SortedSet;
 use winstorm_cluster::ClusterEvent;
 
 /// Event IDs that no scenario expects, each with the reason.
@@ -13,7 +13,7 @@ const UNSEEN: [(u16, &str); 3] = [
 ];
 
 /// Collects the IDs in `event_logged = { id = N, .. }` from all files under `folder`.
-fn expected(folder: &Path, found: &mut BTreeSet<u16>) {
+fn expected(folder: &Path, found: &mut SortedSet<u16>) {
     for entry in std::fs::read_dir(folder).expect("the folder is there") {
         let path = entry.expect("it can be listed").path();
         if path.is_dir() {
@@ -30,7 +30,7 @@ fn expected(folder: &Path, found: &mut BTreeSet<u16>) {
 
 #[test]
 fn every_event_is_shown() {
-    let mut found = BTreeSet::new();
+    let mut found = SortedSet::new();
     expected(&winstorm_test_support::root().join("scenarios"), &mut found);
     let unseen = |id: &u16| UNSEEN.iter().any(|(known, _)| known == id);
     let missing: Vec<u16> =

@@ -18,9 +18,9 @@ mod short_journal;
 
 use crate::wins_support::{Compose, Delivery, Streams, name, new_server, request};
 use checks::{check_power_cut, check_recovery};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
     RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
@@ -87,7 +87,7 @@ struct World {
     /// Stream data and closures in flight, each with its destination server.
     in_flight: VecDeque<(usize, Delivery)>,
     streams: Streams,
-    histories: BTreeMap<NetbiosName, History>,
+    histories: SortedMap<NetbiosName, History>,
 
     /// The highest version assigned so far.
     highest_version: VersionId,
@@ -144,7 +144,7 @@ impl World {
             partner_tickets: 0,
             in_flight: VecDeque::new(),
             streams: Streams::default(),
-            histories: BTreeMap::new(),
+            histories: SortedMap::new(),
             highest_version: VersionId::ZERO,
             backups: 0,
             commits: 0,
@@ -421,7 +421,7 @@ impl World {
 
 /// The state needed to continue a run after the power cut.
 struct RunState {
-    histories: BTreeMap<NetbiosName, History>,
+    histories: SortedMap<NetbiosName, History>,
     highest_version: VersionId,
     backups: usize,
     now: SimTime,

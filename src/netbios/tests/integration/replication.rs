@@ -3,9 +3,10 @@
 use crate::wins_support::{
     Compose, Delivery, Streams, challenge_response, name, new_server, request,
 };
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SortedMap, WallTime,
+};
 use winstorm_netbios::wins::{
     NameKind, NameRecord, OperatorAction, Owner, Partner, RecordState, VersionId, WinsInput,
     WinsOutput, WinsProfile, WinsServer, WinsVersion,
@@ -25,11 +26,11 @@ struct Lan {
     down: Vec<bool>,
     durable: Vec<u64>,
     /// Messages in flight, keyed by due time and send order.
-    in_flight: BTreeMap<(SimTime, u64), (usize, Delivery)>,
+    in_flight: SortedMap<(SimTime, u64), (usize, Delivery)>,
     sent: u64,
     streams: Streams,
     /// Addresses at which each name is held.
-    holders: BTreeMap<NetbiosName, Vec<Ipv4Addr>>,
+    holders: SortedMap<NetbiosName, Vec<Ipv4Addr>>,
 }
 
 fn address(server: usize) -> Ipv4Addr {
@@ -45,10 +46,10 @@ impl Lan {
             servers: Vec::new(),
             down: vec![false; count],
             durable: vec![0; count],
-            in_flight: BTreeMap::new(),
+            in_flight: SortedMap::new(),
             sent: 0,
             streams: Streams::default(),
-            holders: BTreeMap::new(),
+            holders: SortedMap::new(),
         };
         for server in 0..count {
             let ends = pairs.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
@@ -195,7 +196,7 @@ impl Lan {
         held
     }
 
-    fn maxima(&self, server: usize) -> BTreeMap<Owner, VersionId> {
+    fn maxima(&self, server: usize) -> SortedMap<Owner, VersionId> {
         self.servers[server].core().owner_versions().filter(|e| e.1 > VersionId::ZERO).collect()
     }
 

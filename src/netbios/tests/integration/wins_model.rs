@@ -7,9 +7,8 @@
 
 use crate::wins_support::{Compose, Delivery, challenge_response, new_server, request};
 use proptest::prelude::*;
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_netbios::wins::*;
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, compose, peek};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -78,7 +77,7 @@ struct Entry {
 struct Model {
     hour: u64,
     versions: u64,
-    names: BTreeMap<usize, Entry>,
+    names: SortedMap<usize, Entry>,
 }
 
 /// The model's expected outcome of a registration.
@@ -354,7 +353,7 @@ impl Driver {
         assert!(last <= Some(self.server.core().own_maximum()) || last.is_none());
     }
 
-    fn table(&self) -> BTreeMap<usize, (NameKind, RecordState, Vec<u8>)> {
+    fn table(&self) -> SortedMap<usize, (NameKind, RecordState, Vec<u8>)> {
         let of = |(index, text): (usize, &&str)| {
             let record = self.server.core().names.get(&text.parse().unwrap(), &ScopeId::none())?;
             let addresses = record.addresses().map(|a| a.octets()[3]).collect();
@@ -405,7 +404,7 @@ proptest! {
                     driver.wait(SimDuration::from_hours(hours));
                 }
             }
-            let expected: BTreeMap<_, _> = model
+            let expected: SortedMap<_, _> = model
                 .names
                 .iter()
                 .map(|(&name, entry)| {

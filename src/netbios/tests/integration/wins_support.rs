@@ -1,8 +1,7 @@
 //! Client packets and in-memory streams for the tests that drive WINS servers directly.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::RngFactory;
+use winstorm_base::{RngFactory, SortedMap};
 use winstorm_netbios::wins::{Partner, StreamId, WinsConfig, WinsInput, WinsProfile, WinsServer};
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
@@ -90,7 +89,7 @@ impl Delivery {
 #[derive(Default)]
 pub(crate) struct Streams {
     /// Maps each end of a stream to its other end, both as (server, stream ID).
-    pub ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
+    pub ends: SortedMap<(usize, StreamId), (usize, StreamId)>,
     /// The ID of the most recently accepted stream.
     pub accepted: u32,
 }

@@ -36,7 +36,7 @@ pub(super) fn check_recovery(
 }
 
 fn nothing_promised_is_missing(left: &RunState, loaded: &LoadedStore) -> Result<(), String> {
-    let held: BTreeMap<_, _> = loaded.records.iter().map(|record| (record.name, record)).collect();
+    let held: SortedMap<_, _> = loaded.records.iter().map(|record| (record.name, record)).collect();
     for (name, history) in &left.histories {
         let found = held.get(name).map(|&record| record.clone());
         if !history.states[history.promised..].contains(&found) {
