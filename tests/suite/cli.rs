@@ -317,7 +317,7 @@ fn the_output_folder_gets_well_formed_files() {
         "charts/resolution.svg",
         "charts/resolution.png",
     ] {
-        assert!(files.contains_key(name), "no {name} in {:?}", files.keys());
+        assert!(files.contains_key(name), "no {name} in {:?}", Vec::from_iter(files.keys()));
     }
     for (name, bytes) in &files {
         let as_text = || std::str::from_utf8(bytes).unwrap_or_else(|e| panic!("{name}: {e}"));

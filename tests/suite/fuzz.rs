@@ -17,12 +17,12 @@
 use crate::fuzzing::{Features, TARGETS, Target, corpus, mutate, server};
 use crate::support::files::{files_in, read_file};
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::{Duration, Instant};
+use winstorm_base::SortedSet;
 use winstorm_base::{RngFactory, RngStream};
 use winstorm_test_support::sized;
 
@@ -66,7 +66,7 @@ impl Budget {
 fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<u8>>) {
     let mut rng = RngFactory::new(seed).stream(&format!("fuzz/{}", target.name));
     let mut corpus: Vec<Vec<u8>> = Vec::new();
-    let mut known = BTreeSet::new();
+    let mut known = SortedSet::new();
     let mut inputs = 0;
     for seed in (target.seeds)() {
         let mut features = Features::default();
@@ -74,7 +74,7 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
         if attempt(target, &seed, &mut features).is_err() {
             return (inputs, corpus.len(), Some(seed));
         }
-        known.append(&mut features.0);
+        known.extend(features.0);
         corpus.push(seed);
     }
     while !budget.is_spent(inputs) {
@@ -92,8 +92,8 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
         if attempt(target, &input, &mut features).is_err() {
             return (inputs, corpus.len(), Some(input));
         }
-        if !features.0.is_subset(&known) {
-            known.append(&mut features.0);
+        if features.0.iter().any(|feature| !known.contains(feature)) {
+            known.extend(features.0);
             match corpus.len() < CORPUS_MAX {
                 true => corpus.push(input),
                 false => corpus[one] = input,

@@ -198,7 +198,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
         "charts/lookup-count.svg",
         "charts/lookup-time-worst-of-a-run.png",
     ] {
-        assert!(files.contains_key(name), "no {name} in {:?}", files.keys());
+        assert!(files.contains_key(name), "no {name} in {:?}", Vec::from_iter(files.keys()));
     }
     for (name, bytes) in &files {
         match name.rsplit('.').next().expect("an ending") {
