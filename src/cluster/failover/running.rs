@@ -117,7 +117,11 @@ impl Failover {
     /// Continues the startup of a resource whose keys have been restored.
     pub(crate) fn restored(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         match self.resources.get(&id).map(|resource| resource.phase) {
-            Some(Phase::Restoring) if self.resources[&id].abort => self.set_idle(id, cx),
+            Some(Phase::Restoring) if self.resources[&id].abort => {
+                // The keys are watched from the restore on, but the resource never used them.
+                cx.notice(Notice::SaveKeys { resource: id, save: false });
+                self.set_idle(id, cx);
+            }
             Some(Phase::Restoring) => self.call_online(id, cx),
             // Injected bug: the keys were restored after the resource started.
             Some(Phase::Online) if cx.config.profile.planted.restore_after_online => {

@@ -164,3 +164,27 @@ fn a_damaged_snapshot_or_message_causes_no_panic() {
     }
     assert!(lab.all_online() && lab.state(DISK) == ResourceState::Online);
 }
+
+#[test]
+fn a_resource_that_is_stopped_while_its_keys_are_restored_stops_watching_them() {
+    let mut stopped_while_restoring = 0;
+    for delay in 0..20 {
+        let mut lab = cluster(2);
+        lab.perform(A, Control::OfflineGroup(G));
+        lab.notes.clear();
+        lab.calls.clear();
+        lab.delay_ms = 10;
+        lab.control(A, Control::OnlineGroup(G));
+        lab.run(millis(5 * delay));
+        lab.control(A, Control::OfflineGroup(G));
+        lab.run(secs(10));
+        for (_, note) in &lab.notes {
+            let Some(id) = note.strip_prefix("restore ") else { continue };
+            let has = |verb| lab.notes.contains(&(A, format!("{verb} {id}")));
+            assert!(has("save") || has("drop"), "{:?}", lab.notes);
+            let is_started = lab.calls.iter().any(|call| call.resource.0.to_string() == id);
+            stopped_while_restoring += usize::from(!is_started);
+        }
+    }
+    assert!(stopped_while_restoring > 0);
+}
