@@ -24,7 +24,7 @@ use winstorm_scenario::{
     Step, amounts, keyword, table_keyword, unavailable_reason, values,
 };
 use winstorm_sim::World;
-use winstorm_sim::shared::{SharedBus, SharedDiskSpec, Signature};
+use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature};
 
 /// The repair step keywords, most commonly used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
@@ -132,12 +132,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                 let spec = context.world.clusters()[site].spec().disks.get(place).copied();
                 let replace = |bus: &mut SharedBus, now| {
                     let old = bus.signatures().nth(place);
-                    let (old, spec) = old.zip(spec)?;
+                    let (old, spec) = old.zip(spec).ok_or(BusChangeError::NoSuchDisk)?;
                     let signature = Signature(old.0 ^ NEW_DISK);
-                    bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now).ok()
+                    bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now)
                 };
-                if context.world.with_bus(site, replace, context.sched).is_none() {
-                    context.note("nothing comes of it: the disk is not there");
+                if let Err(error) = context.world.with_bus(site, replace, context.sched) {
+                    context.note(format!("nothing comes of it: {error}"));
                 }
             }))
         },
@@ -198,7 +198,11 @@ static FILE: Spec = spec(
         key("resource", Ref("resource"), "Of a checkpoint: whose."),
         key("key", Text, "Of a checkpoint: which key. Default: all of the resource's."),
         key("on", Hosts, "Of clusdb: on which nodes. Default: all."),
-        key("how", Keyword(&["damage", "truncate", "empty"]), "What is done. Default damage."),
+        key(
+            "how",
+            Keyword(&["damage", "truncate", "empty"]),
+            "What is done. Default damage. An empty file is treated as a missing one.",
+        ),
     ],
 );
 static SIGNATURE: Spec = spec(
