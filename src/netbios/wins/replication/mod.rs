@@ -113,8 +113,6 @@ pub struct Replication {
     /// The partners that were discovered through multicast announcements.
     discovered_partners: SortedSet<Ipv4Addr>,
     next_announcement: Option<SimTime>,
-    /// The next time at which owners without records are removed.
-    next_owner_cleanup: Option<SimTime>,
     streams_opened: u32,
     handles_given: u32,
 }
@@ -177,7 +175,6 @@ impl Replication {
         self.begin_recovery(ctx);
         self.announce(true, ctx);
         self.schedule_check(ctx);
-        self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
         self.schedule_pulls(ctx);
         for index in 0..self.usable_partner_count(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
@@ -354,16 +351,12 @@ impl Replication {
         if self.next_announcement.is_some_and(|at| at <= ctx.now.time) {
             self.announce(true, ctx);
         }
-        if self.next_owner_cleanup.is_some_and(|at| at <= ctx.now.time) {
-            self.forget_unused_owners(ctx);
-        }
         self.advance(ctx);
     }
 
     /// Returns the earliest deadline, if any.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let own = [self.verification.next_check, self.next_announcement, self.next_owner_cleanup];
-        let mut next = earliest(&own);
+        let mut next = earliest(&[self.verification.next_check, self.next_announcement]);
         for state in &self.states {
             next = earliest(&[next, state.next_pull]);
         }
@@ -371,22 +364,6 @@ impl Replication {
             next = earliest(&[next, association.deadline]);
         }
         next
-    }
-
-    /// Removes from the owner-version map each owner that has no records left on this server (event
-    /// 4288). This runs once per verification interval.
-    ///
-    /// This method skips replication partners, but the scavenger's own cleanup does not.
-    fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
-        self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
-        let keep = |owner: Owner| owner == ctx.core.own || self.partner(owner.address()).is_some();
-        let owners = ctx.core.names.owners().map(|(owner, _)| owner);
-        let unused: Vec<Owner> = owners.filter(|&owner| !keep(owner)).collect();
-        for owner in unused {
-            if ctx.core.forget_owner(owner, ctx.out) {
-                self.sources.remove(&owner);
-            }
-        }
     }
 
     /// Returns the number of partners that take part in replication. Older versions ignore all
