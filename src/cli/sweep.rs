@@ -18,7 +18,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
 use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
@@ -224,7 +224,7 @@ impl RowLog {
             resume_rows(sweep, &head, &text, folder.path())
                 .map_err(|why| output_failure(folder.refused(&why)))?;
         }
-        sweep.rows.sort_by_key(|row| (row.combination, row.seed));
+        sort_by_key(&mut sweep.rows, |row| (row.combination, row.seed));
         sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
         if !sweep.rows.is_empty() {
             let planned = pluralize(sweep.planned(), "run");

@@ -5,7 +5,7 @@
 //! others. Charts shade these occurrences, and expectations refer to them.
 
 use super::swarm::thin_out;
-use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
+use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
 /// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
@@ -30,7 +30,7 @@ pub(super) fn occurrences(plan: &Plan, streams: &RngFactory, fork: Fork) -> Vec<
         }
     }
     thin_out(&mut all, plan, streams);
-    all.sort_by_key(|occurrence| (occurrence.from, occurrence.fault));
+    sort_by_key(&mut all, |occurrence| (occurrence.from, occurrence.fault));
     all.iter_mut().enumerate().for_each(|(index, occurrence)| occurrence.index = index);
     all
 }

@@ -18,7 +18,7 @@ use super::vary::{Axis, axes};
 use crate::grammar::Vocabulary;
 use crate::metrics::values::slug;
 use crate::plugins::Plugins;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 /// The top-level keys of the core language that define entities.
 const ENTITY_TABLES: [(&str, EntityKind); 8] = [
@@ -198,7 +198,7 @@ impl<'a> Outline<'a> {
                     .for_each(|entity| outline.mark_dependent_broken(entity));
             }
         }
-        outline.tokens.sort_by_key(|token| (token.span.source, token.span.start));
+        sort_by_key(&mut outline.tokens, |token| (token.span.source, token.span.start));
         outline
     }
 

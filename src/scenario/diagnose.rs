@@ -9,8 +9,8 @@
 use super::types::Span;
 use crate::metrics::Note;
 use std::fmt::{self, Write};
-use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
+use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_wire::CodePage;
 
 /// The other parts of a scenario on which an error depends. If one of those parts is itself wrong,
@@ -213,7 +213,7 @@ impl Diagnostics {
     /// file is reported once, at the first.
     pub fn notes(&self) -> Vec<Note> {
         let mut list: Vec<&Diagnostic> = self.warnings.iter().collect();
-        list.sort_by_key(|m| m.span);
+        sort_by_key(&mut list, |m| m.span);
         let mut reported: SortedMap<_, usize> = SortedMap::new();
         let mut warnings: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
         for warning in list {
@@ -291,7 +291,7 @@ impl Diagnostics {
     /// Returns all errors in file order.
     pub fn sorted(&self) -> Vec<&Diagnostic> {
         let mut list: Vec<&Diagnostic> = self.list.iter().collect();
-        list.sort_by_key(|m| m.span);
+        sort_by_key(&mut list, |m| m.span);
         list
     }
 
@@ -408,7 +408,7 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
 /// the rest keep their order. The list is cut off after `most` names.
 pub fn listed<'a>(near: Option<&str>, known: impl Iterator<Item = &'a str>, most: usize) -> String {
     let mut names: Vec<&str> = known.collect();
-    names.sort_by_key(|name| Some(*name) != near);
+    sort_by_key(&mut names, |name| Some(*name) != near);
     let more = if names.len() > most { ", ..." } else { "" };
     names.truncate(most);
     names.join(", ") + more

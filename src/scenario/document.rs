@@ -6,6 +6,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use toml_writer::{ToTomlKey, ToTomlValue, TomlKeyBuilder, TomlStringBuilder};
+use winstorm_base::sort_by_key;
 
 pub use super::types::Span;
 
@@ -216,7 +217,7 @@ fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> T
         key_span: place(key.span()),
         node: convert(place, value),
     }));
-    entries.sort_by_key(|e| e.key_span.start);
+    sort_by_key(&mut entries, |e| e.key_span.start);
     Table { entries }
 }
 

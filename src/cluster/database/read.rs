@@ -10,7 +10,7 @@ use crate::{
     ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, sort_by_key};
 use winstorm_registry::{KeyPath, RegKey, Value};
 
 impl Database {
@@ -40,7 +40,7 @@ impl Database {
         let keys = self.subkeys("Groups");
         let named = keys.filter_map(|(name, key)| Some((guid::group(self.instance(), name)?, key)));
         let mut groups: Vec<_> = named.map(|(id, key)| (id, group(key))).collect();
-        groups.sort_by_key(|(id, _)| *id);
+        sort_by_key(&mut groups, |(id, _)| *id);
         groups
     }
 
@@ -57,7 +57,7 @@ impl Database {
                 resources.extend(read.map(|read| (resource, read)));
             }
         }
-        resources.sort_by_key(|(id, _)| *id);
+        sort_by_key(&mut resources, |(id, _)| *id);
         resources.dedup_by_key(|(id, _)| *id);
         resources
     }

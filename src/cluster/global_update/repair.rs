@@ -4,6 +4,7 @@ use super::{GlobalUpdates, Lock, Sending, observe_commit, send};
 use crate::context::Context;
 use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage};
 use crate::{ClusterObservation, NodeSet};
+use winstorm_base::sort_by_key;
 
 impl GlobalUpdates {
     /// Starts the repair that follows a regroup. The repair completes or restarts the global
@@ -70,7 +71,7 @@ impl GlobalUpdates {
                 known.push(what.clone());
             }
         }
-        known.sort_by_key(|what| what.sequence);
+        sort_by_key(&mut known, |what| what.sequence);
         for node in self.members.iter() {
             let has = reports.get(&node).map_or(0, |report| report.sequence);
             for what in known.iter().filter(|what| what.sequence > has) {

@@ -10,7 +10,7 @@ use super::failure::{Diagnosis, DiagnosisError, without};
 use super::reasons::{moments, without_numbers};
 use crate::run::RunOptions;
 use std::collections::VecDeque;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::{
     ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
 };
@@ -128,7 +128,7 @@ fn side_by_side(
         });
     }
     rows.extend(left.into_iter().map(|reason| [None, Some(reason)]));
-    rows.sort_by_key(|row| row.iter().flatten().next().map(|reason| reason.at));
+    sort_by_key(&mut rows, |row| row.iter().flatten().next().map(|reason| reason.at));
     let first = rows.iter().position(|row| row.contains(&None));
     let first = first.or_else(|| rows.iter().position(|row| row[0] != row[1]));
     rows.split_off(first.map_or(rows.len(), |first| first.saturating_sub(1)))

@@ -11,7 +11,7 @@ use super::reasons::{Clue, clues, is_lost, without_numbers};
 use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
-use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::{
     ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
 };
@@ -73,11 +73,11 @@ impl Diagnosis<'_> {
         let waiting = self.waiting(at);
         let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
         let reported = |mut chosen: Vec<&Clue>| {
-            chosen.sort_by_key(|clue| Reverse(clue.index));
+            sort_by_key(&mut chosen, |clue| Reverse(clue.index));
             chosen.dedup_by_key(|clue| clue.index);
             Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
         };
-        clues.sort_by_key(|clue| {
+        sort_by_key(&mut clues, |clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
         });
         let brief = reported(top_clues(&clues, room).chain(root).collect());
@@ -180,7 +180,7 @@ impl Diagnosis<'_> {
         let actions = trace.actions.iter().enumerate().rev();
         let mut all: Vec<_> =
             actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
-        all.sort_by_cached_key(|(_, action, _)| !focus.is_touched_by(action, trace));
+        sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
         let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
         let is_alike = |other: &Violation| {

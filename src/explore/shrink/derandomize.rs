@@ -9,7 +9,7 @@ use super::layout::inline;
 use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
-use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime};
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
@@ -78,7 +78,7 @@ fn fault_entry(best: &Counterexample, drawn: &DrawnFault) -> ScenarioNode {
     if let Some(lasts) = lasts.filter(|_| !is_default) {
         entry.set("lasts", time_form(lasts.0));
     }
-    entry.children.sort_by_key(|part| (part.key != "at", part.key != "lasts"));
+    sort_by_key(&mut entry.children, |part| (part.key != "at", part.key != "lasts"));
     let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
     let victims = entry.paths(|it| matches!(it.kind, Kind::Hosts)).into_iter().next();
     if let Some(path) = victims.filter(|_| is_chosen) {
@@ -123,7 +123,7 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
     }
     let has_grown = |list: &ScenarioNode| actions.iter().any(|it| it.list == list.key);
     for list in scenario.children.iter_mut().filter(|list| has_grown(list)) {
-        list.children.sort_by_cached_key(|entry| time_at(entry, "at"));
+        sort_by_key(&mut list.children, |entry| time_at(entry, "at"));
     }
 }
 

@@ -4,6 +4,7 @@
 //! The topology comes first, then the actions, then the expectations.
 
 use super::node::{EXPECT, NodeForm, ScenarioNode};
+use winstorm_base::sort_by_key;
 use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 
 /// The maximum line length, unless a single value is longer.
@@ -34,7 +35,9 @@ fn laid_out(
 ) -> String {
     let mut parts: Vec<&ScenarioNode> = scenario.children.iter().collect();
     let place = |keys: &[&str], part: &ScenarioNode| keys.iter().position(|key| *key == part.key);
-    parts.sort_by_key(|part| (place(&FIRST, part).unwrap_or(FIRST.len()), place(&LAST, part)));
+    sort_by_key(&mut parts, |part| {
+        (place(&FIRST, part).unwrap_or(FIRST.len()), place(&LAST, part))
+    });
     // Top-level keys must precede the first header.
     let (headed, plain): (Vec<&ScenarioNode>, _) =
         parts.into_iter().partition(|it| has_headers(it));

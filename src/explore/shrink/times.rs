@@ -2,7 +2,7 @@
 
 use super::candidate::{Candidate, Counterexample, PropertyKind};
 use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
-use winstorm_base::{RngStream, SimDuration};
+use winstorm_base::{RngStream, SimDuration, sort_by_key};
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::values;
 
@@ -64,7 +64,7 @@ pub(super) fn action_paths(scenario: &ScenarioNode) -> Vec<NodePath> {
     let each =
         |list: usize| (0..scenario.children[list].children.len()).map(move |at| vec![list, at]);
     let mut all: Vec<NodePath> = lists.flat_map(each).collect();
-    all.sort_by_key(|path| time_at(scenario.at(path), "at"));
+    sort_by_key(&mut all, |path| time_at(scenario.at(path), "at"));
     all
 }
 

@@ -8,7 +8,7 @@ use super::dns::{ANY_CLIENT, FullQuestion, FullQuestionKey, QueryProtocol};
 use super::seen::{SeenAnswers, SeenQuestion};
 use super::tables::{DNS_NAMES, QUESTIONS, SeenTables};
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The names that Windows automatically queries under each of its DNS suffixes.
@@ -29,7 +29,7 @@ pub(super) fn add(questions: &SortedMap<FullQuestionKey, FullQuestion>, tables: 
             }),
         }
     }
-    of_dns.sort_by_key(|(client, _, full)| (*client, full.first));
+    sort_by_key(&mut of_dns, |(client, _, full)| (*client, full.first));
     of_dns.retain(|&(client, short, full)| {
         let mut is_ours = !full.answers.is_found() || full.is_local(client);
         each_short(tables, client, short, |it| is_ours |= agrees(it, full));

@@ -27,7 +27,7 @@ pub use describer::{Describer, describe_hosts, hosts_by_name};
 pub use hosts::{changes, host_row};
 pub use programs::{data_of, value_name};
 use std::fmt::Write;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, sort_by_key};
 use winstorm_sim::net::{MediumConfig, SubnetId};
 use winstorm_wire::CodePage;
 
@@ -68,7 +68,7 @@ pub fn explain(plan: &Plan) -> String {
         plan.installed.iter().map(|i| vec![describer.hosts(&i.hosts), i.what.description.clone()]);
     section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
-    steps.sort_by_key(|step| step.at);
+    sort_by_key(&mut steps, |step| step.at);
     let rows = steps.iter().map(|s| action_row(&clock(s.at), &s.action.description, &s.background));
     section(&mut out, "steps", rows);
     let rows = (0..).map(BundleRef).zip(&plan.bundles);

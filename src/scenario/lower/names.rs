@@ -7,7 +7,7 @@ use crate::expand;
 use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedSet, sort_by_key};
 use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -133,7 +133,7 @@ impl PlanBuilder<'_> {
     fn host_selectors(&self) -> Vec<&'static str> {
         let mut sets = vec!["hosts", "clients", "subnet NAME"];
         sets.extend(self.plugins.setups().flat_map(|setup| setup.host_selectors(&self.plan)));
-        sets.sort_by_key(|set| set.ends_with("NAME"));
+        sort_by_key(&mut sets, |set| set.ends_with("NAME"));
         sets
     }
 

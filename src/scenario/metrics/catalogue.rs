@@ -4,6 +4,7 @@ use super::definition::MetricDefinition;
 use super::values::slug;
 use super::{Caption, Heading, Rank};
 use std::sync::Arc;
+use winstorm_base::sort_by_key;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
 
 /// The metrics, chart captions and event log entries that a program knows. Cloning is cheap.
@@ -39,7 +40,7 @@ impl Catalogue {
         invariants: impl IntoIterator<Item = InvariantGroup>,
     ) -> Catalogue {
         let mut lists = Vec::from_iter(LISTS.iter().chain(metrics));
-        lists.sort_by_key(|(heading, _)| *heading);
+        sort_by_key(&mut lists, |(heading, _)| *heading);
         let others = &[Caption {
             id: "resolve-time",
             title: "Time a look-up takes",
@@ -126,7 +127,7 @@ impl std::fmt::Debug for Catalogue {
 /// Returns the given event log entries and those of the simulator itself, sorted by event ID.
 pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<LogEntry> {
     let mut all = Vec::from_iter(entries.into_iter().chain([LOST_DELAYED_WRITE]));
-    all.sort_by_key(|entry| entry.id);
+    sort_by_key(&mut all, |entry| entry.id);
     all
 }
 

@@ -3,7 +3,7 @@
 
 use super::sweep::{INTERNAL_EXPECTATION, Sweep};
 use winstorm_base::figures::seconds_per;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 /// The maximum length of a failure signature, in characters.
 const SIGNATURE_LEN_MAX: usize = 160;
@@ -106,7 +106,7 @@ impl Sweep {
             }
             let first = groups.len();
             groups.extend(found.into_values());
-            groups[first..].sort_by_key(|group| std::cmp::Reverse(group.count));
+            sort_by_key(&mut groups[first..], |group| std::cmp::Reverse(group.count));
         }
         groups
     }

@@ -8,7 +8,7 @@
 use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 metrics! {
     CUT_OFF = latest "impact.cut_off", "hosts", Less, has_impact,
@@ -201,8 +201,8 @@ impl Impact {
         }
         let mut all = Vec::from_iter(alike.into_iter().map(|((harm, ..), needs)| (harm, needs)));
         all.iter_mut()
-            .for_each(|(_, needs)| needs.sort_by_key(|need| (Reverse(need.hosts()), &need.who)));
-        all.sort_by_key(|(harm, needs)| {
+            .for_each(|(_, needs)| sort_by_key(needs, |need| (Reverse(need.hosts()), &need.who)));
+        sort_by_key(&mut all, |(harm, needs)| {
             let sum = |of: fn(&NameNeed) -> u64| {
                 Reverse(needs.iter().map(|need| u128::from(of(need))).sum::<u128>())
             };

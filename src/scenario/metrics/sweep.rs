@@ -12,7 +12,7 @@ use super::result::RunResult;
 use super::sampled::SampledSeries;
 use super::values::{Dispersion, Metric};
 use std::ops::RangeInclusive;
-use winstorm_base::{SimDuration, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
 
 /// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
@@ -328,10 +328,10 @@ impl Sweep {
         }
         for row in &mut self.rows {
             row.figures.iter_mut().for_each(|(id, _)| *id = places[id]);
-            row.figures.sort_by_key(|(id, _)| *id);
-            row.verdicts.sort_by_key(|(id, _)| *id);
+            sort_by_key(&mut row.figures, |(id, _)| *id);
+            sort_by_key(&mut row.verdicts, |(id, _)| *id);
         }
-        self.rows.sort_by_key(|row| (row.combination, row.seed));
+        sort_by_key(&mut self.rows, |row| (row.combination, row.seed));
     }
 
     /// Returns the rows of a combination. Call [`Sweep::finish`] first.

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SortedMap, SortedSet};
+use winstorm_base::{Prefix, SortedMap, SortedSet, sort_by_key};
 use winstorm_browser::fetch::{FetchFailure, FetchedList};
 use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
 use winstorm_wire::name_service::NodeStatusName;
@@ -160,7 +160,7 @@ pub(super) fn workgroups(
 ) -> Vec<Workgroup> {
     let workgroup = |name: NetbiosName| {
         let mut members = Vec::from_iter(hosts.iter().filter(|host| host.workgroup == name));
-        members.sort_by_key(|host| (!host.is_domain_master, !host.is_master));
+        sort_by_key(&mut members, |host| (!host.is_domain_master, !host.is_master));
         let counts = subnets.iter().filter_map(|&on| master_count_problem(&members, on, page));
         let mut problems = Vec::from_iter(counts);
         let servers = servers(page, &members, subnets, &mut problems);

@@ -17,7 +17,7 @@ use super::interfaces::local_subnets;
 use discovery::HostDiscovery;
 use std::io;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration};
+use winstorm_base::{Prefix, SimDuration, sort_by_key};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// The shortest prefix length of a subnet that a survey queries address by address. A subnet of
@@ -67,7 +67,7 @@ pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
         Vec::from_iter(local_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
     let mut subnets =
         if options.subnets.is_empty() { own.clone() } else { options.subnets.clone() };
-    subnets.sort_by_key(|subnet| (subnet.network(), subnet.bits()));
+    sort_by_key(&mut subnets, |subnet| (subnet.network(), subnet.bits()));
     subnets.dedup_by(|later, first| later.overlaps(*first));
     if subnets.is_empty() {
         let message = "this machine is on no subnet with broadcasts: name one with --subnet";

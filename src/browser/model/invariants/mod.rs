@@ -19,7 +19,7 @@ use crate::ListKind;
 use crate::model::plan::BrowserPlanExt;
 use std::sync::Arc;
 use violation::{Invariant, Violation};
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, World};
@@ -122,7 +122,7 @@ impl BrowserOracle {
     }
 
     fn report_violations(&mut self, out: &mut dyn OracleSink) {
-        self.found.sort_by_key(|violation| violation.at);
+        sort_by_key(&mut self.found, |violation| violation.at);
         for Violation { rule, at, host, description, is_expected } in self.found.drain(..) {
             if !is_expected {
                 let (name, title) = rule.name_and_title();

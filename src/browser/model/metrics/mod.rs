@@ -20,7 +20,7 @@ use census::{BrowserCensus, ElectorateState};
 use gauge::ShareGauge;
 use requests::BrowseRequests;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
+use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of, sort_by_key};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -134,7 +134,7 @@ impl Collector for BrowserCollector {
         let mut all = Vec::from_iter(&self.census.electorates);
         // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
-        all.sort_by_key(|electorate| &electorate.electorate);
+        sort_by_key(&mut all, |electorate| &electorate.electorate);
         self.draw(&all, out);
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
