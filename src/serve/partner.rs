@@ -266,8 +266,7 @@ impl Puller {
         let or = self.options.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
         format!(
-            "most servers answer configured partners only, so enter this machine's address among \
-             the partners of the server{or}
+            "most servers answer configured partners only, so enter this machine's address among the partners of the server{or}
   Windows: netsh wins server {server} add partner server={own} type=2
     (in the WINS console: Replication Partners, New Replication Partner)
   Samba: give these lines to `ldbadd -H /var/lib/samba/private/wins_config.ldb`, then restart samba

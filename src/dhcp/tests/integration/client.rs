@@ -154,8 +154,7 @@ fn lookup_evaluation_considers_scopes_and_lmhosts() {
     let hosts = "
 host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
 host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
-step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' \
-                 } }]";
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' } }]";
     for (keys, name, failed_and_wrong) in [
         ("scope = 'X'", "DATA#20", [0.0, 0.0]),
         ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),

@@ -237,11 +237,9 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
 #[test]
 fn an_option_changes_in_one_scope_only() {
     let scenario = |subnet| {
-        let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = \
-                      'servers'\n[host.dhcp.dhcp_server]
+        let server = "dhcp = true\n[host.dhcp]\non = 'office'\nalso_on = 'servers'\n[host.dhcp.dhcp_server]
             lease = '10min'\nwins = ['wins']
-            scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = \
-                      '10.1.0.50' }]";
+            scopes = [{ subnet = 'office', range = '10.2.0.50' }, { subnet = 'servers', range = '10.1.0.50' }]";
         let change = format!("server = 'dhcp', subnet = '{subnet}', wins = []");
         server.to_string() + &step("2min", &format!("set_dhcp_options = {{ {change} }}"))
     };
@@ -261,8 +259,7 @@ fn manually_set_servers_apply_at_once_and_after_a_restart() {
 fn an_update_reaches_a_replica_that_was_down() {
     let others = format!(
         "[host.files]\non = 'servers'\naddress = '10.1.0.77'\nprofile = 'w2022'\n{DNS}
-         [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ \
-         name = 'corp.example' }}]"
+         [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ name = 'corp.example' }}]"
     );
     let desk = DNS.replace("'dns'", "'second'");
     assert_lookup("77 0", "w11", &(desk.clone() + &others), "files");
@@ -274,8 +271,7 @@ fn an_update_reaches_a_replica_that_was_down() {
 fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
     let more = format!(
         "{WINS}{DNS}[domain]\ncorp = 'CORP'\nother = 'OTHER'
-         [host.dc]\non = 'servers'\nprofile = 'w2019'\nnbt = {{ domain = 'corp', role = 'pdc' \
-         }}\n{DNS}
+         [host.dc]\non = 'servers'\nprofile = 'w2019'\nnbt = {{ domain = 'corp', role = 'pdc' }}\n{DNS}
          [host.far]\non = 'servers'\naddress = '10.1.0.88'
          nbt = {{ domain = 'other', role = 'pdc', servers = ['wins'] }}"
     );
