@@ -65,8 +65,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     table_keyword(
         key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
-        "Whoever has opened the Network Neighborhood sees servers, and among them those that he \
-         looks for.",
+        "Each host that has opened the Network Neighborhood sees servers, including the expected ones.",
         |builder, table| browsed(builder, table, true),
     ),
     table_keyword(

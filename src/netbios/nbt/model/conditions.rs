@@ -32,7 +32,7 @@ const WINDOW_MIN: SimDuration = SimDuration::from_secs(1);
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
-        "Whoever looks for the machine finds it where it is now.",
+        "Lookups of the machine return its current address.",
         |builder, table| {
             let target = table.get("name").and_then(|n| lookup_target(builder, n));
             let address = table.get("address").and_then(|n| builder.address_of(n)).map(|(a, _)| a);

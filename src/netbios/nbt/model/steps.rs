@@ -119,7 +119,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("log_off", Hosts, "Whoever is logged on there logs off."),
+        key("log_off", Hosts, "Logs off the user of each host."),
         "The user goes home, and the name that messages went to is free for another machine.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);

@@ -31,8 +31,7 @@ use winstorm_wire::{NetbiosName, ScopeId};
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
-        "Whoever is asked gives the same answer: replication has brought every change to every \
-         server.",
+        "All servers give the same answer, because replication has brought them every change.",
         |builder, entry| {
             let servers = match entry.node.value {
                 Toml::Switch(_) => builder.plan.wins_servers().collect(),
