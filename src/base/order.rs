@@ -1,4 +1,4 @@
-//! Sorting and deduplication for code outside the event loop.
+//! Sorting and deduplication for code in which speed does not matter.
 
 use crate::SortedSet;
 use std::cmp::Ordering;

@@ -99,6 +99,9 @@ impl<K, V> SortedMap<K, V> {
         for chunk in &mut self.chunks {
             chunk.retain_mut(|(key, value)| keep(key, value));
             self.len += chunk.len();
+            if chunk.len() <= CHUNK_SPARSE {
+                chunk.shrink_to(2 * CHUNK_SPARSE);
+            }
         }
         self.chunks.retain(|chunk| !chunk.is_empty());
     }
@@ -720,7 +723,10 @@ mod tests {
     fn ascending_keys_fill_their_chunks_and_sparse_chunks_release_memory() {
         let mut set = SortedSet::from_iter(0..100 * CHUNK_MAX);
         assert_eq!(set.0.chunks.len(), 100);
-        (0..set.len()).filter(|n| n % CHUNK_MAX > 0).for_each(|n| assert!(set.remove(&n)));
+        let half = set.len() / 2;
+        (0..half).filter(|n| n % CHUNK_MAX > 0).for_each(|n| assert!(set.remove(&n)));
+        assert!(set.0.chunks[0].capacity() <= 2 * CHUNK_SPARSE);
+        set.retain(|n| n % CHUNK_MAX == 0);
         assert!(set.0.chunks.iter().all(|chunk| chunk.capacity() <= 2 * CHUNK_SPARSE));
     }
 }

@@ -285,8 +285,8 @@ profile! {
     /// Whether a checkpoint file with a wrong checksum is rejected. NT 4.0 loads whatever it can
     /// read.
     checkpoint_checked: bool = from(W2k, 0);
-    /// Whether the keys of a failed or terminated resource are also saved. Not documented; the
-    /// default is the pessimistic `false`, which matches a crash.
+    /// Whether a resource's registry keys are saved when it fails or is terminated, as they are
+    /// when it goes offline. Microsoft does not document this; the default assumes not.
     checkpoint_save_on_failure: bool = false;
 
     /// Whether WINS and DHCP are resource types (Q174956).

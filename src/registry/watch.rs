@@ -9,6 +9,7 @@ use super::error::RegistryError;
 use super::ids::WatchId;
 use super::path::{KeyPath, is_within_folded};
 use std::ops::BitOr;
+use std::ops::Bound;
 use winstorm_base::SortedMap;
 
 /// The maximum number of registry watches on a host.
@@ -157,8 +158,10 @@ impl Watches {
     /// Signals all watches in the deleted subtree at `path`, regardless of their filters.
     pub(super) fn deleted(&mut self, path: &KeyPath) {
         let top = path.folded();
-        let inside = self.armed.extract_if(Box::from(top).., |key, _| is_within_folded(key, top));
-        for id in inside.flat_map(|(_, ids)| ids) {
+        let following = self.armed.range::<str>((Bound::Included(top), Bound::Unbounded));
+        let inside = following.take_while(|(key, _)| is_within_folded(key, top));
+        let keys = Vec::from_iter(inside.map(|(key, _)| key.clone()));
+        for id in keys.iter().filter_map(|key| self.armed.remove(key)).flatten() {
             let watch = self.all.get_mut(&id).expect("removing a watch also disarms it");
             fire(watch, id, &mut self.signals);
         }

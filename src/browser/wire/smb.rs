@@ -98,8 +98,8 @@ fn push_words(words: &[u16], out: &mut Vec<u8>) {
 }
 
 impl SmbHeader {
-    /// Appends a session message made of this header and `blocks`. Each block is a pair of
-    /// parameter words and data byte strings.
+    /// Appends a session message made of this header and `blocks`. Each block holds one command:
+    /// first its parameter words, then the byte strings that form its data.
     pub fn encode(&self, blocks: &[(&[u16], &[&[u8]])], out: &mut Vec<u8>) {
         write_frame(0, out, |out| {
             out.extend_from_slice(PROTOCOL_ID);

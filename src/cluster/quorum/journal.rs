@@ -252,7 +252,7 @@ impl QuorumJournal {
 
     /// Resets the journal after this node has lost the quorum.
     ///
-    /// This node no longer needs to log its pending changes, so each of them is event as
+    /// This node no longer needs to log its pending changes, so each of them is reported as
     /// successfully logged.
     pub(super) fn forget(&mut self, cx: &mut Context<'_>) {
         report(self.activity.take().and_then(Activity::into_change), Ok(()), cx);

@@ -89,7 +89,7 @@ impl Quorum {
     }
 
     /// Starts arbitration for the quorum: this node defends the quorum if it holds it, and
-    /// otherwise tries to take it. The result is event in an `Arbitrated` notice.
+    /// otherwise tries to take it. The result is reported in an `Arbitrated` notice.
     ///
     /// `members` are the nodes in this node's partition. Only one member arbitrates, and it is the
     /// quorum owner if the owner is a member. `epoch` is the epoch of the previous membership.
@@ -172,7 +172,7 @@ impl Quorum {
     /// Mounts the quorum and replays its log over `database`. Called when a node that is forming a
     /// cluster has won arbitration.
     ///
-    /// The outcome is event in a `DatabaseReady` or `CannotForm` notice.
+    /// The outcome is reported in a `DatabaseReady` or `CannotForm` notice.
     pub(crate) fn form(
         &mut self,
         database: &Database,

@@ -221,7 +221,7 @@ pub struct NbtProfile {
 }
 
 impl NbtProfile {
-    /// Returns the profile of Windows NT 3.5, which, like Windows 95, lacks the bugs of NT 3.51.
+    /// Returns the profile of Windows NT 3.5. Like Windows 95, it lacks most bugs of NT 3.51.
     pub fn nt35() -> NbtProfile {
         NbtProfile {
             label: "nt35",

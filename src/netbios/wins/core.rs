@@ -47,7 +47,7 @@ pub struct Core {
     /// The names that can only have static mappings.
     pub(super) static_only: Vec<String>,
     versions: VersionCounter,
-    /// The number of operations submitted to the database, which is the latest ticket.
+    /// The number of operations submitted to the database. This counter also numbers them.
     store_ops: u64,
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
     /// challenge or for a version.

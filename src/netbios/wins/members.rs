@@ -70,7 +70,15 @@ impl Members {
 
     /// Keeps only the members for which `keep` returns `true`.
     pub fn retain(&mut self, keep: impl FnMut(&Member) -> bool) {
-        *self = self.iter().copied().filter(keep).collect();
+        match &mut self.0 {
+            Repr::Many(list) => {
+                list.retain(keep);
+                if list.len() < 2 {
+                    *self = list.iter().copied().collect();
+                }
+            }
+            _ => *self = self.iter().copied().filter(keep).collect(),
+        }
     }
 
     /// Removes the member with `address`.

@@ -64,7 +64,7 @@ pub struct RowWriter {
 }
 
 impl RowWriter {
-    /// Returns the header line for a sweep that has no runs yet.
+    /// Returns the line that describes `sweep` at the start of its file of results.
     pub fn header(sweep: &Sweep) -> String {
         compact(&SweepHeader::of(sweep)) + "\n"
     }

@@ -11,7 +11,7 @@ use winstorm_base::SortedMap;
 use winstorm_sim::net::LinkId;
 
 impl PlanBuilder<'_> {
-    /// Arranges a warning in case the current fault or step turns out to have no effect.
+    /// Registers a check that warns if the current fault or step can have no effect.
     ///
     /// `why` is called once the plan is complete. It returns the reason for the warning, or `None`
     /// if no warning is needed.

@@ -1,7 +1,7 @@
 //! Queues of pending events. All implementations yield events in `(time, id)` order and differ only
 //! in speed.
 //!
-//! Runs use [`Merged`]. [`Reference`] is a simple `SortedMap` implementation for tests.
+//! Runs use [`Merged`]. [`Reference`] is a simple `BTreeMap` implementation for tests.
 
 mod channels;
 mod chunks;

@@ -32,8 +32,8 @@ pub(crate) fn lookup_targets(
     targets
 }
 
-/// Resolves `node` to a single NetBIOS name, for a condition that checks who holds the name without
-/// looking it up.
+/// Parses the scenario value `node` as a single NetBIOS name, for a condition that checks which
+/// hosts have registered the name.
 pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
     let targets = targets_of(builder, node.text()?, node.span);
     let target = only_one(builder, targets, node.span)?;

@@ -115,8 +115,6 @@ impl Changes {
 
     /// Applies `later` on top of these changes, leaving `later` empty.
     pub(super) fn append(&mut self, later: &mut Changes) {
-        // Insert one by one: `SortedMap::append` traverses both maps, and a commit of a few records
-        // is added to a journal of many thousands.
         self.records.extend(std::mem::take(&mut later.records));
         self.owners.extend(std::mem::take(&mut later.owners));
         self.reserved = later.reserved.take().or(self.reserved);
