@@ -128,8 +128,9 @@ enum Command {
 /// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
 pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
     let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
-    if let Some(name) = program.file_stem() {
-        winstorm_report::set_program_name(&name.to_string_lossy());
+    if let Some(name) = program.file_name().and_then(|name| name.to_str()) {
+        let suffix = std::env::consts::EXE_SUFFIX;
+        winstorm_report::set_program_name(name.strip_suffix(suffix).unwrap_or(name));
     }
     match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
         Ok(plugins) => main(&plugins),

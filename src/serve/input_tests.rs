@@ -167,6 +167,18 @@ fn an_answer_about_what_is_being_written_waits_for_that_commit_only() {
 fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
     let mut fixture = Fixture::start(&settings(true));
     assert!(fixture.seen.sent.is_empty(), "nothing of it reached a socket");
+    for write in
+        [compose::registration, compose::refresh, compose::refresh_alternate, compose::release]
+    {
+        fixture.receive(&claim("OURSRV", write));
+        assert_eq!(fixture.seen.codes(), [Rcode::Active]);
+    }
+    assert_eq!(fixture.seen.defended, 4);
+    // Another local program releases the name for the host's own address while the host is running.
+    fixture.receive(&claim("OURSRV", |claim, out| {
+        compose::release(&Claim { address: OWN, ..*claim }, out)
+    }));
+    assert_eq!(fixture.seen.codes(), [Rcode::Active]);
     let own = NetbiosName::new("OURSRV", Suffix::SERVER).expect("a name");
     let names = &fixture.host.wins().expect("it runs").core().names;
     assert!(names.get(&own, &ScopeId::none()).is_some_and(|it| it.is_active()));

@@ -76,7 +76,9 @@ impl Resolver {
                 }
             }
             (CLIENT_PORT, DnsBody::Updated(status)) => self.update.on_answer(id, status, now),
-            (_, DnsBody::Query) if self.names_on_link().any(|own| own == (port, name.clone())) => {
+            (_, DnsBody::Query)
+                if self.names_on_link().any(|own| own.0 == port && own.1 == name) =>
+            {
                 let answer = DnsAnswer::of(self.state.addresses.clone(), ON_LINK_TTL);
                 let message = DnsMessage { id, name, body: DnsBody::Answer(answer) };
                 let bytes = out.write(|buffer| buffer.extend(message.encode(true)));

@@ -153,7 +153,7 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
         lab.run(secs(20));
         let start = lab.now;
         lab.arbitrate(0);
-        assert!(lab.wins(0));
+        assert!(lab.wins(0, secs(30)));
         lab.now.since(start)
     };
     assert!(decides(ClusterProfile::nt40(6)) < millis(20));
@@ -177,7 +177,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
         for node in 0..2 {
             lab.arbitrate(node);
         }
-        assert!(lab.wins(0));
+        assert!(lab.wins(0, secs(30)));
         lab.take(0, DATA_DISK);
         // The loser keeps running until it learns that it has lost.
         let mut both_think = SimDuration::ZERO;
@@ -243,7 +243,7 @@ fn owner_does_not_wait_for_a_node_that_announced_its_shutdown() {
     lab.nodes[0].quorum.announced_shutdown(NodeId(2));
     let start = lab.now;
     lab.arbitrate(0);
-    assert!(lab.wins(0));
+    assert!(lab.wins(0, secs(30)));
     assert!(lab.now.since(start) < millis(20));
 }
 

@@ -261,9 +261,9 @@ impl QuorumLab {
         self.act(node, |it, cx| it.quorum.arbitrate(alone, 0, &mut it.disks, cx));
     }
 
-    /// Returns `true` if the node wins its arbitration within 40 seconds.
-    pub(crate) fn wins(&mut self, node: usize) -> bool {
-        let decided = self.wait(node, secs(40), |n| matches!(n, Notice::Arbitrated { .. }));
+    /// Returns `true` if the node wins its arbitration within `limit`.
+    pub(crate) fn wins(&mut self, node: usize, limit: SimDuration) -> bool {
+        let decided = self.wait(node, limit, |n| matches!(n, Notice::Arbitrated { .. }));
         decided == Some(Notice::Arbitrated { won: true })
     }
 
@@ -303,7 +303,7 @@ impl QuorumLab {
     pub(crate) fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.boot(node, switches);
         self.arbitrate(node);
-        if !self.wins(node) {
+        if !self.wins(node, secs(40)) {
             return Err(0);
         }
         self.act(node, |it, cx| it.quorum.form(&it.database, &mut it.disks, cx));

@@ -144,7 +144,7 @@ impl Cluster {
         let Some(next) = left.lowest() else { return false };
         let next = usize::from(next.0) - 1;
         self.lab.act(next, |it, cx| it.quorum.arbitrate(left, 0, &mut it.disks, cx));
-        if !self.lab.wins(next) {
+        if !self.lab.wins(next, secs(30)) {
             return false;
         }
         self.owner = next;
