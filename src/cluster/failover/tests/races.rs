@@ -176,8 +176,10 @@ fn a_resource_that_is_stopped_while_its_keys_are_restored_stops_watching_them() 
         lab.delay_ms = 10;
         lab.control(A, Control::OnlineGroup(G));
         lab.run(millis(5 * delay));
-        lab.control(A, Control::OfflineGroup(G));
+        lab.stop(A, false);
         lab.run(secs(10));
+        lab.notes.retain(|(node, _)| *node == A);
+        lab.calls.retain(|call| call.node == A);
         for (_, note) in &lab.notes {
             let Some(id) = note.strip_prefix("restore ") else { continue };
             let has = |verb| lab.notes.contains(&(A, format!("{verb} {id}")));
