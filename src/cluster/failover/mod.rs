@@ -385,6 +385,9 @@ impl Failover {
     /// Handles the result of an attempt to mount a disk on this node.
     pub(crate) fn disk_online(&mut self, disk: DiskId, ok: bool, cx: &mut Context<'_>) {
         let Some(id) = self.with_disk(disk, Phase::Starting) else { return };
+        if self.resources[&id].abort {
+            self.unwatch_keys(id, cx);
+        }
         match ok {
             true if self.resources[&id].abort => self.give_disk(id, cx),
             true => self.went_online(id, cx),

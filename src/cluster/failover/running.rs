@@ -118,8 +118,7 @@ impl Failover {
     pub(crate) fn restored(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         match self.resources.get(&id).map(|resource| resource.phase) {
             Some(Phase::Restoring) if self.resources[&id].abort => {
-                // The keys are watched from the restore on, but the resource never used them.
-                cx.notice(Notice::SaveKeys { resource: id, save: false });
+                self.unwatch_keys(id, cx);
                 self.set_idle(id, cx);
             }
             Some(Phase::Restoring) => self.call_online(id, cx),
@@ -245,6 +244,15 @@ impl Failover {
         self.report_state(id, cx);
     }
 
+    /// Stops watching the keys of a resource without saving them or waiting for the reply.
+    ///
+    /// Keys are watched from their restore on, so even a resource that never came online needs this.
+    pub(super) fn unwatch_keys(&self, id: ResourceId, cx: &mut Context<'_>) {
+        if !self.resources[&id].is_quorum {
+            cx.notice(Notice::SaveKeys { resource: id, save: false });
+        }
+    }
+
     /// Continues the shutdown of a resource whose keys have been saved.
     pub(crate) fn saved(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         match self.resources.get(&id) {
@@ -290,10 +298,14 @@ impl Failover {
         }
         if resource.phase != Phase::Idle {
             match resource.disk().filter(|disk| usize::from(disk.0) < known) {
-                Some(disk) => cx.notice(Notice::GiveDisk { disk, orderly: false }),
+                Some(disk) => {
+                    cx.notice(Notice::GiveDisk { disk, orderly: false });
+                    self.unwatch_keys(id, cx);
+                }
                 None => cx.notice(Notice::SaveKeys { resource: id, save: false }),
             }
         }
+        let resource = self.resource_mut(id);
         resource.phase = Phase::Idle;
         resource.failed = false;
         resource.abort = false;
