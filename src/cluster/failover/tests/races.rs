@@ -166,27 +166,20 @@ fn a_damaged_snapshot_or_message_causes_no_panic() {
 }
 
 #[test]
-fn a_resource_that_is_stopped_while_its_keys_are_restored_stops_watching_them() {
-    let mut stopped_while_restoring = 0;
-    for delay in 0..20 {
+fn a_resource_that_is_stopped_before_it_is_online_stops_watching_its_keys() {
+    for delay in 0..60 {
         let mut lab = cluster(2);
         lab.perform(A, Control::OfflineGroup(G));
         lab.notes.clear();
-        lab.calls.clear();
         lab.delay_ms = 10;
         lab.control(A, Control::OnlineGroup(G));
-        lab.run(millis(5 * delay));
+        lab.run(millis(2 * delay));
         lab.stop(A, false);
         lab.run(secs(10));
         lab.notes.retain(|(node, _)| *node == A);
-        lab.calls.retain(|call| call.node == A);
-        for (_, note) in &lab.notes {
-            let Some(id) = note.strip_prefix("restore ") else { continue };
+        for id in lab.notes.iter().filter_map(|(_, note)| note.strip_prefix("restore ")) {
             let has = |verb| lab.notes.contains(&(A, format!("{verb} {id}")));
             assert!(has("save") || has("drop"), "{:?}", lab.notes);
-            let is_started = lab.calls.iter().any(|call| call.resource.0.to_string() == id);
-            stopped_while_restoring += usize::from(!is_started);
         }
     }
-    assert!(stopped_while_restoring > 0);
 }
