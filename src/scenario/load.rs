@@ -259,6 +259,12 @@ mod tests {
     }
 
     #[test]
+    fn a_name_outside_the_code_page_is_not_said_to_be_too_long() {
+        let error = only_error("code_page = 866\nhost.h.computer = 'MÜLLER'", &[]);
+        assert_eq!(error.hint.as_deref(), Some("set `computer` to another one"));
+    }
+
+    #[test]
     fn a_switch_in_place_of_a_table_is_told_what_is_needed() {
         let error = only_error("host.h.clock = true", &[]);
         assert_eq!(error.message, "`clock` needs a table (a clock), not `true`");

@@ -77,7 +77,8 @@ const REFERENCE_LOST: Keyword<Fault> = keyword(
         }
         let description = format!("{} has no reference clock", builder.describer().target(&target));
         Some(Fault::for_each_host(target, description, |host, begins, cx| {
-            // Faults can overlap; the clock works again when the last one ends.
+            // Faults can overlap; the clock works again when the last one ends. The 0 is an index
+            // for hosts that have several of the thing that fails.
             if cx.hold(host, "reference clock", 0, begins) {
                 cx.world.with(host.id(), cx.sched, |service: &mut TimeService, _| {
                     service.has_reference = !begins;
@@ -96,6 +97,8 @@ fn is_used(plan: &Plan) -> bool {
     time_hosts(plan).next().is_some()
 }
 
+// Defines `METRICS`. Each line has the metric's name, its unit ("1" for a count), which direction is
+// better, its requirement and its description.
 metrics! {
     UPDATES = "ntp.updates", "1", Neither, has_ntp, "Replies from which clients took the time.";
 }

@@ -11,12 +11,13 @@ pub(super) const PAUSE: Keyword<Fault> = keyword(
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
         let description = format!("{} stands still", builder.describer().target(&hosts));
-        let fault = Fault::for_each_host(hosts, description, |host, begins, context| match context
-            .hold(host, PAUSED, 0, begins)
-        {
-            true if begins => context.world.pause(host.id(), context.sched),
-            true => context.world.resume(host.id(), context.sched),
-            false => {}
+        let fault = Fault::for_each_host(hosts, description, |host, begins, context| {
+            if context.hold(host, PAUSED, 0, begins) {
+                match begins {
+                    true => context.world.pause(host.id(), context.sched),
+                    false => context.world.resume(host.id(), context.sched),
+                }
+            }
         });
         Some(fault.needs_power())
     },

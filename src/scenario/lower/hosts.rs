@@ -7,7 +7,7 @@ use crate::document::{Entry, Item, Table, Toml};
 use crate::expand::{ExpandedName, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
-use crate::types::{GroupRef, HostRef};
+use crate::types::{GroupRef, HostRef, Span};
 use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::net::Ipv4Addr;
@@ -15,7 +15,7 @@ use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{NameError, NetbiosName, Suffix};
 
 impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
@@ -45,6 +45,12 @@ impl PlanBuilder<'_> {
         }
     }
 
+    /// Reports that the value at `span` does not give a valid computer name.
+    pub fn refuse_computer_name(&mut self, span: Span, error: &NameError) {
+        let other = if matches!(error, NameError::TooLong(..)) { "a shorter" } else { "another" };
+        self.out.refuse(span, error.to_string(), format!("set `computer` to {other} one"));
+    }
+
     fn add_host(&mut self, entry: &Entry, made: &ExpandedName, count: usize, subnet: SubnetId) {
         let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
         if !self.claim(&made.name, "host", entry.key_span) {
@@ -56,7 +62,7 @@ impl PlanBuilder<'_> {
         let span = table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
         if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, self.plan.code_page) {
-            self.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
+            self.refuse_computer_name(span, &error);
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = self.plan.name_of(*other);
             let message = format!("computer name {computer} is already that of host `{other}`");

@@ -5,6 +5,7 @@ use super::{Merged, Queue, Reference};
 use crate::kernel::{Actors, Engine};
 use crate::trace::{Dispatched, Observer};
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence;
 use winstorm_base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
 
 /// A test world that reacts to each event with random scheduler calls. The calls schedule events,
@@ -132,7 +133,10 @@ fn a_cancelled_timer_in_the_run_does_not_hide_later_entries() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(winstorm_base::cases(300)))]
+    #![proptest_config(ProptestConfig {
+        failure_persistence: Some(Box::new(FileFailurePersistence::Direct("queue/regressions.txt"))),
+        ..ProptestConfig::with_cases(winstorm_base::cases(300))
+    })]
 
     #[test]
     fn any_interleaving_gives_the_order_of_the_reference(

@@ -106,7 +106,7 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
         netbios_uppercase(table.text("computer").unwrap_or(&entry.key), builder.plan.code_page);
     let span = table.span_or("computer", entry.key_span);
     if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, builder.plan.code_page) {
-        builder.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
+        builder.refuse_computer_name(span, &error);
     } else if let Some(host) = builder.hosts_by_computer.get(&computer) {
         let host = builder.plan.hosts[host.index()].name.clone();
         let message = format!("network name {computer} is already that of host `{host}`");
