@@ -68,7 +68,7 @@ impl ImportedNetwork {
             let (by, taken) = records.entry(name.clone()).or_insert((at.clone(), data.clone()));
             // A capture shows the address that an alias resolves to, not the alias itself.
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
-            if !data.iter().any(|it| taken.contains(it)) && !(is_alias && at.line == 0) {
+            if data.iter().all(|it| !taken.contains(it)) && !(is_alias && at.line == 0) {
                 let (taken, other) = (comma_list(&*taken), comma_list(&data));
                 self.findings.add_conflict(full, (&taken, by), (&other, &at));
             }
