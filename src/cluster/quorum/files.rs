@@ -5,8 +5,7 @@
 //! product accesses the files from another node was never published.) All operations are
 //! idempotent.
 
-use super::FilePurpose;
-use super::volume::QuorumVolume;
+use super::volume::{FilePurpose, FileRequester, QuorumVolume};
 use crate::context::{Context, Notice};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{FileOperation, FileResult, NodeId, Ticket};
@@ -48,15 +47,6 @@ struct FileRequest {
     /// The node that the request was sent to, which may be this node. `None` if it has yet to be
     /// sent.
     sent_to: Option<NodeId>,
-}
-
-/// The requester of a file operation.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum FileRequester {
-    /// This node, with its request number.
-    Local(u32),
-    /// Another node, with its request number.
-    Remote(NodeId, u32),
 }
 
 /// A request from `node`, which assigned the number.

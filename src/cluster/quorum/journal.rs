@@ -11,9 +11,8 @@
 //!
 //! Jobs run one at a time, in order.
 
-use super::log::{LOG, LogCheckpoint, LogRecord};
-use super::volume::QuorumVolume;
-use super::{FilePurpose, log};
+use super::log::{self, LOG, LogCheckpoint, LogRecord};
+use super::volume::{FilePurpose, QuorumVolume};
 use crate::context::{Context, Notice};
 use crate::wire::errors;
 use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};

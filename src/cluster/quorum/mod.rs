@@ -33,11 +33,11 @@ use crate::{
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
 use arbitration::{Arbitration, Strategy};
-use files::{FileRequester, Files};
+use files::Files;
 use journal::{EncodedChange, JournalContext, QuorumJournal};
 pub(super) use log::LOG;
 use opening::{OpeningPhase, QuorumOpening};
-use volume::{QuorumVolume, TICKETS_MAX};
+use volume::{FilePurpose, QuorumVolume, TICKETS_MAX};
 use votes::Votes;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -71,15 +71,6 @@ pub(super) struct Quorum {
     is_leaving: bool,
     /// The networks on which this node's adapter has failed.
     failed_networks: Vec<NetworkId>,
-}
-
-/// The component that requested a file operation and is to receive the result.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum FilePurpose {
-    Journal,
-    Opening,
-    File(FileRequester),
-    Nothing,
 }
 
 impl Quorum {

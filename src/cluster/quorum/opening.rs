@@ -7,7 +7,8 @@
 
 use super::journal::{Event, JournalContext, Reason, TOMBSTONE};
 use super::log::{LOG, Log, LogError, LoggedChange, Replay};
-use super::{FilePurpose, Quorum, log};
+use super::volume::FilePurpose;
+use super::{Quorum, log};
 use crate::context::{Context, Notice};
 use crate::wire::{Wire, errors};
 use crate::{

@@ -12,11 +12,28 @@
 //! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
 //! in the majority that is read. Registry checkpoint files are then deleted again.
 
-use super::FilePurpose;
 use super::log::LOG;
 use crate::context::Context;
-use crate::{FileLocation, FileOperation, FileResult, NodeSet, Part, Ticket};
+use crate::{FileLocation, FileOperation, FileResult, NodeId, NodeSet, Part, Ticket};
 use winstorm_base::{LittleEndian, SortedMap, SortedSet};
+
+/// The component that requested a file operation and is to receive the result.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum FilePurpose {
+    Journal,
+    Opening,
+    File(FileRequester),
+    Nothing,
+}
+
+/// The requester of a file operation.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum FileRequester {
+    /// This node, with its request number.
+    Local(u32),
+    /// Another node, with its request number.
+    Remote(NodeId, u32),
+}
 
 /// The path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";

@@ -138,7 +138,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             all.len() - 1
         });
         for c in 0..sweep.combinations.len() {
-            let name = if compared { super::label(sweep, c) } else { line.to_string() };
+            let name = if compared { super::stats::label(sweep, c) } else { line.to_string() };
             let drawn = |span| {
                 let line = median_line(sweep, c, (chart, line, unit), span)?;
                 Some(ChartLine { name: name.clone(), ..line })

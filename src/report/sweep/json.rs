@@ -155,7 +155,7 @@ pub(crate) fn pretty(sweep: &Sweep) -> String {
 }
 
 fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
-    let label = |c: usize| super::label(sweep, c);
+    let label = |c: usize| super::stats::label(sweep, c);
     let outcome = |c: usize| {
         let [passed, failed, not_judged] = tally(sweep, c);
         let runs = passed + failed + not_judged;

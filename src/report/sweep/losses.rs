@@ -63,7 +63,7 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
                 format!("{middle} ({low} to {high})")
             }
         });
-        [super::label(sweep, c)].into_iter().chain(cells).collect()
+        [super::stats::label(sweep, c)].into_iter().chain(cells).collect()
     };
     Some((head.collect(), (0..sweep.combinations.len()).map(row).collect()))
 }
@@ -79,7 +79,7 @@ pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let panel = |(metric, what): (ComparedMetric, &str)| {
         let line = |c: usize| {
             let values = Vec::from_iter(metric.by_seed(sweep, c).into_iter().map(|(_, v)| v));
-            ChartLine::of_values(super::label(sweep, c), &values)
+            ChartLine::of_values(super::stats::label(sweep, c), &values)
         };
         Panel {
             title: capitalize(&metric.name),

@@ -67,11 +67,6 @@ fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// Returns the name of the combination at `index`.
-fn label(sweep: &Sweep, index: usize) -> String {
-    sweep.combinations[index].label(&sweep.axes)
-}
-
 /// Returns a combination that varies and overrides nothing.
 fn plain_combination(duration: SimDuration) -> Combination {
     let (scenario, values, overrides, changes) = Default::default();

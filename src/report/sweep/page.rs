@@ -94,7 +94,7 @@ pub(super) fn facts(sweep: &Sweep) -> String {
 
 /// Returns the table cell that names a setting.
 fn setting(sweep: &Sweep, combination: usize) -> Markup {
-    td("", super::label(sweep, combination))
+    td("", super::stats::label(sweep, combination))
 }
 
 /// Returns the table cell with the command that replays a run.

@@ -206,6 +206,11 @@ impl ComparedMetric {
     }
 }
 
+/// Returns the name of the combination at `index`.
+pub(super) fn label(sweep: &Sweep, index: usize) -> String {
+    sweep.combinations[index].label(&sweep.axes)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -71,7 +71,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String
 }
 
 fn setting_label(sweep: &Sweep, combination: usize) -> String {
-    let name = one_line(&super::label(sweep, combination));
+    let name = one_line(&super::stats::label(sweep, combination));
     match columns(&name) > NAME_MAX {
         true => name.chars().take(NAME_MAX - 1).chain(['…']).collect(),
         false => name,

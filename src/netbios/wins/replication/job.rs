@@ -5,7 +5,7 @@ use crate::wins::{Owner, StreamId, VersionId};
 use crate::wire::replication::OwnerRecord;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The reason for a pull.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -124,4 +124,9 @@ impl Job {
             plan.retain(|fetch| fetch.from != partner);
         }
     }
+}
+
+/// Returns the first time after `now` that lies a whole number of periods `every` after `at`.
+pub(super) fn next_due(at: SimTime, every: SimDuration, now: SimTime) -> SimTime {
+    at + every * (now.since(at).nanos() / every.nanos() + 1)
 }

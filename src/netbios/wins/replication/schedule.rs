@@ -10,12 +10,13 @@
 //! (Q147356). An interval is measured from the time at which the previous pull was due, except in
 //! 4.0 SP4, where it is measured from the end of that pull (Q196209).
 
+use super::job::next_due;
 use super::{Ctx, Job, JobKind, Replication};
 use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::partners::{PullPartner, ReplicationScope};
 use crate::wins::profile::WinsProfile;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::SimDuration;
 
 /// Returns the delay from `time_of_day` to the first scheduled pull, or `None` if no pull is
 /// scheduled.
@@ -33,11 +34,6 @@ fn first_pull(
         }
         _ => every,
     }
-}
-
-/// Returns the first time after now that lies a whole number of periods `every` after `at`.
-pub(super) fn next_due(at: SimTime, every: SimDuration, ctx: &Ctx<'_>) -> SimTime {
-    at + every * (ctx.now.time.since(at).nanos() / every.nanos() + 1)
 }
 
 impl Replication {
@@ -73,7 +69,8 @@ impl Replication {
             let every = partner.pull.as_ref().and_then(PullPartner::period);
             let skips = state.intervals_to_skip > 0;
             state.drifts = ctx.core.profile.pulls_drift && !skips;
-            state.next_pull = every.filter(|_| !state.drifts).map(|every| next_due(at, every, ctx));
+            state.next_pull =
+                every.filter(|_| !state.drifts).map(|every| next_due(at, every, ctx.now.time));
             if skips {
                 state.intervals_to_skip -= 1;
             } else {

@@ -10,8 +10,7 @@
 //! is replaced by one that is. Windows picks that partner at random; this implementation uses
 //! round-robin.
 
-use super::job::Fetch;
-use super::schedule::next_due;
+use super::job::{Fetch, next_due};
 use super::{Ctx, Job, JobKind, Replication};
 use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, VersionId};
@@ -73,7 +72,7 @@ impl Replication {
         let profile = &ctx.core.profile;
         // With `checks_drift`, the next check is scheduled when this one ends.
         let every = profile.consistency_check.filter(|it| !it.is_zero() && !profile.checks_drift);
-        self.verification.next_check = every.map(|every| next_due(at, every, ctx));
+        self.verification.next_check = every.map(|every| next_due(at, every, ctx.now.time));
         self.begin_check(Some(ctx.core.profile.verify_records_max as usize), ctx);
     }
 
