@@ -46,7 +46,8 @@ fn table(machine: Ipv4Addr, status: &Status, page: CodePage) -> String {
         let node = format!("{} node", node_letter(entry.flags.node_type()));
         // Pad the name, so that the suffixes line up.
         let name = format!("{:<15} <{:02X}>", entry.name.text_in(page), entry.name.suffix().0);
-        text += &format!("  {}\n", table_row(&[Left(20), Left(6)], &[&name, kind, &node, &what]));
+        let cells: [&str; 4] = [&name, kind, &node, &what];
+        text += &format!("  {}\n", table_row(&[Left(20), Left(6)], &cells));
     }
     match &status.statistics {
         Some(statistics) => text + &format!("MAC address {}\n", mac(&statistics.unit_id)),
