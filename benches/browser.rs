@@ -24,7 +24,7 @@ const IDLE_DAY: &str = "scenarios/browser/idle-day.toml";
 const MONDAY: &str = "scenarios/storms/monday-morning.toml";
 
 fn idle(hosts: u64, duration: &str) -> Arc<Plan> {
-    let count = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
+    let count = format!(r#"host."client-{{1..1000}}".count={hosts}"#);
     Arc::new(file_plan(&winstorm::plugins(), IDLE_DAY, &[count, format!("duration={duration}")]))
 }
 

@@ -10,8 +10,8 @@
 //!     duration = "5min"
 //!     subnet.office = "10.1.0.0/24"
 //!     host.server = { on = "office", wins = true }
-//!     host.desk = { on = "office", boot = "00:01", nbt = { servers = ["server"] } }
-//!     expect = [{ reach = "the desk is registered", registered = { hosts = "desk" } }]
+//!     host.client = { on = "office", boot = "00:01", nbt = { servers = ["server"] } }
+//!     expect = [{ reach = "the client is registered", registered = { hosts = "client" } }]
 //! "#;
 //! let scenario = winstorm::Scenario::from_text(&winstorm::plugins(), text, &[]).unwrap();
 //! // The same scenario and seed always produce the same run.

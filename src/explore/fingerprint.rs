@@ -24,7 +24,7 @@ pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
     pub violated: String,
     /// The roles of the first hosts named in the violation's description. A role is a host name
-    /// without its distinguishing number or letter, such as `desk` or `wins`.
+    /// without its distinguishing number or letter, such as `client` or `wins`.
     pub roles: BTreeSet<String>,
     /// The state of the faults at the time of the violation.
     pub phase: FaultPhase,
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn a_role_is_a_name_without_its_number_or_letter() {
-        let names = ["desk-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
-        assert_eq!(names.map(role_of), ["desk", "hub", "pc", "w95", "nt40", "file-server"]);
+        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
+        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
     }
 }

@@ -407,7 +407,7 @@ pub(crate) fn describe(kind: &Kind) -> String {
         Kind::BareName => "a NetBIOS name without suffix, such as \"CORP\"".into(),
         Kind::Ref(what) => format!("the name of a {what}"),
         Kind::HostOrAddress => "the name of a host or an address".into(),
-        Kind::Hosts => "hosts such as \"desk-*\", \"one of wins-*\" or [\"a\", \"b\"]".into(),
+        Kind::Hosts => "hosts such as \"client-*\", \"one of wins-*\" or [\"a\", \"b\"]".into(),
         Kind::Refs(what) => format!("the name of a {what} or a list of names"),
         Kind::Moment => "a time, the label of a fault or step, or \"heal\"".into(),
         Kind::List(item) => format!("a list (each item {})", describe(item)),

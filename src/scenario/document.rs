@@ -118,7 +118,7 @@ pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
                     .hint("write it as \"office\" or \"1h\"")
             }
             _ if special => Diagnostic::new(span, "a name with such characters stands in quotes")
-                .hint("write [host.\"desk-{1..20}\"]"),
+                .hint("write [host.\"client-{1..20}\"]"),
             _ => Diagnostic::new(span, format!("this is not TOML: {message}")),
         });
     }

@@ -43,7 +43,7 @@ pub struct WorkloadAction {
     /// Whether the action is written as a step or as a fault in a scenario file: either `step` or
     /// `fault`.
     pub list: &'static str,
-    /// The entry's keys other than its time, in inline table syntax, such as `boot = "desk-1"`.
+    /// The entry's keys other than its time, in inline table syntax, such as `boot = "client-1"`.
     pub keys: String,
 }
 

@@ -1,6 +1,6 @@
 //! Name templates.
 //!
-//! `desk-{1..200}` expands to two hundred names. `{01..20}` keeps leading zeros, `{north,south}`
+//! `client-{1..200}` expands to two hundred names. `{01..20}` keeps leading zeros, `{north,south}`
 //! lists words, and `{1..5,8}` combines ranges and lists. Several brace groups form a Cartesian
 //! product in which the last group varies fastest.
 
@@ -55,7 +55,7 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
     Ok(names)
 }
 
-/// Returns a valid template without its brace groups, such as `desk`, for use in legends. If
+/// Returns a valid template without its brace groups, such as `client`, for use in legends. If
 /// nothing remains, returns the first word in the braces.
 pub fn label(template: &str) -> String {
     let label: String = template.split(['{', '}']).step_by(2).collect();
@@ -116,13 +116,13 @@ mod tests {
 
     #[test]
     fn templates_expand_in_order() {
-        assert_eq!(names("desk"), ["desk"]);
-        assert_eq!(names("desk-{9..11}"), ["desk-9", "desk-10", "desk-11"]);
+        assert_eq!(names("client"), ["client"]);
+        assert_eq!(names("client-{9..11}"), ["client-9", "client-10", "client-11"]);
         assert_eq!(names("{n,s}-{01..02}x"), ["n-01x", "n-02x", "s-01x", "s-02x"]);
         assert_eq!(expand("{n,s}-{1..2}").unwrap()[3].number, "s");
         assert_eq!(names("d{1..2,07,x}"), ["d1", "d2", "d07", "dx"]);
         assert_eq!(label("{anna,bert}"), "anna");
-        assert_eq!(label("desk-{1..9}"), "desk");
+        assert_eq!(label("client-{1..9}"), "client");
         for bad in ["a{", "a}", "a{}", "a{1..", "a{2..1}", "a{x..y}", "a{{1..2}}", "a{1..9999999}"]
         {
             assert!(expand(bad).is_err(), "{bad} passed");
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn patterns_match_like_a_shell() {
-        assert!(matches("desk-*", "desk-7") && matches("*", "x") && matches("a*c*", "abcd"));
-        assert!(!matches("desk-*", "disk-7") && !matches("a*a", "a") && matches("a*a", "aba"));
+        assert!(matches("client-*", "client-7") && matches("*", "x") && matches("a*c*", "abcd"));
+        assert!(!matches("client-*", "disk-7") && !matches("a*a", "a") && matches("a*a", "aba"));
     }
 }

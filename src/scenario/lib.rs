@@ -18,11 +18,11 @@
 //!     title = "three hosts"
 //!     duration = "1h"
 //!     subnet.office = "10.1.0.0/24"
-//!     host."desk-{1..3}".on = "office"
+//!     host."client-{1..3}".on = "office"
 //! "#;
 //! let plugins = Plugins::new(&[&COMMON]).unwrap();
 //! let plan = load(&plugins, "office.toml", text, &[], &|_| Err("no files".into())).unwrap();
-//! assert_eq!(plan.hosts[2].name, "desk-3");
+//! assert_eq!(plan.hosts[2].name, "client-3");
 //! ```
 
 mod action_context;

@@ -111,7 +111,7 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
     split_path(0, path).into_iter().map(|(s, _)| (s, span)).collect()
 }
 
-/// Splits a path such as `host."desk-{1..9}".on` at the dots outside quotes.
+/// Splits a path such as `host."client-{1..9}".on` at the dots outside quotes.
 pub(crate) fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);

@@ -166,9 +166,9 @@ impl std::fmt::Display for HostProfile {
 /// The settings shared by the hosts of one file entry.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupPlan {
-    /// The name of the entry as written, such as `desk-{1..200}`.
+    /// The name of the entry as written, such as `client-{1..200}`.
     pub template: String,
-    /// The name without its number range, for chart legends, such as `desk`.
+    /// The name without its number range, for chart legends, such as `client`.
     pub label: String,
     /// The operating system that the hosts emulate.
     pub profile: HostProfile,

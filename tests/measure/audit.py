@@ -85,7 +85,7 @@ def office(capture, size, bulk):
         elif kind < 9:
             capture.dns(address(n), f"c{capture.packets}.example.net", bytes([203, 0, 113, 7]))
         else:
-            capture.refresh(address(n), f"DESK-{n}")
+            capture.refresh(address(n), f"CLIENT-{n}")
         if bulk:
             capture.ip(FILES, address(n), 50, struct.pack(">II", 256 + n, capture.packets) + bytes(1472))
     return len(dependent)

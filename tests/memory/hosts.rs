@@ -23,7 +23,7 @@ title = "{hosts} idle hosts"
 duration = "1d"
 subnet.office = "10.1.0.0/16"
 host.first = {{ on = "office" }}
-[host."desk-{{1..{hosts}}}"]
+[host."client-{{1..{hosts}}}"]
 on = "office"
 boot = "00:00..00:10"
 nbt = {{ node_type = "B" }}

@@ -11,7 +11,7 @@ const REPLICA_BYTES_MAX: i64 = 80;
 
 /// Returns the bytes in use at the end of a run and the total records on all servers. Pulls and
 /// their buffers are kept small.
-fn cost(replicas: u32, desks: u32) -> (i64, i64) {
+fn cost(replicas: u32, clients: u32) -> (i64, i64) {
     let plan = lab::plan(&format!(
         r#"
 title = "replicas"
@@ -19,7 +19,7 @@ duration = "50min"
 subnet.lan = "10.0.0.0/19"
 host.hub = {{ on = "lan", wins = {{ push_to = ["spoke-1"], only_configured_partners = false }} }}
 host."spoke-{{1..{replicas}}}" = {{ on = "lan", wins = {{ pull_from = ["hub"], pull_interval = "1min" }} }}
-host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = ["hub"] }}
+host."client-{{1..{clients}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = ["hub"] }}
 "#
     ));
     let (before, mut cost) = (counting::live(), (0, 0));

@@ -22,7 +22,7 @@ impl Read for Rounds {
             self.live.push(counting::live());
             self.made.frames.clear();
             for client in 10..40 {
-                self.made.register(client, "DESK#00").wins(client, "ERP#20", &[5]).dns(
+                self.made.register(client, "CLIENT#00").wins(client, "ERP#20", &[5]).dns(
                     client,
                     "erp.corp.example",
                     &[],

@@ -25,8 +25,8 @@ begin
 find_winstorm
 
 ours=10.99.0.1 plain=10.99.0.2 strong=10.99.0.3 weak=10.99.0.4 newer=10.99.0.5 alone=10.99.0.6
-mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20 desk=10.99.0.9
-join_by_wire ours plain strong weak newer alone mute branch head desk
+mute=10.99.0.7 branch=10.99.0.8 head=10.99.0.20 client=10.99.0.9
+join_by_wire ours plain strong weak newer alone mute branch head client
 if [ -n "${CAPTURE:-}" ]; then
     dumpcap -q -i wire -w - > "$CAPTURE" 2>/dev/null &
     started+=("$!")
@@ -63,23 +63,23 @@ soon() {
 }
 
 # Who answers for the master's name of workgroup $1, as Samba sees it.
-masters() { at desk nmblookup -s /dev/null -B 10.99.0.255 -M "$1" | awk '/^10\./ { print $1 }' | sort -u; }
+masters() { at client nmblookup -s /dev/null -B 10.99.0.255 -M "$1" | awk '/^10\./ { print $1 }' | sort -u; }
 # `winstorm browse` on machine $1, without the privilege for low ports.
 browse() { at "$1" setpriv --bounding-set -all "$winstorm" browse "${@:2}"; say "status $?"; }
 smb1="server min protocol = NT1"
 # Guests of smbd read browse.dat.
 chmod 755 "$work"
 
-soon "browse says that nobody is there" "nobody answered.*status 1" browse desk
+soon "browse says that nobody is there" "nobody answered.*status 1" browse client
 soon "and names what is silent" "nobody answered on 10.9.0.0/28.*WINS server 10.9.0.9 did not.*status 1" \
-    browse desk --subnet 10.9.0.0/28 --wins 10.9.0.9
+    browse client --subnet 10.9.0.0/28 --wins 10.9.0.9
 start_samba plain "$smb1"
 start_samba newer "workgroup = MODERN"
 start_samba alone "workgroup = LONELY" "local master = no"
 start_samba head "$smb1" "workgroup = CORP" "wins support = yes" "domain master = yes" "local master = no"
 soon "nmbd is master" "^$plain$" masters BENCH
 soon "another nmbd is master of another workgroup" "^$newer$" masters MODERN
-soon "a third is domain master" "$head CORP<1b>" at desk nmblookup -s /dev/null -U $head --recursion "CORP#1b"
+soon "a third is domain master" "$head CORP<1b>" at client nmblookup -s /dev/null -U $head --recursion "CORP#1b"
 
 start_ours branch --workgroup CORP --wins $head
 start_ours weak --workgroup MODERN --os-level 16 --preferred-master --backup
@@ -87,33 +87,33 @@ start_ours ours --workgroup BENCH --backup --comment "made here"
 our_process=$!
 soon "level 32 is elected against nmbd's 20" "^$ours$" masters BENCH
 soon "Samba fetches our list" "Server.OURS.made here.*Server.PLAIN.Samba.*Workgroup.BENCH.OURS" \
-    at desk smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
-soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse desk --workgroup BENCH
+    at client smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
+soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse client --workgroup BENCH
 soon "a second of that name ends" "another machine is called OURS.*status 2" \
-    at desk sh -c '"$0" serve browser --listen "$1" --name OURS; echo "status $?"' "$winstorm" $desk
+    at client sh -c '"$0" serve browser --listen "$1" --name OURS; echo "status $?"' "$winstorm" $client
 soon "level 16 stood" "sends election" cat "$work/weak.log"
 soon "and lost to nmbd's 20" "^$newer$" masters MODERN
 soon "a backup names a master that refuses SMB1" "NEWER gives no list: it refuses SMB1" cat "$work/weak.log"
-soon "so does browse" "NEWER gives no list: it refuses SMB1.*status 1" browse desk --workgroup MODERN
+soon "so does browse" "NEWER gives no list: it refuses SMB1.*status 1" browse client --workgroup MODERN
 soon "browse beside nmbd finds a workgroup without a master" "LONELY.*nobody is master browser" browse plain
 
 start_samba strong "$smb1" "os level = 65" "preferred master = yes"
 soon "nmbd of level 65 outvotes ours" "^$strong$" masters BENCH
 soon "ours is in nmbd's list" '"OURS" +[0-9a-f]+ +"made here"' cat "$work/strong/state/browse.dat"
 soon "ours fetches nmbd's list" "has fetched the lists of STRONG" cat "$work/ours.log"
-soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse desk
-soon "and finds them address by address" '"name": ?"STRONG"' browse desk --subnet 10.99.0.0/28 --format json
+soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse client
+soon "and finds them address by address" '"name": ?"STRONG"' browse client --subnet 10.99.0.0/28 --format json
 
 soon "our master finds the domain master by WINS and fetches its list" "lists of HEAD" cat "$work/branch.log"
 soon "so does browse, outside the subnet" "domain master +HEAD +$head +lists.*master +BRANCH " \
-    browse desk --subnet 10.99.0.0/28 --domain CORP --wins $head
+    browse client --subnet 10.99.0.0/28 --domain CORP --wins $head
 
 # It answers for its names, and its broadcasts go to an address that is none on this wire (Q143153).
 ip -n mute addr flush dev wire && ip -n mute addr add $mute/16 brd + dev wire
 start_samba mute "local master = no"
 soon "browse shows a host with a wrong mask as missing" "MISSING +MUTE .*the list of STRONG lacks MUTE.*status 1" \
-    browse desk --subnet 10.99.0.0/24 --workgroup BENCH
-browse desk --subnet 10.99.0.0/24
+    browse client --subnet 10.99.0.0/24 --workgroup BENCH
+browse client --subnet 10.99.0.0/24
 
 end $our_process
 soon "ours stops in order" "stopped" cat "$work/ours.log"

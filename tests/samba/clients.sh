@@ -24,8 +24,8 @@ failed=0
 
 server=10.97.0.1
 files=10.97.0.2
-desk=10.97.0.3
-for address in $server $files $desk; do ip addr add $address/24 brd 10.97.0.255 dev lo; done
+client=10.97.0.3
+for address in $server $files $client; do ip addr add $address/24 brd 10.97.0.255 dev lo; done
 set_hosts < /dev/null
 
 # $1 says what must hold; the rest is a command whose output must hold the words in $wanted.
@@ -130,7 +130,7 @@ asks() {
 jar=/usr/share/java/jcifs.jar
 if have "jcifs (Debian: libjcifs-java and a JDK)" javac -cp $jar -d "$work" "$here/clients/AskJcifs.java"; then
     none=none asks jcifs timeout 30 java -cp "$jar:$work" -Djcifs.netbios.wins=$server \
-        -Djcifs.netbios.laddr=$desk AskJcifs
+        -Djcifs.netbios.laddr=$client AskJcifs
 fi
 if have Net::NBName perl -MNet::NBName -e 1; then
     none=none asks Net::NBName perl "$here/clients/ask_nbname.pl"

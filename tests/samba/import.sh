@@ -30,12 +30,12 @@ PATIENCE=180
 # --- the network: this namespace is its router ------------------------------------------------------------------
 
 dca=10.97.0.2 dcb=10.97.0.3 admin=10.97.0.9
-desk=10.97.1.11 files=10.97.1.12
+client=10.97.1.11 files=10.97.1.12
 press=10.97.2.11 lathe=10.97.2.12 lonely=10.97.2.13
-machines="desk files press lathe lonely"
+machines="client files press lathe lonely"
 declare -A process
-declare -A wins=([desk]=$dca [files]=$dca [press]=$dcb [lathe]=$dcb [lonely]=)
-declare -A asks=([desk]="PRESS PC300 LONELY" [files]="GONE" [press]="FILES PC7" [lathe]="LONELY" [lonely]="FILES PRESS")
+declare -A wins=([client]=$dca [files]=$dca [press]=$dcb [lathe]=$dcb [lonely]=)
+declare -A asks=([client]="PRESS PC300 LONELY" [files]="GONE" [press]="FILES PC7" [lathe]="LONELY" [lonely]="FILES PRESS")
 
 mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
 echo 1 > /proc/sys/net/ipv4/ip_forward || skip "no routing here"

@@ -4,7 +4,7 @@
 #     tests/samba/names.sh
 #
 # Four machines on a wire, in namespaces: `winstorm serve wins`, nmbd as a WINS server, an nmbd called MÜLLER that
-# registers with ours, and a desk from which both servers are asked, by `winstorm` and by nmblookup.
+# registers with ours, and a client from which both servers are asked, by `winstorm` and by nmblookup.
 #
 # Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
 # ends with 0 where nmbd, nmblookup (Debian: samba, samba-common-bin), root or namespaces are missing;
@@ -26,12 +26,12 @@ find_winstorm
 ours=10.99.0.1
 theirs=10.99.0.2
 mueller=10.99.0.3
-desk=10.99.0.4
+client=10.99.0.4
 failed=0
 
 # --- the machines -----------------------------------------------------------------------------------------------
 
-join_by_wire ours theirs mueller desk
+join_by_wire ours theirs mueller client
 
 # nmbd on machine $1 with the name $2 and one more setting, $3.
 start_nmbd() {
@@ -52,11 +52,11 @@ start_nmbd mueller MÜLLER "wins server = $ours"
 
 # --- checks -----------------------------------------------------------------------------------------------------
 
-# $1 is the status wanted, $2 what must be said; the rest are arguments of winstorm, run on the desk.
+# $1 is the status wanted, $2 what must be said; the rest are arguments of winstorm, run on the client.
 wants() {
     local status=$1 says=$2 said got
     shift 2
-    said=$(at desk "$winstorm" "$@" 2>&1)
+    said=$(at client "$winstorm" "$@" 2>&1)
     got=$?
     if [ $got = "$status" ] && [[ $said == *"$says"* ]]; then
         say "ok    winstorm $*"
@@ -66,11 +66,11 @@ wants() {
     fi
 }
 
-# The desk asks $1 for $2 until it is known, half a minute at most.
+# The client asks $1 for $2 until it is known, half a minute at most.
 known() {
     local tick
     for tick in $(seq 60); do
-        at desk "$winstorm" query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
+        at client "$winstorm" query "$2" --server "$1" --timeout 400ms --tries 1 >/dev/null 2>&1 && return
         sleep 0.5
     done
     say "FAIL  $1 does not know $2"
@@ -88,26 +88,26 @@ wants 0 "MÜLLER " status $mueller --name '*'
 wants 0 "*<00>  $mueller" query '*' --server $mueller
 
 for server in $ours $theirs; do
-    wants 0 "registered, TTL" register TÜR $desk --server $server
-    if at desk nmblookup -s "$work/mueller/smb.conf" --recursion -U $server 'TÜR#20' 2>&1 | grep -q "^$desk "; then
+    wants 0 "registered, TTL" register TÜR $client --server $server
+    if at client nmblookup -s "$work/mueller/smb.conf" --recursion -U $server 'TÜR#20' 2>&1 | grep -q "^$client "; then
         say "ok    nmblookup finds TÜR at $server"
     else
         say "FAIL  nmblookup does not find TÜR at $server"
         failed=1
     fi
-    wants 0 "released for $desk" release TÜR --server $server
+    wants 0 "released for $client" release TÜR --server $server
     wants 1 "nothing released" release TÜR --server $server
     # Somebody else's name stays where it is, whatever the server answers.
     wants 0 "registered, TTL" register DESK7 10.99.0.77 --server $server
     wants 1 "still held by 10.99.0.77" release DESK7 --server $server
     wants 0 "10.99.0.77" query DESK7 --server $server
-    wants 0 "registered, TTL" register CORP#1C $desk --server $server
+    wants 0 "registered, TTL" register CORP#1C $client --server $server
     wants 0 "group" query 'CORP<1C>' --server $server
-    wants 0 "released for $desk" release CORP#1C --server $server
-    wants 0 "registered, TTL" register OFFICE#00 $desk --group --server $server
+    wants 0 "released for $client" release CORP#1C --server $server
+    wants 0 "registered, TTL" register OFFICE#00 $client --group --server $server
 done
 # Nobody answers at the first address.
-wants 1 "not registered" register TWO 10.99.0.78 $desk --server $ours --timeout 3s
+wants 1 "not registered" register TWO 10.99.0.78 $client --server $ours --timeout 3s
 
 [ $failed = 0 ] && say "all hold"
 exit $failed

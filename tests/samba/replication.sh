@@ -30,28 +30,28 @@ find_winstorm
 
 ours=10.99.0.1
 theirs=10.99.0.2
-desk=10.98.0.3
+client=10.98.0.3
 failed=0
 
 # --- the machines -----------------------------------------------------------------------------------------------
 
 mkdir -p /run/netns && mount -t tmpfs none /run/netns || die "no private /run/netns"
-for machine in ours theirs desk; do
+for machine in ours theirs client; do
     ip netns add $machine || skip "no further network namespaces can be made here"
     ip -n $machine link set lo up
 done
 ip link add cable netns ours type veth peer name cable netns theirs || skip "no veth devices here"
-ip link add line netns ours type veth peer name line netns desk
+ip link add line netns ours type veth peer name line netns client
 ip -n ours addr add $ours/24 dev cable
 ip -n theirs addr add $theirs/24 dev cable
 ip -n ours addr add 10.98.0.1/24 dev line
-ip -n desk addr add $desk/24 dev line
+ip -n client addr add $client/24 dev line
 # Hosts on their side whose names are given up later.
 for address in 10.1.0.2 10.1.0.3; do ip -n theirs addr add $address/32 dev lo; done
 for machine in ours theirs; do ip -n $machine link set cable up; done
 ip -n ours route add 10.1.0.0/24 via $theirs
-for machine in ours desk; do ip -n $machine link set line up; done
-ip -n desk route add default via 10.98.0.1
+for machine in ours client; do ip -n $machine link set line up; done
+ip -n client route add default via 10.98.0.1
 
 # --- Samba ------------------------------------------------------------------------------------------------------
 
@@ -200,25 +200,25 @@ PATIENCE=1 soon "and nobody is warned any more" warnings 1
 
 # --- clients that nobody here wrote ------------------------------------------------------------------------------
 
-mkdir -p "$work/desk"
+mkdir -p "$work/client"
 {
-    domain=STORM samba_folders "$work/desk"
+    domain=STORM samba_folders "$work/client"
     cat <<CONF
     netbios name = DESK3
     interfaces = line
     wins server = $ours
     disable netbios = no
 CONF
-} > "$work/desk/smb.conf"
-become desk nmbd -F -s "$work/desk/smb.conf" --no-process-group > "$work/nmbd.log" 2>&1 &
+} > "$work/client/smb.conf"
+become client nmbd -F -s "$work/client/smb.conf" --no-process-group > "$work/nmbd.log" 2>&1 &
 nmbd=$!
 started+=("$nmbd")
-soon "nmbd registers its names" has $ours DESK3 $desk
-lookup() { at desk nmblookup -s "$work/desk/smb.conf" "$@" 2>/dev/null | grep -q "$found"; }
+soon "nmbd registers its names" has $ours DESK3 $client
+lookup() { at client nmblookup -s "$work/client/smb.conf" "$@" 2>/dev/null | grep -q "$found"; }
 found="^10.1.0.1 ALPHA" soon "nmblookup resolves a name" lookup --recursion -U $ours ALPHA#20
 found="OURSRV  *<20>" soon "nmblookup reads the node status" lookup -A $ours
 end "$nmbd"
-soon "nmbd releases its names when it ends" lacks $ours DESK3 $desk
+soon "nmbd releases its names when it ends" lacks $ours DESK3 $client
 
 end "$samba"
 samba_settings "
@@ -242,6 +242,6 @@ if [ $failed -gt 0 ]; then
     say "-- our server's log:"; tail -n 15 "$work/server.log"
     say "-- samba's:"; tail -n 15 "$work/samba.out"
 fi
-[ -z "${LOGS:-}" ] || cp "$work"/*.log "$work"/*.out "$work"/here "$work"/there "$work"/held.* "$work"/desk/log.* "$LOGS" 2>/dev/null
+[ -z "${LOGS:-}" ] || cp "$work"/*.log "$work"/*.out "$work"/here "$work"/there "$work"/held.* "$work"/client/log.* "$LOGS" 2>/dev/null
 say "$failed failed"
 [ $failed = 0 ]

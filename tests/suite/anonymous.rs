@@ -46,8 +46,8 @@ fn no_fact_keeps_a_secret() {
 #[test]
 fn equal_names_stay_equal() {
     let [hosts, zone, dhcp] = disguised([
-        "10.64.0.5 ACCOUNTSRECEIVA\n10.65.9.6 DESK-007\n10.9.0.1 U81234567\n10.9.0.2 4711",
-        "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\ndesk-008 A 10.65.9.7",
+        "10.64.0.5 ACCOUNTSRECEIVA\n10.65.9.6 CLIENT-007\n10.9.0.1 U81234567\n10.9.0.2 4711",
+        "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\nclient-008 A 10.65.9.7",
         "dhcp-range=10.64.0.9,10.65.255.9,255.254.0.0",
     ]);
     let name = |place: usize| hosts.lmhosts[place].1.name.text_in(CodePage::DEFAULT).to_lowercase();

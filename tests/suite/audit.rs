@@ -35,7 +35,7 @@ fn verdicts(script: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture)
         .join(" ")
 }
 
-const DESK: (u8, u16) = (10, 137);
+const CLIENT: (u8, u16) = (10, 137);
 const ERP: &str = "erp.corp.example";
 
 #[test]
@@ -57,9 +57,9 @@ fn a_name_is_evaluated_by_which_other_services_answer_it() {
     );
     assert_eq!(verdicts(|net| net.dns(11, ERP, &[5]).wins(10, "ERP#20", &[5])), "only-wins");
     assert_eq!(verdicts(|net| net.dns(10, ERP, &[5]).wins(10, "ERP#1A", &[5])), "netbios-only");
-    assert_eq!(verdicts(|net| net.query(DESK, WINS, "ERP#20")), "no-answer-seen");
-    assert_eq!(verdicts(|net| net.answer(WINS, DESK, "ERP#20", &[5])), "only-wins");
-    assert_eq!(verdicts(|net| net.query(DESK, ALL, "ERP#20")), "broadcast-only");
+    assert_eq!(verdicts(|net| net.query(CLIENT, WINS, "ERP#20")), "no-answer-seen");
+    assert_eq!(verdicts(|net| net.answer(WINS, CLIENT, "ERP#20", &[5])), "only-wins");
+    assert_eq!(verdicts(|net| net.query(CLIENT, ALL, "ERP#20")), "broadcast-only");
     assert_eq!(
         verdicts(|net| net.query((10, 4000), ALL, "ERP#20").answer(5, (10, 4000), "ERP#20", &[5])),
         "subnet-only"
@@ -115,7 +115,7 @@ fn dependence_hides_behind_dns_servers_and_proxies() {
         "in-dns"
     );
     let found = verdicts(|net| {
-        net.wins(9, "ERP#20", &[5]).query(DESK, ALL, "ERP#20").answer(9, DESK, "ERP#20", &[5])
+        net.wins(9, "ERP#20", &[5]).query(CLIENT, ALL, "ERP#20").answer(9, CLIENT, "ERP#20", &[5])
     });
     assert_eq!(found, "wins-through-proxy");
 }
@@ -129,18 +129,18 @@ fn each_rule_of_noise_is_named_and_spares_what_is_real() {
         ("TSCLIENT#00", "tsclient", "tsclient"),
         ("JSPNRMPTGSBSSDI#52", "ras", "ras"),
         ("CLUB#1D", "browsing", "browsing"),
-        ("DESK#00", "own-name", "own-name"),
+        ("CLIENT#00", "own-name", "own-name"),
         ("WWW.EXAMPLE.ORG#00", "dotted", "only-wins"),
         ("CLUB#1B", "browsing", "netbios-only"),
         ("WORKGROUP#1C", "workgroup-1c", "netbios-only"),
         ("CLUB#1C", "workgroup-1c", "netbios-only"),
-        ("DESK#1C", "computer-1c", "netbios-only"),
+        ("CLIENT#1C", "computer-1c", "netbios-only"),
         ("CORP#1C", "dead", "netbios-only"),
     ];
     for (name, unknown, known) in cases {
         for (found, verdict) in [(&[][..], unknown), (&[5], known)] {
             let actual = verdicts(|net| {
-                net.register(10, "DESK#00")
+                net.register(10, "CLIENT#00")
                     .claim(compose::registration, 10, WINS, "CLUB#00", true)
                     .wins(10, name, found)
             });
@@ -168,10 +168,10 @@ fn servers_are_not_taken_for_random_letters() {
 #[test]
 fn lookups_are_counted_but_not_retransmissions_or_challenges() {
     let mut net = SyntheticCapture::default();
-    net.register(10, "DESK#00").query((WINS, 137), 10, "DESK#00");
-    net.answer(10, (WINS, 137), "DESK#00", &[10]);
+    net.register(10, "CLIENT#00").query((WINS, 137), 10, "CLIENT#00");
+    net.answer(10, (WINS, 137), "CLIENT#00", &[10]);
     for _ in 0..2 {
-        net.query(DESK, WINS, "ERP#20").again(0).again(1500).query(DESK, ALL, "ERP#20").again(750);
+        net.query(CLIENT, WINS, "ERP#20").again(0).again(1500).query(CLIENT, ALL, "ERP#20").again(750);
     }
     let audit = audit(&net.pcap());
     let question = &audit["clients"][0]["questions"][0];
@@ -203,9 +203,9 @@ pub(crate) fn office() -> SyntheticCapture {
     ack.encode(312, &mut bytes);
     net.udp((DNS, 67), (11, 68), &bytes)
         .register(5, "ERP#20")
-        .register(10, "DESK#00")
+        .register(10, "CLIENT#00")
         .register(10, "BO KRAFT#03");
-    net.claim(compose::refresh, 10, WINS, "DESK#00", false).query(DESK, ALL, "WPAD#00");
+    net.claim(compose::refresh, 10, WINS, "CLIENT#00", false).query(CLIENT, ALL, "WPAD#00");
     net.dns(10, "press.corp.example", &[]).wins(10, "PRESS#20", &[6]);
     net.wins(10, "ANNA BERG#03", &[7]);
     net.wins(10, "CAD_2#20", &[8]).dns(11, "press.plant.example", &[6]).wins(11, "PRESS#20", &[6]);

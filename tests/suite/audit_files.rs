@@ -76,7 +76,7 @@ fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
     assert_contains(
         &table,
         &[
-            "10.0.0.10,DESK,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,no such name,,,\n",
+            "10.0.0.10,CLIENT,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,no such name,,,\n",
         ],
     );
 }

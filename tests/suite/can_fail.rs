@@ -168,13 +168,13 @@ const ECHO: &str = r#"
 title = "an echo"
 duration = "10min"
 subnet.office = "10.0.0.0/24"
-host.desk = { on = "office", registry = "REGEDIT4\n\n[HKEY_LOCAL_MACHINE\\Software\\A]\n\"B\"=dword:00000001\n" }
+host.client = { on = "office", registry = "REGEDIT4\n\n[HKEY_LOCAL_MACHINE\\Software\\A]\n\"B\"=dword:00000001\n" }
 [[step]]
 at = "1min"
-set_registry = { on = "desk", key = 'Software\A', value = "B", data = 2 }
+set_registry = { on = "client", key = 'Software\A', value = "B", data = 2 }
 [[expect]]
 always = "it is written"
-registry_value = { on = "desk", key = 'Software\A', value = "B", data = 2 }
+registry_value = { on = "client", key = 'Software\A', value = "B", data = 2 }
 from = "1min 1s"
 "#;
 
@@ -182,7 +182,7 @@ from = "1min 1s"
 fn an_expectation_that_repeats_a_step_does_not_miss_it() {
     let echo = try_load(ECHO, &[]).expect("a scenario");
     assert!(missed(&echo)[0].dependents.is_empty());
-    let pause = "[[fault]]\nat = \"2min\"\nlasts = \"1min\"\npause = \"desk\"\n[[expect]]";
+    let pause = "[[fault]]\nat = \"2min\"\nlasts = \"1min\"\npause = \"client\"\n[[expect]]";
     let kept = try_load(&ECHO.replace("[[expect]]", pause), &[]).expect("a scenario");
     assert_eq!(missed(&kept)[1].dependents, [0], "the value must survive the pause");
 }
@@ -210,7 +210,7 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     assert_eq!(printed.matches("nobody is:").count(), 1, "one thing is said of it: {printed}");
     assert!(!printed.contains("; nobody is"), "{printed}");
     let idle =
-        "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"desk-2\"\n[[expect]]\nnever";
+        "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"client-2\"\n[[expect]]\nnever";
     let (code, printed) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
     assert_eq!(code, Some(1), "{printed}");
     assert_contains(&printed, &["  WRONG  a pause: nothing fails without it\n"]);

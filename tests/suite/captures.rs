@@ -235,7 +235,7 @@ fn tshark_decodes_every_replication_message() {
 fn tshark_puts_a_thousand_records_together_again() {
     let records: Vec<ReplicaRecord> = (0..1000)
         .map(|i: u32| {
-            let name = format!("DESK-{i}").parse().expect("a good name");
+            let name = format!("CLIENT-{i}").parse().expect("a good name");
             let address = Ipv4Addr::from(0x0A01_0000 + i);
             let addresses = ReplicaAddresses::Unique(address);
             ReplicaRecord::new(name, ScopeId::none(), u64::from(i), addresses)

@@ -114,13 +114,13 @@ const CASES: &[(&str, &str, &str)] = &[
         r#"address = "10.1.0.1""#,
         "10.1.0.1 already belongs to router `gate`",
     ),
-    ("desk-{1..4}", "desk-{1..x}", "bad template `desk-{1..x}`"),
-    ("desk-{1..4}", "desk-{1..4", "bad template `desk-{1..4`"),
+    ("client-{1..4}", "client-{1..x}", "bad template `client-{1..x}`"),
+    ("client-{1..4}", "client-{1..4", "bad template `client-{1..4`"),
     (
-        "[host.\"desk-{1..4}\"]\non = \"branch\"\n\
+        "[host.\"client-{1..4}\"]\non = \"branch\"\n\
          nbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
-        "[host]\n\"desk-{1..4}\" = \"branch\"",
-        "`desk-{1..4}` is a text, not a table (a host)",
+        "[host]\n\"client-{1..4}\" = \"branch\"",
+        "`client-{1..4}` is a text, not a table (a host)",
     ),
     (
         "[host.pdc]\non = \"far\"",
@@ -128,9 +128,9 @@ const CASES: &[(&str, &str, &str)] = &[
         "`A-NAME-OF-TWENTY-LETTERS` has 24 characters, a NetBIOS name",
     ),
     (
-        "[host.\"desk-{1..4}\"]\n",
-        "[host.\"desk-{1..4}\"]\ncount = 9\n",
-        "`desk-{1..4}` stands for 4 hosts only",
+        "[host.\"client-{1..4}\"]\n",
+        "[host.\"client-{1..4}\"]\ncount = 9\n",
+        "`client-{1..4}` stands for 4 hosts only",
     ),
     (r#"role = "pdc""#, r#"role = "bcd""#, "bad value `bcd` for `role`"),
     (
@@ -224,7 +224,7 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     (r#"every = "5min""#, r#"evry = "5min""#, "unknown key `evry`"),
     ("[workload.look.lookups]", "[workload.look.lokups]", "unknown key `lokups`"),
-    (r#"hosts = "desk-*""#, r#"hosts = "dsk-*""#, "`dsk-*` matches no host"),
+    (r#"hosts = "client-*""#, r#"hosts = "dsk-*""#, "`dsk-*` matches no host"),
     (r#"link_down = "wan""#, r#"link_dwn = "wan""#, "unknown key `link_dwn`"),
     ("link_down = \"wan\"\n", "", "a fault must say what breaks"),
     (r#"link_down = "wan""#, r#"link_down = "wn""#, "unknown link `wn`"),
@@ -310,7 +310,7 @@ fn unrelated_errors_are_all_reported() {
     let text = EVERYTHING
         .replacen("addresses = { office", "adresses = { office", 1)
         .replacen("renewal_interval = \"40min\"", "renewal_interval = \"40\"", 1)
-        .replacen("hosts = \"desk-4\"", "hosts = \"dsk-4\"", 1)
+        .replacen("hosts = \"client-4\"", "hosts = \"dsk-4\"", 1)
         .replacen("power_cut = \"owner-of files\"", "power_cut = \"owner-of fles\"", 1)
         .replacen("from = \"sync\"", "from = \"snc\"", 1);
     let found = diagnostics(&text);

@@ -150,7 +150,7 @@ fn usage_errors_are_2() {
         &["run", TWO_HOSTS, "--until", "2h"],
         &["run", TWO_HOSTS, "--seed", "1", "--set", "seed=2"],
         &["run", TWO_HOSTS, "--set", "title"],
-        &["run", TWO_HOSTS, "--set", "host.desk.on=offize"],
+        &["run", TWO_HOSTS, "--set", "host.client.on=offize"],
         &["run", TWO_HOSTS, "--set", "duration=ten"],
         &["run", "scenarios/no-such-file.toml"],
         &["run", "scenarios"],
@@ -177,7 +177,7 @@ fn help_and_version_are_not_errors() {
 fn all_errors_in_a_file_are_reported_at_once_and_nothing_is_written() {
     let (folder, path) = scenario(|text| {
         text.replace("every = \"1min\"", "every = \"1 minit\"")
-            .replace("host.desk = { on = \"office\"", "host.desk = { on = \"offize\"")
+            .replace("host.client = { on = \"office\"", "host.client = { on = \"offize\"")
             .replace("duration = \"10min\"", "duration = \"10min\"\ncolour = \"blue\"")
     });
     let out = folder.path().join("out");
@@ -430,7 +430,7 @@ fn seed_until_and_set_change_the_run_as_they_say() {
 #[test]
 fn explain_and_schema_print_what_they_promise() {
     let explained = expect_code(0, &["explain", TWO_HOSTS]).stdout;
-    assert_contains(&explained, &["wins", "files", "desk", "10.0.0.0/24"]);
+    assert_contains(&explained, &["wins", "files", "client", "10.0.0.0/24"]);
     expect_code(2, &["explain", "Cargo.toml"]);
     let schema = expect_code(0, &["schema"]).json();
     assert!(schema["properties"]["expect"].is_object(), "the schema knows the top-level tables");
@@ -473,13 +473,13 @@ fn names_of_a_scenario_go_through_its_code_page() {
             subnet.office = "10.0.0.0/24"
             host.wins = {{ on = "office", wins = true }}
             host.files = {{ on = "office", computer = "{computer}", nbt = {{ servers = ["wins"] }} }}
-            host.desk = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
-            workload.work.lookups = {{ hosts = "desk", names = ["{computer}#20"], law = "fixed", every = "1min", from = "2min" }}
+            host.client = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
+            workload.work.lookups = {{ hosts = "client", names = ["{computer}#20"], law = "fixed", every = "1min", from = "2min" }}
             [[step]]
             at = "1min"
             register = {{ host = "files", name = "{computer}#14" }}
             [[expect]]
-            always = "the desk finds the file server"
+            always = "the client finds the file server"
             lookup_success = {{ at_least = "100%" }}"#
         );
         fs::write(&file, text).expect("written");

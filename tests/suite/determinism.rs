@@ -143,8 +143,8 @@ fn no_difference_is_found_where_there_is_none() {
 fn a_host_that_is_a_moment_late_is_named() {
     // Delay one client as if it had read a real clock; everything else is unchanged.
     let late = ONE_SERVER.replace(
-        "host.desk = { on = \"office\", boot = \"1min\"",
-        "host.desk = { on = \"office\", boot = \"60001ms\"",
+        "host.client = { on = \"office\", boot = \"1min\"",
+        "host.client = { on = \"office\", boot = \"60001ms\"",
     );
     assert_ne!(late, ONE_SERVER);
     let until = time_at("01:00");
@@ -154,12 +154,12 @@ fn a_host_that_is_a_moment_late_is_named() {
     let difference = first.difference(&second).expect("they differ");
     let (first, second) =
         (difference.first.expect("an event"), difference.second.expect("another"));
-    let desk = ActorId(punctual.host("desk").expect("it is there").0);
+    let client = ActorId(punctual.host("client").expect("it is there").0);
     let minute = SimTime::ZERO + SimDuration::from_mins(1);
-    assert_eq!((first.dispatched.event.target, first.dispatched.event.time), (desk, minute));
+    assert_eq!((first.dispatched.event.target, first.dispatched.event.time), (client, minute));
     assert_eq!(first.cause, None, "a boot that the scenario asks for has no cause in the run");
     // In the other run, a different actor's event comes first.
-    assert_ne!(second.dispatched.event.target, desk);
+    assert_ne!(second.dispatched.event.target, client);
     assert_eq!(first.dispatched.ordinal, second.dispatched.ordinal);
     assert_eq!(difference.ordinal, first.dispatched.ordinal);
 }

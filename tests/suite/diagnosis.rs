@@ -16,11 +16,11 @@ subnet.office = "10.1.0.0/24"
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.printer = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
-host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "P" } }
-step = [{ at = "12min", lookup = { host = "desk", name = "files" } }]
+host.client = { on = "office", boot = "1min", nbt = { servers = ["wins"], node_type = "P" } }
+step = [{ at = "12min", lookup = { host = "client", name = "files" } }]
 "#;
 const FINDS: &str =
-    r#"expect = [{ always = "the desk finds files", lookup_success = { at_least = "100%" } }]"#;
+    r#"expect = [{ always = "the client finds files", lookup_success = { at_least = "100%" } }]"#;
 const OUTAGE: &str = r#"fault = [
     { at = "10min", lasts = "5min", power_cut = "wins" },
     { at = "11min", lasts = "5min", power_cut = "printer" },
@@ -64,7 +64,7 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     assert_eq!(brief.lines().count(), 3, "{brief}");
     assert_contains_all(
         &brief,
-        &["desk gives up its look-up of FILES<20>", "deadline expired", "which is lost"],
+        &["client gives up its look-up of FILES<20>", "deadline expired", "which is lost"],
     );
     assert_contains_all(
         brief.lines().last().expect("three"),
@@ -121,8 +121,8 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
         lines(&alone.map(|row| row[side].clone()).collect())
     };
     assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
-    assert_contains_all(&only(0), &["desk gives up"]);
-    assert_contains_all(&only(1), &["desk finds FILES<20>"]);
+    assert_contains_all(&only(0), &["client gives up"]);
+    assert_contains_all(&only(1), &["client finds FILES<20>"]);
     assert_contains_all(
         &ask(0, &["diff"], &[OUTAGE, FINDS]),
         &["PASS the same seed without this fault", " < ", " > "],
@@ -163,7 +163,7 @@ fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
 #[test]
 fn a_fork_keeps_the_past_and_draws_the_future_anew() {
     let luck =
-        "[[fault]]\nevery = \"1min..9min\"\nlasts = \"1min..9min\"\nreboot = \"one of desk-*\"";
+        "[[fault]]\nevery = \"1min..9min\"\nlasts = \"1min..9min\"\nreboot = \"one of client-*\"";
     let plan = lab::plan(&format!("{}{luck}", lab::SITES));
     let at = SimTime::ZERO + SimDuration::from_mins(20);
     let history = |fork| {
@@ -205,7 +205,7 @@ fn show_has_the_state_of_its_moment() {
     assert_contains_all(&before["tables"]["WINS records"].to_string(), &["FILES<20>", "active"]);
     assert_contains_all(
         &before["tables"]["names held"].to_string(),
-        &["DESK<00>", "registered with wins"],
+        &["CLIENT<00>", "registered with wins"],
     );
     assert_eq!(before["tables"]["queues"][0]["changes"], "0");
     assert!(
@@ -214,8 +214,8 @@ fn show_has_the_state_of_its_moment() {
     );
     let faults = [before, during, after].map(|state| state["faults"].to_string());
     assert_eq!(faults, ["[]", r#"["power_cut wins"]"#, r#"["power_cut printer"]"#]);
-    assert!(!ask(0, &["show", "--host", "desk"], &[]).contains("printer"));
-    assert_contains_all(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `desk`"]);
+    assert!(!ask(0, &["show", "--host", "client"], &[]).contains("printer"));
+    assert_contains_all(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `client`"]);
     assert_contains_all(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20min"]);
     for (scenario, parts) in [
         ("cluster/crash-loses-last-change", &["cluster groups", "count online", "Count = "]),
@@ -240,11 +240,11 @@ fn a_fault_that_found_nothing_to_do_is_not_blamed_nor_a_step_that_only_asks() {
 
 #[test]
 fn the_next_command_is_about_the_same_failure() {
-    let early = r#"[{ goal = "early", server_knows = { server = "wins", name = "desk" }, within = "9s" }, {"#;
+    let early = r#"[{ goal = "early", server_knows = { server = "wins", name = "client" }, within = "9s" }, {"#;
     let both = FINDS.replace("[{", early);
     assert_contains_all(
         &ask(0, &["why", "--failure", "finds"], &[OUTAGE, &both]),
-        &["--seed 1 --failure='the desk finds files'"],
+        &["--seed 1 --failure='the client finds files'"],
     );
     assert!(!ask(0, &["why"], &[OUTAGE, &both]).contains("--failure"));
 }

@@ -11,7 +11,7 @@ const OFFICE: &str = r#"title = "an office with bad luck"
 duration = "2h"
 subnet.office = "10.0.0.0/24"
 host.wins = { on = "office", wins = true }
-host."desk-{1..3}" = { on = "office", nbt = { servers = ["wins"] } }
+host."client-{1..3}" = { on = "office", nbt = { servers = ["wins"] } }
 "#;
 
 const APART: &str = r#"
@@ -20,7 +20,7 @@ at = "10min"
 every = "5min..20min"
 until = "1h"
 lasts = "1min..5min"
-crash = "one of desk-*"
+crash = "one of client-*"
 [[fault]]
 at = "12min"
 every = "5min..20min"
@@ -29,10 +29,10 @@ lasts = "1min..5min"
 power_cut = "wins"
 [[step]]
 at = "20min"
-shut_down = "desk-1"
+shut_down = "client-1"
 [[step]]
 at = "30min"
-boot = "desk-1"
+boot = "client-1"
 "#;
 
 const TOGETHER: &str = r#"
@@ -42,16 +42,16 @@ every = "5min..20min"
 until = "1h"
 lasts = "1min..5min"
 each_of = [
-    { at = "10min", crash = "one of desk-*" },
+    { at = "10min", crash = "one of client-*" },
     { at = "12min", until = "90min", power_cut = "wins" },
 ]
 [[step]]
 [[step.each_of]]
 at = "20min"
-shut_down = "desk-1"
+shut_down = "client-1"
 [[step.each_of]]
 at = "30min"
-boot = "desk-1"
+boot = "client-1"
 "#;
 
 fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
@@ -78,7 +78,7 @@ fn together_or_apart_the_history_is_the_same() {
     assert_eq!(labels(&apart).len(), 4);
     assert_eq!(labels(&together), ["bad luck", "shut_down at 20min and 1 more"]);
     let reported = explain(&together);
-    assert_contains(&reported, &["crash one of desk-*; power_cut wins"]);
+    assert_contains(&reported, &["crash one of client-*; power_cut wins"]);
 }
 
 #[test]
@@ -114,30 +114,30 @@ fn overrides_reach_the_entry_and_each_in_it() {
 fn nested_errors_are_located() {
     refused(
         "[[fault]]\n\
-         each_of = [{ at = '1h', crash = 'desk-1' }, { at = '3h', crash = 'desk-2' }]\n",
+         each_of = [{ at = '1h', crash = 'client-1' }, { at = '3h', crash = 'client-2' }]\n",
         "03:00:00.000 is after the end of the run",
         "the run ends at 02:00:00.000",
     );
     refused(
-        "[[fault]]\nat = '1h'\neach_of = [{ crash = 'desk-1', background = 'x' }]\n",
+        "[[fault]]\nat = '1h'\neach_of = [{ crash = 'client-1', background = 'x' }]\n",
         "unknown key `background`",
         "",
     );
     refused("[[fault]]\neach_of = []\n", "this entry stands for no fault", "");
-    refused("[[fault]]\neach_of = [{ crash = 'desk-1' }]\n", "this fault has no time", "");
+    refused("[[fault]]\neach_of = [{ crash = 'client-1' }]\n", "this fault has no time", "");
     refused(
-        "[[step]]\neach_of = [{ at = '1h', boot = 'wins' }, { shut_down = 'desk-1' }]\n",
+        "[[step]]\neach_of = [{ at = '1h', boot = 'wins' }, { shut_down = 'client-1' }]\n",
         "this step has no time",
         "give `at` here, or once for all beside `each_of`",
     );
     refused(
         "[[fault]]\nlasts = '1min'\n\
-         each_of = [{ at = '1h', lasts = '2min', crash = 'desk-1' }]\n",
+         each_of = [{ at = '1h', lasts = '2min', crash = 'client-1' }]\n",
         "`lasts` counts for none of these faults",
         "each of them says otherwise",
     );
     refused(
-        "[[fault]]\ncrash = 'wins'\neach_of = [{ at = '1h', crash = 'desk-1' }]\n",
+        "[[fault]]\ncrash = 'wins'\neach_of = [{ at = '1h', crash = 'client-1' }]\n",
         "a fault takes only one of `crash` and `each_of`",
         "put it in an entry of its own",
     );
@@ -148,7 +148,7 @@ fn an_entry_with_several_parts_cannot_name_a_time() {
     let goal = |after| {
         format!(
             "{TOGETHER}[[expect]]\ngoal = 'WINS is back'\n\
-             server_knows = {{ server = 'wins', name = 'desk-2' }}\nafter = '{after}'\n\
+             server_knows = {{ server = 'wins', name = 'client-2' }}\nafter = '{after}'\n\
              within = '10min'\n"
         )
     };
@@ -159,7 +159,7 @@ fn an_entry_with_several_parts_cannot_name_a_time() {
             "name one of them, or write a time",
         );
     }
-    for after in ["heal", "heal of power_cut wins", "crash one of desk-*"] {
+    for after in ["heal", "heal of power_cut wins", "crash one of client-*"] {
         assert!(loaded(&goal(after), &[]).is_ok(), "{after}");
     }
 }

@@ -22,11 +22,11 @@ roam = { host = "files", to = "south", address = "10.2.0.99" }
 [[step]]
 label = "claim"
 at = "20min"
-register = { host = "desk-n1", name = "KIOSK#20" }
+register = { host = "client-n1", name = "KIOSK#20" }
 [[step]]
 label = "ask"
 at = "30min"
-lookup = { host = "desk-n*", name = "KIOSK#20" }
+lookup = { host = "client-n*", name = "KIOSK#20" }
 [[fault]]
 label = "alone"
 at = "2h 20min"
@@ -44,7 +44,7 @@ from = "10min"
 [[step]]
 label = "ask for nobody"
 at = "35min"
-lookup = { host = "desk-n2", name = "NOBODY#20" }
+lookup = { host = "client-n2", name = "NOBODY#20" }
 "#;
 
 /// The test cases: the required verdict, the period, and the condition.
@@ -128,26 +128,26 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
         "lookup_time = { name = 'files', at_most = '1s' }",
     ),
     (Fail, "always", "lookup_time = { at_most = '1s' }"),
-    (Fail, "reach", "lookup_time = { hosts = 'desk-*', at_least = '1h' }"),
+    (Fail, "reach", "lookup_time = { hosts = 'client-*', at_least = '1h' }"),
     (Pass, "always", "wrong_answers = { at_most = 0 }"),
     (Pass, "always", "answer = { name = 'NOBODY#20', count = 0 }"),
     (Fail, "always", "answer = { name = 'NOBODY#20', count = 1 }"),
-    (Pass, "always", "answer = { name = 'KIOSK#20', contains = ['desk-n1'], hosts = 'desk-n2' }"),
-    (Fail, "always", "answer = { name = 'KIOSK#20', lacks = ['desk-n1'], hosts = 'desk-n2' }"),
+    (Pass, "always", "answer = { name = 'KIOSK#20', contains = ['client-n1'], hosts = 'client-n2' }"),
+    (Fail, "always", "answer = { name = 'KIOSK#20', lacks = ['client-n1'], hosts = 'client-n2' }"),
     (
         Fail,
         "always",
-        "answer = { name = 'KIOSK#20', starts_with = ['desk-n2'], hosts = 'desk-n2' }",
+        "answer = { name = 'KIOSK#20', starts_with = ['client-n2'], hosts = 'client-n2' }",
     ),
-    (Pass, "always|until = 'move'", "hosts_resolve = { name = 'files', hosts = 'desk-n*' }"),
+    (Pass, "always|until = 'move'", "hosts_resolve = { name = 'files', hosts = 'client-n*' }"),
     (Fail, "always", "hosts_resolve = { name = 'files' }"),
     (Pass, "reach", "hosts_resolve = { name = 'files', address = '10.2.0.99' }"),
     (Fail, "reach", "hosts_resolve = { name = 'files', address = '10.2.0.98' }"),
     // Clients.
-    (Pass, "reach|from = 'outage'", "current_server = { hosts = 'desk-*', server = 'wins-b' }"),
-    (Fail, "reach|until = 'outage'", "current_server = { hosts = 'desk-*', server = 'wins-b' }"),
-    (Pass, "always|from = '5min'\nuntil = '19min'", "registered = { hosts = 'desk-*' }"),
-    (Fail, "always", "registered = { hosts = 'desk-*' }"),
+    (Pass, "reach|from = 'outage'", "current_server = { hosts = 'client-*', server = 'wins-b' }"),
+    (Fail, "reach|until = 'outage'", "current_server = { hosts = 'client-*', server = 'wins-b' }"),
+    (Pass, "always|from = '5min'\nuntil = '19min'", "registered = { hosts = 'client-*' }"),
+    (Fail, "always", "registered = { hosts = 'client-*' }"),
     (Pass, "always|until = '2h'", "one_holder = true"),
     (Pass, "always", "one_holder = 'KIOSK#20'"),
     // Metrics.
@@ -162,8 +162,8 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
 ];
 
 const KNOWN_A: &str = "server_knows = { server = 'wins-a', name = 'files' }";
-const HOME: &str = "answer = { name = 'files', contains = ['10.1.0.50'], hosts = 'desk-n*' }";
-const AWAY: &str = "answer = { name = 'files', contains = ['10.2.0.99'], hosts = 'desk-n*' }";
+const HOME: &str = "answer = { name = 'files', contains = ['10.1.0.50'], hosts = 'client-n*' }";
+const AWAY: &str = "answer = { name = 'files', contains = ['10.2.0.99'], hosts = 'client-n*' }";
 
 /// Returns the TOML text of an expectation.
 fn expectation(name: &str, when: &str, condition: &str) -> String {
@@ -205,10 +205,10 @@ lasts = "30min"
 partition = ["north", "south"]
 [[step]]
 at = "1h 5min"
-register = { host = "desk-n1", name = "KIOSK#20" }
+register = { host = "client-n1", name = "KIOSK#20" }
 [[step]]
 at = "1h 10min"
-register = { host = "desk-s1", name = "KIOSK#20" }
+register = { host = "client-s1", name = "KIOSK#20" }
 "#;
 
 #[test]

@@ -21,10 +21,10 @@ fn expecting(base: &str, expects: &str) -> String {
 const SOUTH_ALONE: &str = r#"
 [[expect]]
 reach = "the south uses its own server"
-current_server = { hosts = "desk-s*", server = "wins-b" }
+current_server = { hosts = "client-s*", server = "wins-b" }
 [[expect]]
 always = "the north stays"
-current_server = { hosts = "desk-n*", server = "wins-a" }
+current_server = { hosts = "client-n*", server = "wins-a" }
 from = "5min"
 "#;
 
@@ -36,7 +36,7 @@ fn south_is_alone_only_with(fault: &str) {
         assert!(holds(result, "the north stays"));
     }
     assert_eq!(figure(&calm, "lookup.slow"), 0.0);
-    assert!(figure(&hit, "lookup.slow") >= 3.0, "each south desk waits once");
+    assert!(figure(&hit, "lookup.slow") >= 3.0, "each south client waits once");
 }
 
 /// Returns the kinds of fault on which an expectation in a shipped scenario depends, as verified by
@@ -90,7 +90,7 @@ fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
 fn crash_leaves_a_stale_record() {
     let (calm, hit) = without_and_with(SITES, "at = '1h'\ncrash = 'files'");
     assert_eq!(figure(&calm, "lookup.ghost"), 0.0);
-    assert!(figure(&hit, "lookup.ghost") > 500.0, "two hours of six desks");
+    assert!(figure(&hit, "lookup.ghost") > 500.0, "two hours of six clients");
 }
 
 #[test]
@@ -115,7 +115,7 @@ server_knows = { server = "wins-a", name = "files", state = "released" }
 fn power_cut_sends_clients_to_their_second_server() {
     let (calm, hit) = without_and_with(SITES, "at = '1h'\nlasts = '30min'\npower_cut = 'wins-a'");
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
-    assert!(figure(&hit, "client.server_switches") >= 6.0, "all six desks");
+    assert!(figure(&hit, "client.server_switches") >= 6.0, "all six clients");
     assert!(count(&hit, "fault.f.detect_time") >= 6);
     // The client makes three attempts of 1.5 s each.
     assert!(figure(&hit, "lookup.time") >= 4.5, "{}", figure(&hit, "lookup.time"));
@@ -202,13 +202,13 @@ fn a_one_way_partition_lets_requests_pass_and_no_answers() {
 [[step]]
 label = "claim"
 at = "1h 1s"
-register = { host = "desk-s1", name = "NEW#20" }
+register = { host = "client-s1", name = "NEW#20" }
 [[expect]]
 reach = "wins-a has the claim"
 server_knows = { server = "wins-a", name = "NEW#20", owner = "wins-a" }
 [[expect]]
 reach = "the south uses its own server"
-current_server = { hosts = "desk-s*", server = "wins-b" }
+current_server = { hosts = "client-s*", server = "wins-b" }
 "#;
     let base = expecting(SITES, script);
     let one_way = "at = '1h'\npartition = { from = 'north', to = 'south', one_way = true }";
@@ -231,16 +231,16 @@ fn loss_takes_datagrams_where_it_is_said() {
     let expects = r#"
 [[expect]]
 always = "the others find the file server"
-lookup_success = { at_least = "100%", hosts = ["desk-n2", "desk-n3", "desk-s*"] }
+lookup_success = { at_least = "100%", hosts = ["client-n2", "client-n3", "client-s*"] }
 [[expect]]
-always = "desk-n1 finds it too"
-lookup_success = { at_least = "100%", hosts = "desk-n1" }
+always = "client-n1 finds it too"
+lookup_success = { at_least = "100%", hosts = "client-n1" }
 "#;
     let base = expecting(SITES, expects);
     let (calm, hit) =
-        without_and_with(&base, "at = '1h'\nloss = { on = 'desk-n1', odds = '100%' }");
-    assert!(holds(&calm, "desk-n1 finds it too"));
-    assert!(!holds(&hit, "desk-n1 finds it too"));
+        without_and_with(&base, "at = '1h'\nloss = { on = 'client-n1', odds = '100%' }");
+    assert!(holds(&calm, "client-n1 finds it too"));
+    assert!(!holds(&hit, "client-n1 finds it too"));
     assert!(holds(&hit, "the others find the file server"));
 }
 
@@ -315,15 +315,15 @@ fn slow_disk_delays_answers_that_wait_for_it() {
 [[step]]
 label = "claim"
 at = "40min"
-register = { host = "desk", name = "NEW#20" }
+register = { host = "client", name = "NEW#20" }
 [[expect]]
 goal = "the claim is granted at once"
-registered = { hosts = "desk" }
+registered = { hosts = "client" }
 after = "claim"
 within = "1s"
 [[expect]]
 goal = "the claim is granted"
-registered = { hosts = "desk" }
+registered = { hosts = "client" }
 after = "claim"
 within = "2min"
 "#;
@@ -417,11 +417,11 @@ fn between_is_drawn_from_its_window() {
 
 #[test]
 fn one_half_and_some_of_a_set_are_hit() {
-    for (who, left) in [("one of desk-*", 5), ("half of desk-*", 3), ("2 of desk-*", 4)] {
+    for (who, left) in [("one of client-*", 5), ("half of client-*", 3), ("2 of client-*", 4)] {
         let share = |hosts: u32| {
             format!(
                 "[[expect]]\nalways = '{hosts} are left'\nfrom = '1h'\n\
-                 registered = {{ hosts = 'desk-*', at_least = '{hosts}/6' }}\n"
+                 registered = {{ hosts = 'client-*', at_least = '{hosts}/6' }}\n"
             )
         };
         let text = expecting(SITES, &(share(left) + &share(left + 1)));
@@ -434,8 +434,8 @@ fn one_half_and_some_of_a_set_are_hit() {
 
 #[test]
 fn a_fault_leaves_other_rng_streams_unchanged() {
-    let first = "[[fault]]\nlabel = 'a'\nbetween = '01:00..02:00'\ncrash = 'one of desk-*'\n";
-    let second = "[[fault]]\nlabel = 'b'\nbetween = '01:00..02:00'\npause = 'one of desk-*'\n";
+    let first = "[[fault]]\nlabel = 'a'\nbetween = '01:00..02:00'\ncrash = 'one of client-*'\n";
+    let second = "[[fault]]\nlabel = 'b'\nbetween = '01:00..02:00'\npause = 'one of client-*'\n";
     let when = |text: String| {
         let faults = run(&text).faults;
         faults.iter().find(|f| f.name == "a").expect("it happens").from

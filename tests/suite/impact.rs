@@ -32,10 +32,10 @@ host.near = { on = 'office', nbt.servers = ['wins'] }
 host.lonely = { on = 'office', nbt.node_type = 'B' }
 host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
-host.'desk-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'],
+host.'client-{1..5}' = { on = 'office', profile = 'w11', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
-workload.all.lookups = { hosts = 'desk-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
-workload.one.lookups = { hosts = 'desk-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
+workload.all.lookups = { hosts = 'client-*', names = ['files', 'old', 'near'], every = '1min', from = '5min' }
+workload.one.lookups = { hosts = 'client-2', names = ['archive', 'CORP#1C'], every = '1min', from = '5min' }
 workload.linux.lookups = { hosts = 'linux', names = ['TWO#20'], every = '1min', from = '5min' }
 workload.lonely.lookups = { hosts = 'lonely', names = ['files'], every = '1min', from = '5min' }
 workload.rare.lookups = { hosts = 'near', names = ['files'], every = '3000d' }
@@ -71,7 +71,7 @@ fn each_harm_is_reported_in_order_of_urgency() {
     let (archive, worst) = (findings[2].1[0], findings[2].1[0].worst.as_ref().unwrap());
     assert_eq!(
         [&worst.named[0], &archive.before.way, &worst.way],
-        ["desk-2", "WINS", "DNS lacks it"]
+        ["client-2", "WINS", "DNS lacks it"]
     );
     assert_eq!(archive.after.took_ns.unwrap() / 10_000_000, 675);
 }
@@ -123,10 +123,10 @@ fn impact_on_clients(name: &str, more: &str) -> Vec<(ImpactKind, u64)> {
         .split("workload")
         .next()
         .unwrap()
-        .replace("'desk-{1..5}'", "'desk-{1..4}'")
+        .replace("'client-{1..5}'", "'client-{1..4}'")
         .replace("10min", "1d");
     let asks = format!(
-        "workload.all.lookups = {{ hosts = 'desk-*', names = {name}, every = '1min', \
+        "workload.all.lookups = {{ hosts = 'client-*', names = {name}, every = '1min', \
          from = '5min' }}"
     );
     let impact = impact(&format!("{network}{asks}\n{more}"));
@@ -161,7 +161,7 @@ fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
     );
     let moves = step("20min", "roam = { host = 'db', to = 'office' }");
     assert_eq!(impact_on_clients("'SQL#20'", &(sql + &moves)), [(Interrupted, 4)]);
-    let never = step("1min", "set_wins_servers = { hosts = 'desk-1', servers = [] }");
+    let never = step("1min", "set_wins_servers = { hosts = 'client-1', servers = [] }");
     assert_eq!(impact_on_clients("'old'", &never), [(FailedBefore, 1)]);
     assert_eq!(
         impact_on_clients("'old'", &(never + &step("20min", "stop_wins = 'wins'"))),
@@ -193,14 +193,14 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
         for part in [
             "as-it-is, since 00:20:00: nothing breaks",
             "6 machines cut off from 4 names",
-            "desk-{1..5}",
+            "client-{1..5}",
             "6.75 s",
             "Mind: all is guessed",
         ] {
             assert!(text.contains(part), "no {part} in {text}");
         }
     }
-    assert!(read("out/office/impact.csv").contains("\noff,not-found,CORP<1C>,desk-2,1,"));
+    assert!(read("out/office/impact.csv").contains("\noff,not-found,CORP<1C>,client-2,1,"));
     program("sweep office.toml --seeds 1..2 --shard 1/2 --out a");
     program("sweep office.toml --seeds 1..2 --shard 2/2 --out b");
     program("chart b a --out both");

@@ -154,8 +154,8 @@ fn each_plan_has_its_own_outcome() {
     for (plan, cut_off) in plans {
         let impact = with_plan(&text, plan).impact.expect("an impact");
         assert_eq!(impact.cut_off, cut_off, "{plan}");
-        let desks = impact.needs.iter().find(|it| it.who.starts_with("pc"));
-        let waits_for_two = desks.is_some_and(|it| it.after.took_ns > Some(9_000_000_000));
+        let clients = impact.needs.iter().find(|it| it.who.starts_with("pc"));
+        let waits_for_two = clients.is_some_and(|it| it.after.took_ns > Some(9_000_000_000));
         assert_eq!(waits_for_two, plan == "switch-off", "{plan}");
     }
 }
@@ -206,7 +206,7 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
 #[test]
 fn a_capture_gives_the_demand_without_its_noise() {
     let mut made = SyntheticCapture::default();
-    made.register(20, "DESK#00").wins(20, "RARE#20", &[31]);
+    made.register(20, "CLIENT#00").wins(20, "RARE#20", &[31]);
     for _ in 0..5 {
         made.wait(120_000).wins(20, "FILES#20", &[30]).wins(20, "WPAD#00", &[]);
     }
@@ -214,7 +214,7 @@ fn a_capture_gives_the_demand_without_its_noise() {
     assert_contains_all(
         &text,
         &[
-            "hosts = [\"desk\"] names = [\"FILES#20\"] every = \"2min\"",
+            "hosts = [\"client\"] names = [\"FILES#20\"] every = \"2min\"",
             "names = [\"RARE#20\"] every = \"10min\"",
         ],
     );

@@ -11,9 +11,9 @@ subnet.far = "10.1.0.0/24"
 link.wan = { joins = ["office", "far"] }
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", nbt = { servers = ["wins"] } }
-host.desk = { on = "office", nbt = { servers = ["wins"] } }
+host.client = { on = "office", nbt = { servers = ["wins"] } }
 host.remote = { on = "far", nbt = { servers = ["wins"] } }
-workload.work.lookups = { hosts = ["desk", "remote"], names = ["files"], every = "1min" }
+workload.work.lookups = { hosts = ["client", "remote"], names = ["files"], every = "1min" }
 "#;
 
 fn office_with(more: &str, overrides: &[&str], lmhosts: &str) -> Result<Plan, String> {
@@ -54,7 +54,7 @@ fn a_key_without_its_prerequisite_causes_a_warning() {
             "broadcast_tries",
         ),
         ("domain.corp=CORP", "corp"),
-        ("workload.own={ lookups = { hosts = 'desk', names = ['desk'], every = '5min' } }", "desk"),
+        ("workload.own={ lookups = { hosts = 'client', names = ['client'], every = '5min' } }", "client"),
     ] {
         let reported = notes("", &[set]);
         assert!(
@@ -90,7 +90,7 @@ fn ineffective_host_table_lines_cause_warnings_and_bad_ones_are_counted() {
 #[test]
 fn one_error_has_one_message_and_hides_no_other() {
     let expect = |kind: &str, more: &str| format!("[[expect]]\n{kind} = 'it'\n{more}\n");
-    let late = expect("always", "registered = { hosts = 'desk' }\nfrom = '3h'");
+    let late = expect("always", "registered = { hosts = 'client' }\nfrom = '3h'");
     let event = expect("never", "event_logged = { id = 99999 }");
     for (more, overrides) in
         [(late, &[][..]), (event, &[]), (String::new(), &["host.wins.wins=false"])]
@@ -100,7 +100,7 @@ fn one_error_has_one_message_and_hides_no_other() {
     }
     assert!(refused("", &["host.wins.wins=false"]).contains("the same in line 8, 9"));
     // A goal that has no deadline and starts at an unknown moment.
-    let goal = expect("goal", "registered = { hosts = 'desk' }\nafter = 'heal of nothing'");
+    let goal = expect("goal", "registered = { hosts = 'client' }\nafter = 'heal of nothing'");
     let reported = refused(&goal, &[]);
     assert_contains(&reported, &["needs a deadline", "heal of nothing"]);
 }
@@ -112,7 +112,7 @@ fn a_message_leads_to_what_was_meant() {
                 measure = { name = 'fault.flap.failed_lookups', at_most = 9 }\n";
     let reported = refused(flap, &[]);
     assert_contains(&reported, &["did you mean `fault.flap.1.failed_lookups`?"]);
-    let reported = refused("", &["host.desk.nbt={ node = 'b' }"]);
+    let reported = refused("", &["host.client.nbt={ node = 'b' }"]);
     assert_contains(&reported, &["did you mean `node_type`?"]);
     let design = "[vary.design]\nas-it-is = {}\nfast = { 'link.wan.delay' = '1ms' }\n";
     let reported = refused(design, &["vary.desing=fast"]);
@@ -152,7 +152,7 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (host("dns.library = 'musl'"), "only a Samba host"),
         (zone("wins_cache = '1h'"), "the zone has no `wins`"),
         (
-            step("lookup = { host = 'desk', name = 'files', by = 'sockets' }"),
+            step("lookup = { host = 'client', name = 'files', by = 'sockets' }"),
             "none of these hosts has `dns`",
         ),
     ] {
@@ -168,7 +168,7 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (zone("records.'a b' = '10.0.0.3'"), "is no DNS name"),
         (step("set_zone = { server = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
         (step("netbios_off = 'wins'"), "needs NetBIOS"),
-        (step("lookup = { host = 'desk', name = 'files', by = 'locator' }"), "for names with 1C"),
+        (step("lookup = { host = 'client', name = 'files', by = 'locator' }"), "for names with 1C"),
     ] {
         assert!(refused(&more, &[]).contains(expected), "{}", refused(&more, &[]));
     }

@@ -60,7 +60,7 @@ fn a_host_that_cannot_receive_a_claim_need_not_object() {
 #[test]
 fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
     let script = "
-        host.desk = { on = 'lan', boot = '00:01', dhcp = true }
+        host.client = { on = 'lan', boot = '00:01', dhcp = true }
         fault = [
             { at = '00:10', lasts = '5min', power_cut = 'server' },
             { at = '00:11', lasts = '1min', wipe = 'server' },

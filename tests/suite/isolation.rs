@@ -16,8 +16,8 @@ code_page = {page}
 subnet.office = "10.0.0.0/24"
 host.wins = {{ on = "office", wins = true }}
 host.files = {{ on = "office", computer = "{computer}", nbt = {{ servers = ["wins"] }} }}
-host.desk = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
-step = [{{ at = "2min", lookup = {{ host = "desk", name = "{computer}#20" }} }}]
+host.client = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
+step = [{{ at = "2min", lookup = {{ host = "client", name = "{computer}#20" }} }}]
 "#
     );
     crate::lab::plan(&text)

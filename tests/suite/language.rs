@@ -202,14 +202,14 @@ fn explains_the_smallest_scenario() {
     hosts
       files      1  10.0.0.11  office  NT 4.0 SP6, on at 00:00
                                        H-node, asks wins, workstation
-      desk       1  10.0.0.12  office  NT 4.0 SP6, on at 00:00
+      client       1  10.0.0.12  office  NT 4.0 SP6, on at 00:00
                                        H-node, asks wins, workstation
 
     workloads
-      work  desk look up files, each every 1min on average, 00:02..00:10
+      work  client look up files, each every 1min on average, 00:02..00:10
 
     expectations
-      always  the desk finds the file server
+      always  the client finds the file server
               at least 100% of look-ups by all clients succeed, and 2 look-ups are made at least
               from the start to the end
     ");

@@ -11,13 +11,13 @@ use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario in which a client looks up the domain name `{name}`. `{dc}` may add a controller.
 const DOMAIN: &str = r#"
-title = "a desk looks for its domain"
+title = "a client looks for its domain"
 duration = "1h"
 subnet.a = "10.1.0.0/24"
 domain.corp = "CORP"
 host.wins = { on = "a", wins = true }
-host.desk = { on = "a", nbt = { servers = ["wins"], domain = "corp" } }
-workload.w.lookups = { hosts = "desk", names = ["{name}"], every = "1min", law = "fixed", from = "6min" }
+host.client = { on = "a", nbt = { servers = ["wins"], domain = "corp" } }
+workload.w.lookups = { hosts = "client", names = ["{name}"], every = "1min", law = "fixed", from = "6min" }
 [[expect]]
 always = "it is found"
 lookup_success = { at_least = "100%" }
@@ -26,7 +26,7 @@ const CONTROLLER: &str =
     "host.dc = { on = 'a', nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }\n";
 
 fn domain(name: &str, before: &str, after: &str) -> RunResult {
-    let text = DOMAIN.replace("{name}", name).replace("host.desk", &format!("{before}host.desk"));
+    let text = DOMAIN.replace("{name}", name).replace("host.client", &format!("{before}host.client"));
     run(&(text + after))
 }
 
@@ -69,7 +69,7 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
             "PLOTTER#20",
             "add_static = { server = 'wins', name = 'PLOTTER', addresses = ['10.1.0.99'] }",
         ),
-        ("AGENT#21", "claim = { host = 'desk', server = 'wins', name = 'AGENT#21' }"),
+        ("AGENT#21", "claim = { host = 'client', server = 'wins', name = 'AGENT#21' }"),
         ("PRINTER#20", "import_lmhosts = { server = 'wins', file = 'lmhosts' }"),
     ];
     for (name, step) in holders {
@@ -84,7 +84,7 @@ fn a_name_that_is_never_held_is_reported_before_the_run() {
     let reported = warnings_of(&asks("DEKS#20"));
     assert_contains(
         &reported,
-        &["note: nobody in this scenario ever holds `DEKS#20`", "laboratory:8:", "`DESK#20`?"],
+        &["note: nobody in this scenario ever holds `DEKS#20`", "laboratory:8:", "`CLIENT#20`?"],
     );
     let reported = warnings_of(&asks("CORP#1C"));
     assert_contains(&reported, &["ever holds", "pdc"]);
@@ -103,7 +103,7 @@ fn a_name_that_is_never_held_is_reported_before_the_run() {
         reported.contains("how many hold it cannot be judged") && !reported.contains("look-up"),
         "{reported}"
     );
-    let late = "[[step]]\nat = '50min'\nregister = { host = 'desk', name = 'DEKS#20' }\n";
+    let late = "[[step]]\nat = '50min'\nregister = { host = 'client', name = 'DEKS#20' }\n";
     assert_eq!(warnings_of(&(asks("DEKS#20") + late)), "");
 }
 
@@ -152,15 +152,15 @@ const NEVER: &[(&str, &str)] = &[
         "nothing of the run is left after 01:20:00.000",
     ),
     (
-        "[[step]]\nlabel = 'first'\nat = '10min'\nrelease_refresh = 'desk'\n[[expect]]\n\
+        "[[step]]\nlabel = 'first'\nat = '10min'\nrelease_refresh = 'client'\n[[expect]]\n\
          always = 'it'\nfrom = '20min'\nuntil = 'first'\none_holder = true\n",
         "it ends before it begins",
     ),
     ("[[expect]]\nalways = 'it'\nfrom = '1h'\none_holder = true\n", "nothing of the run is left"),
     ("[[probe]]\nname = 'p'\nevery = '2h'\nrecords = 'wins'\n", "is longer than the run"),
-    ("[[step]]\nat = '1h'\nrelease_refresh = 'desk'\n", "the run is over when this begins"),
+    ("[[step]]\nat = '1h'\nrelease_refresh = 'client'\n", "the run is over when this begins"),
     (
-        "workload.x.churn = { hosts = 'desk', every = '5min', off_for = '1min', from = '1h' }\n",
+        "workload.x.churn = { hosts = 'client', every = '5min', off_for = '1min', from = '1h' }\n",
         "the run is over when this begins",
     ),
 ];

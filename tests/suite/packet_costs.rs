@@ -10,7 +10,7 @@ use winstorm_wire::name_service::DECODED;
 
 /// Returns the number of network events and of decoded packets while each client registers five
 /// names and then looks one up.
-fn counts(desks: u64, nbt: &str) -> [u64; 2] {
+fn counts(clients: u64, nbt: &str) -> [u64; 2] {
     let text = format!(
         r#"
 title = "packets are counted"
@@ -19,8 +19,8 @@ subnet = {{ north = "10.1.0.0/24", south = "10.2.0.0/24" }}
 router.gate = {{ on = ["north", "south"] }}
 host.wins = {{ on = "north", wins = true }}
 host.files = {{ on = "south", boot = "1min", nbt = {nbt} }}
-host."desk-{{1..{desks}}}" = {{ on = "south", boot = "1min..2min", nbt = {nbt} }}
-step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
+host."client-{{1..{clients}}}" = {{ on = "south", boot = "1min..2min", nbt = {nbt} }}
+step = [{{ at = "4min", lookup = {{ host = "client-*", name = "files" }} }}]
 "#
     );
     let plan = crate::lab::plan(&text);

@@ -16,10 +16,10 @@ duration = "3min"
 subnet.office = "10.0.0.0/24"
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", nbt = { servers = ["wins"] } }
-host.desk = { on = "office", nbt = { servers = ["wins"] } }
-workload.work.lookups = { hosts = "desk", names = ["files"], every = "20s", from = "1min" }
+host.client = { on = "office", nbt = { servers = ["wins"] } }
+workload.work.lookups = { hosts = "client", names = ["files"], every = "20s", from = "1min" }
 [[expect]]
-always = "the desk asks"
+always = "the client asks"
 measure = { name = "lookup.count", at_least = 1 }
 [vary.design]
 "as it is" = {}

@@ -194,16 +194,16 @@ fn what_a_file_sets_counts_at_a_client() {
          \"EnableDns\"=dword:1\n\"DhcpNodeType\"=dword:2\n[{key}\\Adapters\\El90x1]\n\
          \"NameServer\"=\"\"\n\"DhcpNameServer\"=\"10.0.0.2\"\n"
     );
-    let more = "[host.desk]\non = 'office'\nregistry = 'desk.reg'\n";
+    let more = "[host.client]\non = 'office'\nregistry = 'client.reg'\n";
     let empty = b"REGEDIT4\n";
-    let files: [(&str, &[u8]); 2] = [("wins.reg", empty), ("desk.reg", text.as_bytes())];
+    let files: [(&str, &[u8]); 2] = [("wins.reg", empty), ("client.reg", text.as_bytes())];
     let plan = Folder::new(&server("wins.reg", more), &files).plan();
     let nbt = plan.nbt_of(HostRef(1)).expect("a client");
     assert_eq!(nbt.profile.server_timeout.nanos(), 1_000_000_000);
     assert_eq!(nbt.profile.broadcast_tries, 5);
     assert_eq!(nbt.node_type, winstorm_wire::name_service::NodeType::P);
     assert_eq!(nbt.server_addresses, ["10.0.0.2".parse::<std::net::Ipv4Addr>().unwrap()]);
-    let note = "desk.reg:6: `EnableDns` is not modelled: it is kept, and nothing follows it";
+    let note = "client.reg:6: `EnableDns` is not modelled: it is kept, and nothing follows it";
     assert_eq!(notes(&plan), [note]);
 }
 
@@ -286,7 +286,7 @@ fn exported(file: &Path) -> RegFile {
 #[test]
 fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"Odd\"=hex(b):01\n\"LogFilePath\"=\"%A%\"\n");
-    let more = "[host.desk]\non = 'office'\n[host.app]\non = 'office'\nservice.App = {}\n";
+    let more = "[host.client]\non = 'office'\n[host.app]\non = 'office'\nservice.App = {}\n";
     let folder = Folder::new(&server("a.reg", more), &[("a.reg", text.as_bytes())]);
     let run = |arguments: &[&str]| {
         let all = [&["run", "case.toml", "--out", "out"], arguments].concat();
@@ -297,7 +297,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     assert_eq!(code, Some(0), "{printed}");
     assert_contains(&printed, &["note: `LogFilePath` is not modelled"]);
     let out = folder.0.path().join("out");
-    assert!(out.join("registry/app.reg").exists() && !out.join("registry/desk.reg").exists());
+    assert!(out.join("registry/app.reg").exists() && !out.join("registry/client.reg").exists());
     let mut registry = Registry::new();
     registry.apply(&exported(&out.join("registry/wins.reg")));
     assert_eq!(registry.get(&wins_key(), "Odd").map(|value| value.data()), Some(vec![1]));
@@ -308,9 +308,9 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let mut again = Registry::new();
     again.apply(&exported(&out.join("registry/wins.reg")));
     assert_eq!(again, registry);
-    let (code, printed) = run(&["--registry", "desk"]);
+    let (code, printed) = run(&["--registry", "client"]);
     assert_eq!(code, Some(2));
-    assert_contains(&printed, &["--registry desk: nothing is installed there"]);
+    assert_contains(&printed, &["--registry client: nothing is installed there"]);
     // The notes are included in the machine-readable output.
     let summary = read_file(out.join("summary.json"));
     let summary: serde_json::Value = serde_json::from_str(&summary).expect("JSON");
@@ -371,12 +371,12 @@ fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     };
     let more = [
         "[host.other]\non = 'office'\naddress = '10.0.0.3'\nwins = true\n".to_string(),
-        "[host.desk]\non = 'office'\nregistry = 'none.reg'\n".to_string(),
+        "[host.client]\non = 'office'\nregistry = 'none.reg'\n".to_string(),
         set("other", wins, "Start"),
         set("other", &format!("{wins}\\Parameter"), "MigrateOn"),
         set("other", &format!("{wins}\\Parameters"), "MigrateOnn"),
         set("other", &format!("{wins}\\Parameters"), "UpdateCount"),
-        set("desk", &format!("{wins}\\Parameters"), "MigrateOn"),
+        set("client", &format!("{wins}\\Parameters"), "MigrateOn"),
         "[[step]]\nat = '6min'\nimport_reg = { on = 'other', file = 'a.reg' }\n".to_string(),
     ];
     let files: [(&str, &[u8]); 2] = [("a.reg", text.as_bytes()), ("none.reg", b"REGEDIT4\n")];
@@ -416,24 +416,24 @@ fn names_that_no_service_reads_are_reported_wherever_they_appear() {
 #[test]
 fn what_a_step_sets_counts_at_a_client_from_its_next_boot() {
     let more = r#"
-[host.desk]
+[host.client]
 on = "office"
 registry = "a.reg"
 [[step]]
 at = "3min"
-set_registry = { on = "desk", key = 'System\CurrentControlSet\Services\NetBT\Adapters\Card1', value = "NameServer", data = "10.0.0.2" }
+set_registry = { on = "client", key = 'System\CurrentControlSet\Services\NetBT\Adapters\Card1', value = "NameServer", data = "10.0.0.2" }
 [[fault]]
 label = "restart"
 at = "6min"
 lasts = "1min"
-reboot = "desk"
+reboot = "client"
 [[expect]]
 never = "the server knows it before"
-server_knows = { server = "wins", name = "desk" }
+server_knows = { server = "wins", name = "client" }
 until = "restart"
 [[expect]]
 goal = "the server knows it"
-server_knows = { server = "wins", name = "desk" }
+server_knows = { server = "wins", name = "client" }
 after = "restart"
 within = "4min"
 "#;
@@ -450,13 +450,13 @@ fn what_a_step_deletes_no_longer_counts_from_the_next_boot() {
          [HKLM\\{services}\\Wins\\Parameters]\n\"RefreshInterval\"=dword:960\n"
     );
     let more = r#"
-[host.desk]
+[host.client]
 on = "office"
 registry = "a.reg"
 nbt.servers = ["wins"]
 [[step]]
 at = "1min"
-delete_registry = { on = "desk", key = 'SERVICES\NetBT\Parameters', value = "NameSrvQueryTimeout" }
+delete_registry = { on = "client", key = 'SERVICES\NetBT\Parameters', value = "NameSrvQueryTimeout" }
 [[step]]
 at = "1min"
 delete_registry = { on = "wins", key = 'SERVICES\Wins\Parameters', value = "RefreshInterval" }
@@ -467,12 +467,12 @@ reboot = "wins"
 [[fault]]
 at = "8min"
 lasts = "1min"
-reboot = "desk"
+reboot = "client"
 [[fault]]
 at = "100min"
 crash = "wins"
 [workload.asks.lookups]
-hosts = "desk"
+hosts = "client"
 names = ["NOBODY#20"]
 every = "5min"
 from = "105min"

@@ -25,7 +25,7 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     expectations
       pass        names resolve again               within 4.5 s of the power cut; allowed: 1 min
       FAIL        databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,
-                                                    first DESK-17<00> version 0x2a1, registered at
+                                                    first CLIENT-17<00> version 0x2a1, registered at
                                                     09:12:44.020 with wins-a
       not judged  no stale answer after a release   no name was released
 
@@ -346,9 +346,9 @@ fn a_pending_file_appears_only_when_committed() {
 #[test]
 fn the_timeline_lists_faults_and_events_in_order() {
     insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
-    00:00:30      desk-1   first name registered
+    00:00:30      client-1   first name registered
     09:00:00      fault    power cut of wins-a: begins
-    09:00:04.500  desk-17  gives wins-a up, asks wins-b
+    09:00:04.500  client-17  gives wins-a up, asks wins-b
     09:30:00      fault    power cut of wins-a: over, stopped 1,234 packets
     09:30:20      wins-a   database recovered, 800 records
     23:59:00      wins-b   agrees with wins-a

@@ -28,13 +28,13 @@ fn steps(result: &RunResult) -> Vec<&str> {
 fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
     let text = format!(
         "{SITES}\n[[fault]]\nlabel = 'outage'\nat = '1h'\nlasts = '10min'\n\
-         power_cut = 'one of desk-n*'\n"
+         power_cut = 'one of client-n*'\n"
     );
     let mut hit = Vec::new();
     for seed in 1..=4 {
         let result = run_seed(&text, seed);
         let victim = result.faults[0].hit.clone();
-        assert!(victim.starts_with("desk-n"), "{victim}");
+        assert!(victim.starts_with("client-n"), "{victim}");
         for (where_, text) in shown(&result) {
             assert!(text.contains(&victim), "{victim} is not in the {where_}:\n{text}");
         }
@@ -56,9 +56,9 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     let bites = fault("north", "south");
     let packets = bites.faults[0].packets.expect("counted");
     assert_eq!(packets.how, "stopped");
-    assert!(packets.count > 30, "three desks ask for half an hour: {packets:?}");
+    assert!(packets.count > 30, "three clients ask for half an hour: {packets:?}");
     // The two clients exchange no packets.
-    let idle = fault("desk-n1", "desk-s1");
+    let idle = fault("client-n1", "client-s1");
     assert_eq!(idle.faults[0].packets.expect("counted").count, 0);
     for (place, text) in &shown(&idle)[..3] {
         assert!(text.contains("stopped no packet"), "the {place} does not remark on it:\n{text}");
@@ -133,7 +133,7 @@ fn steps_are_reported_with_their_outcome() {
         r#"
 [[step]]
 at = "10min"
-lookup = { host = "desk", name = "ghost" }
+lookup = { host = "client", name = "ghost" }
 [[step]]
 at = "20min"
 delete_record = { server = "wins", name = "NOBODY#20" }
@@ -149,7 +149,7 @@ scavenge = { server = "wins" }
     let result = run(&text);
     let reported = steps(&result);
     let ends = [
-        "desk finds 10.1.0.12",
+        "client finds 10.1.0.12",
         "there is no such record",
         "the end of WINS: WINS stopped on wins",
         "WINS does not run there",
@@ -188,7 +188,7 @@ title = "thirty hosts at once, then silence"
 duration = "1h"
 subnet.office = "10.1.0.0/24"
 host.wins = { on = "office", wins = true, cpu = { registration = "200ms" } }
-[host."desk-{1..30}"]
+[host."client-{1..30}"]
 on = "office"
 boot = "1min..1min 3s"
 nbt = { servers = ["wins"] }
@@ -264,7 +264,7 @@ databases_agree = ["wins-a", "wins-b"]
     );
     let result = run(&text);
     let detail = &result.expectations[0].detail;
-    assert_contains(detail, &["DESK-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"]);
+    assert_contains(detail, &["CLIENT-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"]);
     assert_contains(detail, &["wins-b has no such record"]);
 }
 
@@ -300,7 +300,7 @@ duration = "1h"
 subnet.office = "10.1.0.0/24"
 host.a = {{ on = "office", wins = {{ {a} }} }}
 host.b = {{ on = "office", wins = {{ {b} }} }}
-host.desk = {{ on = "office", nbt = {{ servers = ["a"] }} }}
+host.client = {{ on = "office", nbt = {{ servers = ["a"] }} }}
 "#
         ))
         .concat()
@@ -310,7 +310,7 @@ host.desk = {{ on = "office", nbt = {{ servers = ["a"] }} }}
     assert_eq!(servers(&right[0], &right[1]), "");
     let one_way = servers("pull_from = ['b'], pull_interval = '30min'", "");
     assert_contains(&one_way, &["Q137849"]);
-    let mapping = "statics = [{ name = 'DESK', addresses = ['10.1.0.99'] }]";
+    let mapping = "statics = [{ name = 'CLIENT', addresses = ['10.1.0.99'] }]";
     let mapped = servers(mapping, "");
     assert_contains(&mapped, &["Q217199"]);
 }
@@ -325,16 +325,16 @@ subnet.office = "10.1.0.0/24"
 subnet.lab = "10.2.0.0/24"
 link.cable = { joins = ["office", "lab"] }
 host.wins = { on = "office", wins = true }
-host.desk = { on = "office", nbt = { servers = ["wins"] } }
+host.client = { on = "office", nbt = { servers = ["wins"] } }
 "#;
         warnings_of(&(base.to_string() + more))
     };
     let step = |what: &str| reported(&format!("[[step]]\nat = '5min'\n{what}\n"));
     let fault = |what: &str| reported(&format!("[[fault]]\nat = '5min'\nlasts = '1min'\n{what}\n"));
-    let release = step("release = { host = 'desk', name = 'SERVICE' }");
-    assert_contains(&release, &["`desk` never holds SERVICE"]);
-    assert_eq!(step("release = { host = 'desk', name = 'DESK' }"), "");
-    let slow = fault("slow_disk = { hosts = 'desk', factor = 10 }");
+    let release = step("release = { host = 'client', name = 'SERVICE' }");
+    assert_contains(&release, &["`client` never holds SERVICE"]);
+    assert_eq!(step("release = { host = 'client', name = 'CLIENT' }"), "");
+    let slow = fault("slow_disk = { hosts = 'client', factor = 10 }");
     assert_contains(&slow, &["write nothing to a disk"]);
     let cut = fault("link_down = 'cable'");
     assert_contains(&cut, &["no host stands behind the link"]);

@@ -70,7 +70,7 @@ title = "a slow disk"
 duration = "5min"
 subnet.lan = "10.0.0.0/24"
 host.wins = {{ on = "lan", boot_takes = "20s", disk.sync = "{sync}", wins = true }}
-host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
+host.client = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
 "#
         ))
     };
@@ -83,7 +83,7 @@ host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
 
 #[test]
 fn the_announcement_of_a_server_wakes_servers_and_no_client() {
-    let wake_ups = |desks: u32, announces: bool| {
+    let wake_ups = |clients: u32, announces: bool| {
         let step = r#"set_registry = { on = "wins-1", key = 'SYSTEM\CurrentControlSet\Services\WINS\Parameters', value = "McastIntvl", data = 2400 }"#;
         let plan = lab::plan(&format!(
             r#"
@@ -91,7 +91,7 @@ title = "announcements"
 duration = "2h"
 subnet.lan = "10.0.0.0/24"
 host."wins-{{1..3}}" = {{ on = "lan", wins = true }}
-host."desk-{{1..{desks}}}" = {{ on = "lan", nbt.servers = ["wins-2"] }}
+host."client-{{1..{clients}}}" = {{ on = "lan", nbt.servers = ["wins-2"] }}
 step = [{{ at = "5min", {step} }}, {{ at = "6min", stop_wins = "wins-1" }}{}]
 "#,
             if announces { r#", { at = "7min", start_wins = "wins-1" }"# } else { "" }
@@ -101,6 +101,6 @@ step = [{{ at = "5min", {step} }}, {{ at = "6min", stop_wins = "wins-1" }}{}]
         run_plan(&plan, RunOptions { at_end: Some(&mut at_end), ..RunOptions::default() });
         wake_ups
     };
-    let [few, many] = [2, 50].map(|desks| wake_ups(desks, true) - wake_ups(desks, false));
+    let [few, many] = [2, 50].map(|clients| wake_ups(clients, true) - wake_ups(clients, false));
     assert!(few > 0 && many == few, "{few} and {many}");
 }

@@ -21,13 +21,13 @@ const TINY: &str = r#"title = "a short outage"
 duration = "40s"
 subnet.office = "10.0.0.0/24"
 host.files = { on = "office", nbt = { node_type = "B" } }
-host.desk = { on = "office", nbt = { node_type = "B" } }
-workload.work.lookups = { hosts = "desk", names = ["files"], every = "10s", from = "10s" }
+host.client = { on = "office", nbt = { node_type = "B" } }
+workload.work.lookups = { hosts = "client", names = ["files"], every = "10s", from = "10s" }
 [[fault]]
 between = "15s..39s"
 crash = "files"
 [[expect]]
-always = "the desk finds the file server at once"
+always = "the client finds the file server at once"
 lookup_time = { at_most = "1s" }
 "#;
 

@@ -19,12 +19,12 @@ duration = "40min"
 subnet = { office = { network = "10.1.0.0/24", delay = "1ms..3ms" }, hall = "10.2.0.0/24" }
 router.gate.on = ["office", "hall"]
 host.files = { on = "office" }
-host."desk-{1..4}" = { on = "office", boot = "0s..1min" }
+host."client-{1..4}" = { on = "office", boot = "0s..1min" }
 host."far-{1..2}" = { on = "hall" }
-workload.day.lookups = { hosts = "desk-*", names = "files", every = "2min", from = "10min" }
+workload.day.lookups = { hosts = "client-*", names = "files", every = "2min", from = "10min" }
 [[expect]]
 always = "files is found"
-hosts_resolve = { hosts = "desk-*", name = "files" }
+hosts_resolve = { hosts = "client-*", name = "files" }
 lookups_min = 10
 "#;
 
@@ -141,9 +141,9 @@ fn files_are_found_from_the_new_place() {
     let fixture = ShrinkFixture::with(
         "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
          host.files = { on = 'b', address = '10.2.0.9' }\n\
-         host.desk = { on = 'a', nbt.lmhosts = 'own' }\n\
-         step = [{ at = '9min', lookup = { host = 'desk', name = 'files' } }]\n\
-         expect = [{ never = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+         host.client = { on = 'a', nbt.lmhosts = 'own' }\n\
+         step = [{ at = '9min', lookup = { host = 'client', name = 'files' } }]\n\
+         expect = [{ never = 'found', hosts_resolve = { hosts = 'client', name = 'files' } }]",
     );
     fixture.write("own", "#INCLUDE more\n");
     fixture.write("more", "10.2.0.9 files #PRE\n");
@@ -215,9 +215,9 @@ link.line.joins = ["a", "b"]
 host.wins-a = { on = "a", wins = { partners = ["wins-b"] } }
 host.wins-b = { on = "b", wins = { partners = ["wins-a"] } }
 host.files = { on = "b", boot = "10s", nbt.servers = ["wins-b"] }
-host.desk = { on = "a", boot = "10s", nbt.servers = ["wins-a"] }
-step = [{ at = "44min", lookup = { host = "desk", name = "files" } }]
-expect = [{ always = "found", hosts_resolve = { hosts = "desk", name = "files" } }]
+host.client = { on = "a", boot = "10s", nbt.servers = ["wins-a"] }
+step = [{ at = "44min", lookup = { host = "client", name = "files" } }]
+expect = [{ always = "found", hosts_resolve = { hosts = "client", name = "files" } }]
 "#;
 
 #[test]
@@ -235,10 +235,10 @@ fn where_only_randomness_differs_the_scenario_can_still_pass() {
     // The host returns in time only because it boots so quickly.
     let fixture = ShrinkFixture::with(
         "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
-         host = { files = { on = 'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\n\
+         host = { files = { on = 'a', boot_takes = '1s' }, client.on = 'a', other.on = 'a' }\n\
          fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
-         step = [{ at = '10min', lookup = { host = 'desk', name = 'files' } }]\n\
-         expect = [{ always = 'found', hosts_resolve = { hosts = 'desk', name = 'files' } }]",
+         step = [{ at = '10min', lookup = { host = 'client', name = 'files' } }]\n\
+         expect = [{ always = 'found', hosts_resolve = { hosts = 'client', name = 'files' } }]",
     );
     let (output, text, plan) = fixture.shrunk("--seed 4 --log tried.txt");
     assert!(
@@ -254,15 +254,15 @@ fn another_failure_does_not_count() {
     // Without the laptop, the same expectation fails at the other client.
     let fixture = ShrinkFixture::with(
         "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
-         host = { files.on = 'a', desk.on = 'a', laptop.on = 'a' }\n\
+         host = { files.on = 'a', client.on = 'a', laptop.on = 'a' }\n\
          fault = [{ at = '1min', power_cut = 'files' }]\n\
          step = [{ at = '2min', lookup = { host = 'laptop', name = 'files' } }]\n\
-         workload.day.lookups = { hosts = 'desk', names = 'files', every = '2s', from = '121s' }\n\
-         expect = [{ always = 'found', hosts_resolve = { hosts = ['desk', 'laptop'], \
+         workload.day.lookups = { hosts = 'client', names = 'files', every = '2s', from = '121s' }\n\
+         expect = [{ always = 'found', hosts_resolve = { hosts = ['client', 'laptop'], \
          name = 'files' } }]",
     );
     assert!(fixture.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
-    assert!(fixture.read("tried.txt").contains("another failure: found/desk/during-fault"));
+    assert!(fixture.read("tried.txt").contains("another failure: found/client/during-fault"));
 }
 
 #[test]

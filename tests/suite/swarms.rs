@@ -18,12 +18,12 @@ duration = "30min"
 subnet.office = "10.1.0.0/24"
 host.wins-a = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-b"], pull_interval = "2min" }} }}
 host.wins-b = {{ on = "office", boot_takes = "1s", wins = {{ partners = ["wins-a"], pull_interval = "2min" }} }}
-host."desk-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b"], node_type = "P" }} }}
-workload.day.lookups = {{ hosts = "desk-1", names = ["desk-2"], every = "30s", from = "4min", cache = false }}
+host."client-{{1..2}}" = {{ on = "office", nbt = {{ servers = ["wins-a", "wins-b"], node_type = "P" }} }}
+workload.day.lookups = {{ hosts = "client-1", names = ["client-2"], every = "30s", from = "4min", cache = false }}
 fault = [
     {{ at = "5min", every = "1min..3min", lasts = "1min..4min", power_cut = "one of wins-*" }},
     {{ at = "5min", slow_disk = {{ hosts = "wins-a", factor = 2 }} }},
-    {{ at = "6min", lasts = "1s", pause = "desk-2", family = "naps" }},
+    {{ at = "6min", lasts = "1s", pause = "client-2", family = "naps" }},
 ]
 expect = [
     {{ always = "found", lookup_success = {{ at_least = "80%" }} }},
@@ -102,10 +102,10 @@ fn a_budget_withholds_or_leaves_only_safety() {
 
 #[test]
 fn faults_that_follow_each_other_on_a_host_last_as_one() {
-    let text = cuts("odds = \"100%\"\nbudget = [{ hosts = \"desk-*\", lasts = \"3min\" }]");
+    let text = cuts("odds = \"100%\"\nbudget = [{ hosts = \"client-*\", lasts = \"3min\" }]");
     let withheld = |at: &str| {
         let two =
-            format!("lasts = \"2min\", pause = \"desk-2\" }}, {{ at = \"{at}\", lasts = \"2min\"");
+            format!("lasts = \"2min\", pause = \"client-2\" }}, {{ at = \"{at}\", lasts = \"2min\"");
         figure(&run_seed(&text.replace("lasts = \"1s\"", &two), 1), "swarm.withheld")
     };
     assert_eq!(["7min", "7min 30s", "8min", "9min"].map(withheld), [0.0, 1.0, 1.0, 0.0]);

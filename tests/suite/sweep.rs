@@ -21,15 +21,15 @@ subnet.office = "10.0.0.0/24"
 link = {}
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", nbt = { servers = ["wins"] } }
-host.desk = { on = "office", nbt = { servers = ["wins"] } }
-workload.work.lookups = { hosts = "desk", names = ["files"], every = "20s", from = "2min" }
+host.client = { on = "office", nbt = { servers = ["wins"] } }
+workload.work.lookups = { hosts = "client", names = ["files"], every = "20s", from = "2min" }
 [[fault]]
 label = "outage"
 between = "3min..5min"
 lasts = "10s..1min"
 crash = "wins"
 [[expect]]
-always = "the desk finds the file server at once"
+always = "the client finds the file server at once"
 lookup_time = { at_most = "1s" }
 [[expect]]
 always = "the server comes back"
@@ -37,7 +37,7 @@ measure = { name = "lookup.count", at_least = 1 }
 [vary.design]
 one = {}
 two.remove = "fault.outage"
-two."host.desk.nbt.node_type" = "H"
+two."host.client.nbt.node_type" = "H"
 two."host.wins2" = { on = "office", wins = true }
 "#;
 
@@ -150,7 +150,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     assert_eq!(json["verdict"], "fail");
     assert_eq!(json["runs"], 24);
     let failure = &json["failures"][0];
-    assert_eq!(failure["expectation"], "the desk finds the file server at once");
+    assert_eq!(failure["expectation"], "the client finds the file server at once");
     assert_eq!(failure["combination"], "one");
     let again = failure["again"].as_str().expect("a command");
     let seed = failure["first_seed"].as_u64().expect("a seed");
@@ -170,7 +170,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     assert_eq!(named.iter().collect::<BTreeSet<_>>(), failed);
     assert_eq!(failure["count"].as_u64(), Some(failed.len() as u64));
     let page = read_file(out.join("report.html"));
-    assert!(page.contains(again) && page.contains("the desk finds the file server at once"));
+    assert!(page.contains(again) && page.contains("the client finds the file server at once"));
     // In the second design there is no outage, so nothing fails.
     assert_eq!(json["results"][1]["passed"], 12);
 }
@@ -320,9 +320,9 @@ fn usage_errors_are_reported_and_nothing_runs() {
         ("1..2 --shard 3/2", "the parts are 1/2 to 2/2"),
         ("1..2 --shard half", "write 2/5 for the second of five parts"),
         ("1..2 --jobs 0", "invalid value '0' for '--jobs"),
-        ("1..2 --vary host.desc.on=office", "did you mean `desk`?"),
-        ("1..2 --vary host.desk.on=office,offize", "--vary:1:21"),
-        ("1..2 --vary host.desk.on", "write path=value,value"),
+        ("1..2 --vary host.desc.on=office", "did you mean `client`?"),
+        ("1..2 --vary host.client.on=office,offize", "--vary:1:21"),
+        ("1..2 --vary host.client.on", "write path=value,value"),
         ("1..2 --vary duration=5min,,6min", "an empty value"),
         ("1..2 --vary duration=5min,5min", "is to be `5min` twice"),
         ("1..2 --vary design=one,one", "is to be `one` twice"),
@@ -330,14 +330,14 @@ fn usage_errors_are_reported_and_nothing_runs() {
         ("1..2 --set duration=5min --vary duration=6min", "`duration` is set, and varied as well"),
         ("1..2 --set duration=5min --set duration=6min", "`duration` is set twice"),
         (
-            "1..2 --set host.desk.on=office --vary host.desk={on='office'}",
-            "every value of `host.desk` replaces `host.desk.on`, which is set",
+            "1..2 --set host.client.on=office --vary host.client={on='office'}",
+            "every value of `host.client` replaces `host.client.on`, which is set",
         ),
         ("1..2 --set seed=3", "the seeds of a sweep are those of --seeds"),
         ("1..2 --vary seed=3,4", "every setting is run with the same seeds"),
         ("1..2 --vary design=one,too", "did you mean `two`?"),
         ("1..2 --set vary.design=tow", "did you mean `two`?"),
-        ("1..2 --set host.desk.on=offize", "--set:1"),
+        ("1..2 --set host.client.on=offize", "--set:1"),
     ] {
         let mut sweep = winstorm(&["sweep", file, "--out", arg(&out), "--seeds"]);
         let output = sweep.args(arguments.split(' ')).finish().expect_code(2);

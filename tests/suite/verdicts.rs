@@ -34,16 +34,16 @@ fn detail(condition: &str) -> String {
 
 #[test]
 fn a_never_condition_is_not_reported_as_if_it_held() {
-    let never = "[[expect]]\nnever = 'the desk loses its name'\nfrom = '5min'\n\
-                 server_lacks = { server = 'wins', name = 'desk' }\n";
+    let never = "[[expect]]\nnever = 'the client loses its name'\nfrom = '5min'\n\
+                 server_lacks = { server = 'wins', name = 'client' }\n";
     let result = office(never);
-    assert_eq!(verdict(&result, "the desk loses its name"), Verdict::Pass);
+    assert_eq!(verdict(&result, "the client loses its name"), Verdict::Pass);
     let text = terminal(&result);
-    assert_contains(&text, &["pass  never: the desk loses its name  "]);
+    assert_contains(&text, &["pass  never: the client loses its name  "]);
     let page = winstorm_report::page(&result, None, &[]);
-    assert_contains(&page, &["<td>never: the desk loses its name</td>"]);
+    assert_contains(&page, &["<td>never: the client loses its name</td>"]);
     let json = winstorm_report::json(&result, None);
-    assert!(json.contains(r#"{"name":"the desk loses its name","kind":"never","#), "{json}");
+    assert!(json.contains(r#"{"name":"the client loses its name","kind":"never","#), "{json}");
 }
 
 #[test]
@@ -85,8 +85,8 @@ duration = "1h"
 subnet.a = "10.1.0.0/24"
 host.wins = { on = "a", wins = true }
 host.files = { on = "a", boot = "20min", nbt = { servers = ["wins"] } }
-host.desk = { on = "a", nbt = { servers = ["wins"] } }
-workload.w.lookups = { hosts = "desk", names = ["files"], every = "10s", from = "21min" }
+host.client = { on = "a", nbt = { servers = ["wins"] } }
+workload.w.lookups = { hosts = "client", names = ["files"], every = "10s", from = "21min" }
 [[expect]]
 always = "enough is asked"
 lookup_success = { at_least = "50%" }
@@ -124,8 +124,8 @@ duration = "1h"
 subnet.a = "10.1.0.0/24"
 domain.corp = "CORP"
 host.dc = {{ on = "a", address = "10.1.0.100" }}
-host.desk = {{ on = "a", nbt = {{ servers = ["wins"], domain = "corp" }} }}
-workload.w.lookups = {{ hosts = "desk", names = ["CORP#1C"], every = "5min", from = "6min" }}
+host.client = {{ on = "a", nbt = {{ servers = ["wins"], domain = "corp" }} }}
+workload.w.lookups = {{ hosts = "client", names = ["CORP#1C"], every = "5min", from = "6min" }}
 [host.wins]
 on = "a"
 wins.statics = [{{ name = "CORP#1C", kind = "internet-group", addresses = ["{address}"] }}]
@@ -210,7 +210,7 @@ fn what_cannot_happen_is_not_reported_as_done() {
         ("boot = 'files'", "files is on already"),
         ("shut_down = 'spare'", "spare is off"),
         ("release = { host = 'late', name = 'late' }", "late is off"),
-        ("release_refresh = ['desk', 'spare']", "spare is off"),
+        ("release_refresh = ['client', 'spare']", "spare is off"),
     ];
     let spare = "[host.spare]\non = 'a'\nboot = 'off'\nnbt.servers = ['wins']\n[host.late]\n\
                  on = 'a'\nboot = '90min'\nnbt.servers = ['wins']\n";
@@ -226,7 +226,7 @@ fn what_cannot_happen_is_not_reported_as_done() {
     assert!(reported.iter().any(|what| what.contains("at 1 of 2: spare is off")), "{reported:#?}");
     assert!(terminal(&result).contains("(spare, off already)"), "{}", terminal(&result));
     // A step that does happen gets no such warning.
-    let done = office("[[step]]\nat = '30min'\nlookup = { host = 'desk', name = 'files' }\n");
+    let done = office("[[step]]\nat = '30min'\nlookup = { host = 'client', name = 'files' }\n");
     assert!(!terminal(&done).contains("nothing comes of it"));
 }
 
@@ -235,11 +235,11 @@ fn impossible_names_and_lookups_are_reported() {
     let mute = "[host.mute]\non = 'a'\nnbt = false\nnames = ['FOO#20']\n";
     let reported = warnings_of(&format!("{OFFICE}{mute}"));
     assert_contains(&reported, &["`names` has no effect: `mute` has no NetBIOS"]);
-    let off = OFFICE.replace("host.desk = { on = \"a\",", "host.desk = { on = 'a', boot = 'off',");
-    let step = "[[step]]\nat = '1h'\nlookup = { host = 'desk', name = 'files' }\n";
+    let off = OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
+    let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
     let reported = warnings_of(&format!("{off}{step}"));
     assert_contains(&reported, &["nobody makes these look-ups"]);
-    assert_contains(&reported, &["this step does nothing: `desk` is never on"]);
+    assert_contains(&reported, &["this step does nothing: `client` is never on"]);
     assert_eq!(warnings_of(OFFICE), "");
 }
 
@@ -268,15 +268,15 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
 
 #[test]
 fn a_broken_condition_says_what_was_found() {
-    let knows = detail("server_knows = { server = 'wins', name = 'files', addresses = ['desk'] }");
+    let knows = detail("server_knows = { server = 'wins', name = 'files', addresses = ['client'] }");
     assert_contains(&knows, &[": wins has 10.1.0.", "(active, version"]);
     let count = detail("record_count = { server = 'wins', at_most = 3 }");
     assert_contains(&count, &[": wins has 11 records"]);
     let lacks = detail("server_lacks = { server = 'wins', name = 'files' }");
     assert_contains(&lacks, &[": wins has 10.1.0."]);
     let other = "[host.other]\non = 'a'\nwins = true\n";
-    let uses = detail(&format!("current_server = {{ hosts = 'desk', server = 'other' }}\n{other}"));
-    assert_contains(&uses, &[": desk uses wins"]);
+    let uses = detail(&format!("current_server = {{ hosts = 'client', server = 'other' }}\n{other}"));
+    assert_contains(&uses, &[": client uses wins"]);
     let metric =
         "[[expect]]\nalways = 'it'\nmeasure = { name = 'wins.answered_yes', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
@@ -291,9 +291,9 @@ fn a_broken_condition_says_what_was_found() {
 /// the host were down.
 #[test]
 fn values_of_a_host_without_a_registry_are_an_error() {
-    let value = "registry_value = { on = \"desk\", key = 'Software\\A', value = \"B\", data = 1 }";
+    let value = "registry_value = { on = \"client\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
-    assert_contains(&errors_of(&text), &["`desk` has no registry"]);
+    assert_contains(&errors_of(&text), &["`client` has no registry"]);
 }
 
 #[test]

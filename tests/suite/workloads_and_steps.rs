@@ -60,7 +60,7 @@ fn people_browse_at_their_pace_and_within_their_hours() {
 title = "browsing"
 duration = "1h"
 subnet.office = "10.0.0.0/24"
-host."desk-{1..3}" = { on = "office", browser = true }
+host."client-{1..3}" = { on = "office", browser = true }
 [workload.people.browsing]
 hosts = "browsers"
 every = "5min"
@@ -83,16 +83,16 @@ title = "a storm"
 duration = "15min"
 subnet.office = "10.1.0.0/20"
 host.wins = {{ on = "office", wins = true }}
-host."desk-{{1..1000}}" = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
+host."client-{{1..1000}}" = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
 [workload.storm.boot_storm]
-hosts = "desk-*"
+hosts = "client-*"
 at = "10min"
 within = "100s"
 law = "{law}"
 "#
     );
     let seen = events(&text, 1, &["boot"]);
-    let boots = seen.iter().filter(|seen| seen.on.starts_with("desk"));
+    let boots = seen.iter().filter(|seen| seen.on.starts_with("client"));
     boots.map(|seen| seen.at - 600.0).collect()
 }
 
@@ -123,7 +123,7 @@ fn boot_storms_follow_their_law() {
 /// Returns the gaps between the client's lookups, and the times of the first and last lookup.
 fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
     let text = format!(
-        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'desk'\nnames = ['ghost']\n\
+        "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'client'\nnames = ['ghost']\n\
          every = '10s'\nfrom = '1h'\nuntil = '2h'\nlaw = '{law}'\n"
     );
     let seen = events(&text, 1, &["workload"]);
@@ -153,7 +153,7 @@ fn lookups_come_at_their_law_within_their_time() {
 fn lookups_ask_the_server_or_the_cache() {
     let text = |cache: &str| {
         format!(
-            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'desk'\nnames = ['ghost']\n\
+            "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'client'\nnames = ['ghost']\n\
              every = '10s'\nlaw = 'fixed'\nfrom = '1h'\nuntil = '2h'\ncache = {cache}\n"
         )
     };
@@ -172,7 +172,7 @@ fn churn_switches_hosts_off_and_on() {
         format!(
             r#"{SITES}
 [workload.coming-and-going.churn]
-hosts = "desk-*"
+hosts = "client-*"
 every = "20min"
 off_for = "2min..5min"
 clean = {clean}
@@ -180,17 +180,17 @@ from = "1h"
 until = "2h"
 [[expect]]
 always = "before, all are there"
-registered = {{ hosts = "desk-*" }}
+registered = {{ hosts = "client-*" }}
 from = "30min"
 until = "1h"
 [[expect]]
 always = "meanwhile, all are there"
-registered = {{ hosts = "desk-*" }}
+registered = {{ hosts = "client-*" }}
 from = "1h"
 until = "2h"
 [[expect]]
 goal = "afterwards, all are there"
-registered = {{ hosts = "desk-*" }}
+registered = {{ hosts = "client-*" }}
 after = "2h"
 within = "5min"
 stays = "50min"
@@ -221,9 +221,9 @@ stays = "50min"
 fn clean_churn_releases_names_and_dirty_churn_does_not() {
     let churn = |clean: &str| {
         let text = format!(
-            "{SITES}\n[workload.going.churn]\nhosts = 'desk-n1'\nevery = '20min'\n\
+            "{SITES}\n[workload.going.churn]\nhosts = 'client-n1'\nevery = '20min'\n\
              off_for = '10min'\nclean = {clean}\n[[expect]]\nreach = 'a record is released'\n\
-             server_knows = {{ server = 'wins-a', name = 'desk-n1', state = 'released' }}\n"
+             server_knows = {{ server = 'wins-a', name = 'client-n1', state = 'released' }}\n"
         );
         holds(&run(&text), "a record is released")
     };
@@ -269,22 +269,22 @@ fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
         moves.map(|moment| moment.who.clone()).collect()
     };
     let step = r#"
-workload.day.lookups = { hosts = "ghost", names = ["desk"], every = "1min", from = "1h", cache = false }
+workload.day.lookups = { hosts = "ghost", names = ["client"], every = "1min", from = "1h", cache = false }
 [[step]]
 at = "1h"
-roam = { host = "desk", to = "cabin", address = "10.2.0.2" }
+roam = { host = "client", to = "cabin", address = "10.2.0.2" }
 [[expect]]
-always = "the desk is found where it stayed"
+always = "the client is found where it stayed"
 from = "1h 5min"
 lookup_success = { at_least = "100%" }
 "#;
     let result = run(&(cabin("\"ghost\"") + step));
     assert_eq!(moved(&result), ["ghost"]);
-    let stays = "desk stays where it is: 10.2.0.2 is taken";
+    let stays = "client stays where it is: 10.2.0.2 is taken";
     assert!(result.notable.iter().any(|m| m.what.ends_with(stays)), "{:#?}", result.notable);
-    assert!(holds(&result, "the desk is found where it stayed"));
+    assert!(holds(&result, "the client is found where it stayed"));
     // A workload also finds no free address, and continues.
-    assert_eq!(moved(&run(&cabin("[\"ghost\", \"desk\"]"))).len(), 1);
+    assert_eq!(moved(&run(&cabin("[\"ghost\", \"client\"]"))).len(), 1);
 }
 
 #[test]
@@ -302,9 +302,9 @@ fn each_host_draws_from_a_stream_of_its_own() {
         }
         by_host
     };
-    let (alone, together) = (by_host("\"desk\""), by_host("[\"desk\", \"more\"]"));
-    assert_eq!(alone["desk"], together["desk"], "a second host changes nothing for the first");
-    assert_ne!(together["desk"], together["more"]);
+    let (alone, together) = (by_host("\"client\""), by_host("[\"client\", \"more\"]"));
+    assert_eq!(alone["client"], together["client"], "a second host changes nothing for the first");
+    assert_ne!(together["client"], together["more"]);
 }
 
 // Steps.
@@ -398,24 +398,24 @@ fn roam_gives_a_host_another_address() {
 
 #[test]
 fn shut_down_releases_and_boot_claims_again() {
-    let released = "server_knows = { server = 'wins', name = 'desk', state = 'released' }";
-    step_decides(ONE_SERVER, "at = '1h'\nshut_down = 'desk'", released);
+    let released = "server_knows = { server = 'wins', name = 'client', state = 'released' }";
+    step_decides(ONE_SERVER, "at = '1h'\nshut_down = 'client'", released);
     let off = ONE_SERVER.replace("boot = \"1min\"", "boot = 'off'");
-    let known = "server_knows = { server = 'wins', name = 'desk' }";
-    step_decides(&off, "at = '1h'\nboot = 'desk'", known);
+    let known = "server_knows = { server = 'wins', name = 'client' }";
+    step_decides(&off, "at = '1h'\nboot = 'client'", known);
 }
 
 #[test]
 fn register_and_release_are_about_one_name() {
     let known = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'unique' }";
-    let claim = "at = '1h'\nregister = { host = 'desk', name = 'SQL#20' }";
+    let claim = "at = '1h'\nregister = { host = 'client', name = 'SQL#20' }";
     step_decides(ONE_SERVER, claim, known);
     let group = "server_knows = { server = 'wins', name = 'SQL#20', kind = 'group' }";
     let join = claim.replace(" }", ", group = true }");
     step_decides(ONE_SERVER, &join, group);
     let claimed = format!("{ONE_SERVER}\n[[step]]\n{claim}\n");
     let released = "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }";
-    let release = "at = '2h'\nrelease = { host = 'desk', name = 'SQL#20' }";
+    let release = "at = '2h'\nrelease = { host = 'client', name = 'SQL#20' }";
     step_decides(&claimed, release, released);
 }
 
@@ -423,8 +423,8 @@ fn register_and_release_are_about_one_name() {
 fn log_on_claims_the_name_of_the_user() {
     step_decides(
         ONE_SERVER,
-        "at = '1h'\nlog_on = { host = 'desk', user = 'ALICE' }",
-        "server_knows = { server = 'wins', name = 'ALICE#03', addresses = ['desk'] }",
+        "at = '1h'\nlog_on = { host = 'client', user = 'ALICE' }",
+        "server_knows = { server = 'wins', name = 'ALICE#03', addresses = ['client'] }",
     );
 }
 
@@ -464,7 +464,7 @@ fn reload_cache_makes_a_host_ask_again() {
 
 #[test]
 fn lookup_makes_one_lookup_per_host() {
-    let step = "at = '1h'\nlookup = { host = ['desk', 'ghost'], name = 'desk' }";
+    let step = "at = '1h'\nlookup = { host = ['client', 'ghost'], name = 'client' }";
     let (without, with) = without_and_with(ONE_SERVER, step);
     assert_eq!(count(&without, "lookup.count"), 0);
     assert_eq!(figure(&with, "lookup.count"), 2.0);
@@ -473,11 +473,11 @@ fn lookup_makes_one_lookup_per_host() {
 
 #[test]
 fn delete_record_and_tombstone_record_end_a_record() {
-    let gone = "from = '10min'\nserver_lacks = { server = 'wins', name = 'desk' }";
-    let delete = "at = '1h'\ndelete_record = { server = 'wins', name = 'DESK#20' }";
+    let gone = "from = '10min'\nserver_lacks = { server = 'wins', name = 'client' }";
+    let delete = "at = '1h'\ndelete_record = { server = 'wins', name = 'CLIENT#20' }";
     step_decides(ONE_SERVER, delete, gone);
-    let dead = "server_knows = { server = 'wins', name = 'desk', state = 'tombstone' }";
-    let tombstone = "at = '1h'\ntombstone_record = { server = 'wins', name = 'DESK#20' }";
+    let dead = "server_knows = { server = 'wins', name = 'client', state = 'tombstone' }";
+    let tombstone = "at = '1h'\ntombstone_record = { server = 'wins', name = 'CLIENT#20' }";
     step_decides(ONE_SERVER, tombstone, dead);
 }
 
@@ -524,7 +524,7 @@ fn stop_wins_and_start_wins_leave_the_host_alone() {
 #[test]
 fn a_claim_is_a_packet_and_nothing_else() {
     let claim = "at = '1h'\n\
-                 claim = { host = 'desk', server = 'wins', name = 'SQL#20', kind = 'multihomed', \
+                 claim = { host = 'client', server = 'wins', name = 'SQL#20', kind = 'multihomed', \
                  address = '10.1.0.99' }";
     step_decides(
         ONE_SERVER,
@@ -532,10 +532,10 @@ fn a_claim_is_a_packet_and_nothing_else() {
         "server_knows = { server = 'wins', name = 'SQL#20', kind = 'multihomed', \
          addresses = ['10.1.0.99'] }",
     );
-    let claimed = format!("{ONE_SERVER}\n[[step]]\n{}\n", claim.replace("10.1.0.99", "desk"));
+    let claimed = format!("{ONE_SERVER}\n[[step]]\n{}\n", claim.replace("10.1.0.99", "client"));
     step_decides(
         &claimed,
-        "at = '2h'\nclaim = { host = 'desk', server = 'wins', name = 'SQL#20', release = true }",
+        "at = '2h'\nclaim = { host = 'client', server = 'wins', name = 'SQL#20', release = true }",
         "server_knows = { server = 'wins', name = 'SQL#20', state = 'released' }",
     );
 }
@@ -545,14 +545,14 @@ fn release_refresh_gives_every_name_a_new_version() {
     // Eleven names are registered at first: three hosts, three names each, and two groups.
     step_decides(
         ONE_SERVER,
-        "at = '1h'\nrelease_refresh = 'desk'",
-        "server_knows = { server = 'wins', name = 'desk', version_min = 12 }",
+        "at = '1h'\nrelease_refresh = 'client'",
+        "server_knows = { server = 'wins', name = 'client', version_min = 12 }",
     );
 }
 
 #[test]
 fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
-    let step = "at = '1h'\nmalformed_packet = { host = 'desk', to = 'wins' }";
+    let step = "at = '1h'\nmalformed_packet = { host = 'client', to = 'wins' }";
     let logged = "event_logged = { hosts = 'wins', id = 4119 }";
     step_decides(ONE_SERVER, step, logged);
     let sp3 = ONE_SERVER.replace("host.wins = {", "host.wins = { profile = 'nt40-sp3',");

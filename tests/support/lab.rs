@@ -46,7 +46,7 @@ title = "one server"
 duration = "3h"
 subnet.office = "10.1.0.0/24"
 host.wins = { on = "office", wins = { renewal_interval = "2h" } }
-host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
+host.client = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.ghost = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 "#;
 

@@ -60,7 +60,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "Masters and backups list every running server of their domain; of a workgroup, of \
              their subnet.",
         ),
-        "Nobody calls the help desk because a server is missing in the Network Neighborhood.",
+        "Nobody calls the help client because a server is missing in the Network Neighborhood.",
         lists_complete,
     ),
     table_keyword(

@@ -149,7 +149,7 @@ mod tests {
 
     fn lease(client: u8, secs: u64) -> StoredLease {
         let client = ClientId::from_bytes(&[1, 2, 0, 0, 0, 0, client]).expect("short enough");
-        let name = b"DESK-1".as_slice().into();
+        let name = b"CLIENT-1".as_slice().into();
         StoredLease { holder: Some(Holder { client, name }), until: WallTime(secs * 1_000_000_000) }
     }
 

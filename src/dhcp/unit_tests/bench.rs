@@ -120,7 +120,7 @@ impl Bench {
     pub(super) fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
         let n = self.hosts.len();
         let rng = SuspendedRngStream::new(&format!("host/{n}/dhcp"));
-        let name = format!("DESK-{n}");
+        let name = format!("CLIENT-{n}");
         let (adapter, streams) = (mac(n as u8), RngFactory::new(1));
         let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, rng);
         self.hosts.push(Host { client, is_far, disk: None, outputs: Vec::new() });

@@ -31,7 +31,7 @@ pub(super) struct Clue {
     /// The index of the action in the causal trace.
     pub index: usize,
     /// The actor's role and the action's description without times or counts. Comparing this text
-    /// avoids listing the same action for many similar hosts, such as `desk-7` and `desk-8`. A host
+    /// avoids listing the same action for many similar hosts, such as `client-7` and `client-8`. A host
     /// that the failure mentions keeps its own name.
     pub role_shape: String,
     /// How informative the reason is; higher is better.

@@ -120,8 +120,8 @@ fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
     paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
 }
 
-/// Returns a candidate that simplifies name templates with a single host, such as `desk-{7}` to
-/// `desk-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
+/// Returns a candidate that simplifies name templates with a single host, such as `client-{7}` to
+/// `client-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
 pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
     vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &SortedSet::new()))]
 }
@@ -141,7 +141,7 @@ fn can_name_hosts(node: &ScenarioNode) -> bool {
 }
 
 fn remove_hosts(scenario: &mut ScenarioNode, gone: &SortedSet<String>) {
-    // A selector may precede the name: `one of desk-{1..9}`.
+    // A selector may precede the name: `one of client-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
     let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
     if let Some(hosts) = scenario.get_mut("host") {

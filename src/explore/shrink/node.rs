@@ -161,7 +161,7 @@ impl ScenarioNode {
         &self.children[path[0]].key
     }
 
-    /// Formats a path for users, such as `host.desk.boot` or `fault.2.lasts`.
+    /// Formats a path for users, such as `host.client.boot` or `fault.2.lasts`.
     pub(super) fn name_of(&self, path: &[usize]) -> String {
         let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
             "" => (path[level] + 1).to_string(),

@@ -1,11 +1,11 @@
-//! Compresses lists of host names into templates such as `desk-{01..20,23}` and `{anna,bert,carl}`.
+//! Compresses lists of host names into templates such as `client-{01..20,23}` and `{anna,bert,carl}`.
 
 use crate::model::ImportedNetwork;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 
 /// The maximum number of characters between the braces of a host name template such as
-/// `desk-{01..20,23}`. The limit lets a template fit into a cell of the result table.
+/// `client-{01..20,23}`. The limit lets a template fit into a cell of the result table.
 const BRACED_MAX: usize = 48;
 /// The maximum number of hosts with unrelated names that are listed individually. A larger number
 /// is combined into a template such as `{anna,bert,carl}`.

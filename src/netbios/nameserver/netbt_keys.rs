@@ -183,7 +183,7 @@ mod tests {
         let config = |profile, node_type| Arc::new(NbtConfig::new(profile, node_type));
         NbtInstall {
             config: config(profile, node_type.or(Some(NodeType::P))),
-            identity: Identity::new("DESK", "LAB", Role::Workstation, Default::default())
+            identity: Identity::new("CLIENT", "LAB", Role::Workstation, Default::default())
                 .expect("names"),
             servers: Arc::new([SERVERS[1]]),
             plain_config: config(plain, node_type),

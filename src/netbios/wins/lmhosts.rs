@@ -182,7 +182,7 @@ mod tests {
             "10.0.0.6 DC3#20#PRE #DOM:CORP\n",
             "10.0.0.7 \"C#DEV\"#PRE\n",
             "10.0.0.8 \"C#DEV\"#00\n",
-            "10.0.0.9 DESK#old\n",
+            "10.0.0.9 CLIENT#old\n",
             "10.0.0.9 GATE#MH\n",
         );
         let expected = [
@@ -196,7 +196,7 @@ mod tests {
             "CORP<1C> DomainName false",
             "\"C#DEV\"<20> Unique false",
             "\"C#DEV\"<00> Unique true",
-            "DESK<20> Unique false",
+            "CLIENT<20> Unique false",
             "GATE<20> Multihomed false",
         ];
         assert_eq!(read(text.as_bytes()), expected);

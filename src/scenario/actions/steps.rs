@@ -14,7 +14,7 @@ use winstorm_sim::{HostState, World};
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
-        "Somebody carries a laptop to another building, or a desk moves: the machine gets an \
+        "Somebody carries a laptop to another building, or a client moves: the machine gets an \
          address there, and whoever remembers the old one does not find it.",
         roam,
     ),

@@ -18,7 +18,7 @@ impl Describer<'_> {
     pub const LISTED: usize = 6;
 
     /// Describes a set of hosts by name. If the set contains every host of a scenario entry, those
-    /// hosts are shown as the entry's name template, such as `desk-{1..200}`.
+    /// hosts are shown as the entry's name template, such as `client-{1..200}`.
     pub fn hosts(&self, hosts: &[HostRef]) -> String {
         let plan = self.plan;
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
@@ -91,7 +91,7 @@ const NAMED_MAX: usize = 4;
 /// Describes `hosts` by name, or returns `nobody` for an empty list.
 ///
 /// If the list contains every host of a scenario entry, those hosts are shown as the entry's name
-/// template, such as `desk-{1..200}`.
+/// template, such as `client-{1..200}`.
 pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
     if hosts.is_empty() { "nobody".to_string() } else { Describer { plan }.hosts(hosts) }
 }

@@ -31,7 +31,7 @@ pub static SCENARIO: Spec = spec(
         required_key("title", Text, "What the scenario is about, in one line."),
         required_key("duration", Interval, "How much simulated time the run takes."),
         key("subnet", Named("subnet", &Either(&[Cidr, Table(&SUBNET)])), "Broadcast domains."),
-        key("host", Named("host", &Table(&HOST)), "Hosts; desk-{1..200} makes two hundred."),
+        key("host", Named("host", &Table(&HOST)), "Hosts; client-{1..200} makes two hundred."),
         key("link", Named("link", &Table(&LINK)), "Point-to-point links."),
         key("router", Named("router", &Table(&ROUTER)), "Routers."),
         key("workload", Named("workload", &Table(&WORKLOAD)), "What clients do."),

@@ -42,7 +42,7 @@ pub struct Impact {
 /// The lookup results for one name, requested by the hosts of one scenario entry.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct NameNeed {
-    /// The host entry, such as `desk-{1..40}`.
+    /// The host entry, such as `client-{1..40}`.
     pub who: String,
     /// The number of hosts in the entry.
     pub of: u64,

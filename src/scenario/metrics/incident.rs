@@ -90,11 +90,11 @@ mod tests {
 
     #[test]
     fn a_part_of_a_name_is_not_that_name() {
-        let text = "desk-12 finds CORP<1D> at 10.1.0.25, in Software\\Stock";
+        let text = "client-12 finds CORP<1D> at 10.1.0.25, in Software\\Stock";
         let is_mentioned = |name| mentions(text, name);
         assert!(
-            ["desk-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"].into_iter().all(is_mentioned)
+            ["client-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"].into_iter().all(is_mentioned)
         );
-        assert!(!["desk-1", "desk", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned));
+        assert!(!["client-1", "client", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned));
     }
 }

@@ -96,7 +96,7 @@ pub(crate) fn host(data: &[u8], features: &mut Features) {
         own,
         role,
         &[ADDRESS],
-        (RngFactory::new(1), SuspendedRngStream::new("desk")),
+        (RngFactory::new(1), SuspendedRngStream::new("client")),
     );
     let mut host = IsolatedHost(host, Now { time: SimTime::ZERO, wall: WallTime(1 << 60) });
     host.give(BrowserInput::Boot, features);

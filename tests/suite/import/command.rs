@@ -7,10 +7,10 @@ use crate::support::program::{CommandExt, output_of, winstorm};
 
 #[test]
 fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
-    let (folder, [own, partner, stranger, desk]) =
+    let (folder, [own, partner, stranger, client]) =
         (Folder::new(), [241, 242, 243, 244].map(address));
     let server = Server::start(own, &folder, &["--partner", &partner.to_string()]);
-    Client::new(desk, &server).register("LEDGER", 0x20);
+    Client::new(client, &server).register("LEDGER", 0x20);
     let (out, port) = (folder.path().join("ours.toml"), server.replication().port());
     let import = |code, from, more: &str| {
         let line = format!("import --server {own} --port {port} --from {from} {more} --out");
@@ -28,7 +28,7 @@ fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
     );
     assert!(!out.exists());
     assert_contains_all(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
-    assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [desk].into()));
+    assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [client].into()));
     assert_contains_all(&import(2, partner, ""), &["exists already"]);
     let shown = import(0, partner, "--force --anonymous") + &written();
     assert!(!shown.to_uppercase().contains("LEDGER"), "{shown}");

@@ -111,9 +111,9 @@ fn a_host_seen_not_to_use_dns_is_not_helped_by_it() {
                name resolve order = wins host bcast";
     assert_eq!(with(file("smb.conf", &nas.replace(" host", ""))), with(file("smb.conf", nas)) + 1);
     let press = of_factory("ipconfig.txt").replace("Windows NT", "Windows");
-    let desk = press.replace("press-1", "old-desk").replace("3.21", "3.9");
-    let without = String::from_iter(desk.split_inclusive('\n').filter(|it| !it.contains("DNS")));
-    assert_eq!(with(file("i.txt", &without)), with(file("i.txt", &desk)) + 1);
+    let client = press.replace("press-1", "old-client").replace("3.21", "3.9");
+    let without = String::from_iter(client.split_inclusive('\n').filter(|it| !it.contains("DNS")));
+    assert_eq!(with(file("i.txt", &without)), with(file("i.txt", &client)) + 1);
 }
 
 #[test]
@@ -140,5 +140,5 @@ fn contradictory_settings_and_zones_are_reported() {
 #[test]
 fn without_a_database_hosts_come_from_a_zone() {
     let text = scenario(&factory("records.txt"));
-    assert_contains_all(&text, &["[host.wins-a.wins]", "desk-{1..12}"]);
+    assert_contains_all(&text, &["[host.wins-a.wins]", "client-{1..12}"]);
 }

@@ -68,7 +68,7 @@ fn expectations() -> Vec<ExpectationResult> {
         one(
             "databases agree after the return",
             Verdict::Fail,
-            "not by 10:00:00: wins-b lacks 3 of 812 records, first DESK-17<00> version 0x2a1, \
+            "not by 10:00:00: wins-b lacks 3 of 812 records, first CLIENT-17<00> version 0x2a1, \
              registered at 09:12:44.020 with wins-a",
         ),
         one("no stale answer after a release", Verdict::Inconclusive, "no name was released"),
@@ -183,8 +183,8 @@ fn notable() -> Vec<NotableEvent> {
         by: EventOrigin::Host,
     };
     vec![
-        at(30.0, "desk-1", "first name registered"),
-        at(NINE + 4.5, "desk-17", "gives wins-a up, asks wins-b"),
+        at(30.0, "client-1", "first name registered"),
+        at(NINE + 4.5, "client-17", "gives wins-a up, asks wins-b"),
         at(HALF_PAST + 20.0, "wins-a", "database recovered, 800 records"),
         at(DAY - 60.0, "wins-b", "agrees with wins-a"),
     ]

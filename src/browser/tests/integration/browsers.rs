@@ -17,7 +17,7 @@ subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
 router.gate.on = ["north", "south"]
 domain.corp = "CORP"
 host.files = { on = "north", nbt = { domain = "corp", role = "server" }, browser = {} }
-host.desk = { on = "north", boot = "2min", nbt.domain = "corp", browser = {} }
+host.client = { on = "north", boot = "2min", nbt.domain = "corp", browser = {} }
 "#;
 const FAR: &str = r#"host.far={ on = "south", boot = "1min", nbt.domain = "corp", browser = {} }"#;
 const RULE: &str = "one master browser a subnet";
@@ -66,31 +66,31 @@ fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
 /// Returns an override that adds `line` to a service's parameters in the client's registry.
 fn registry(service: &str, line: &str) -> String {
     let key = format!(r"HKEY_LOCAL_MACHINE\System\CurrentControlSet\Services\{service}\Parameters");
-    format!("host.desk.registry={:?}", format!("REGEDIT4\n\n[{key}]\n{line}\n"))
+    format!("host.client.registry={:?}", format!("REGEDIT4\n\n[{key}]\n{line}\n"))
 }
 
 #[test]
 fn a_host_takes_part_only_where_the_scenario_says_so() {
     let ask = r#"step.ask={ at = "10min", browse.host = "files" }"#;
     assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
-    let alone = run("", &[ask, "host.desk.browser=false"]);
+    let alone = run("", &[ask, "host.client.browser=false"]);
     assert!(timeline_has(&alone, "operator", "files sees 1 server"));
-    let nobody = run("", &["host.desk.browser=false", "host.files.browser=false"]);
+    let nobody = run("", &["host.client.browser=false", "host.files.browser=false"]);
     assert!(nobody.metrics.iter().all(|metric| !metric.name.starts_with("browse")));
 }
 
 #[test]
 fn a_host_that_moves_is_listed_where_it_is_now() {
-    let roam = r#"step.move={ at = "5min", roam = { host = "desk", to = "south" } }"#;
-    let asleep = r#"fault.lid={ at = "4min", lasts = "2min", pause = "desk" }"#;
+    let roam = r#"step.move={ at = "5min", roam = { host = "client", to = "south" } }"#;
+    let asleep = r#"fault.lid={ at = "4min", lasts = "2min", pause = "client" }"#;
     let server = r#"host.dhcp={ on = "north", also_on = "south", dhcp_server.scopes = [
         { subnet = "north", range = "10.1.0.50..10.1.0.59" }, { subnet = "south", range = "10.2.0.50..10.2.0.59" }] }"#;
-    let leased = [server, "host.desk.dhcp=true", "host.desk.profile=w2k"];
+    let leased = [server, "host.client.dhcp=true", "host.client.profile=w2k"];
     for more in [&[][..], &[asleep], &leased] {
         let (stays, moves) = ([&[FAR], more].concat(), [&[FAR, roam], more].concat());
-        assert!(lists("files", "desk", &stays) && !lists("far", "desk", &stays), "{more:?}");
-        assert!(!lists("files", "desk", &moves) && lists("far", "desk", &moves), "{more:?}");
-        assert!(is("desk", "backup", &moves), "it hears its new master: {more:?}");
+        assert!(lists("files", "client", &stays) && !lists("far", "client", &stays), "{more:?}");
+        assert!(!lists("files", "client", &moves) && lists("far", "client", &moves), "{more:?}");
+        assert!(is("client", "backup", &moves), "it hears its new master: {more:?}");
     }
 }
 
@@ -100,7 +100,7 @@ fn each_adapter_has_a_browser_and_a_list_of_its_own() {
         [FAR, "host.files.also_on=south", r#"step.ask={ at = "10min", browse.host = "far" }"#];
     assert!(!is("far", "master", &both) && in_the_end("master_browsers = {}", &both));
     assert!(in_the_end(r#"browse_succeeds = { hosts = "far", shows = ["far", "files"] }"#, &both));
-    assert!(in_the_end(r#"browse_fails = { hosts = "far", shows = "desk" }"#, &both));
+    assert!(in_the_end(r#"browse_fails = { hosts = "far", shows = "client" }"#, &both));
 }
 
 #[test]
@@ -108,8 +108,8 @@ fn forwarded_broadcasts_join_subnets_and_scopes_split_them() {
     let forwarded = [FAR, "router.gate.forward_broadcasts=true"];
     assert!(is("far", "master", &[FAR]) && !is("far", "master", &forwarded));
     assert!(lists("files", "far", &forwarded));
-    let scoped = ["host.desk.nbt.scope=LAB"];
-    assert!(is("browsers", "master", &scoped) && !lists("files", "desk", &scoped));
+    let scoped = ["host.client.nbt.scope=LAB"];
+    assert!(is("browsers", "master", &scoped) && !lists("files", "client", &scoped));
     assert_eq!(run("", &scoped).verdict(), Verdict::Pass, "they are no rivals");
 }
 
@@ -119,7 +119,7 @@ fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
         ("master-browser", "files, far"),
         ("master-browser of south", "far"),
         ("master-browser of corp on north", "files"),
-        ("backup-browsers of corp", "desk"),
+        ("backup-browsers of corp", "client"),
         ("domain-master", "nobody"),
     ] {
         let fault = format!(r#"fault.it={{ at = "50min", crash = "{who}" }}"#);
@@ -133,9 +133,9 @@ fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
 fn administrators_stop_start_and_reset_browsers() {
     let stop = r#"step.stop={ at = "10min", stop_browser = "master-browser" }"#;
     let start = r#"step.start={ at = "20min", start_browser = "files" }"#;
-    let elect = r#"step.elect={ at = "30min", force_election = "desk" }"#;
-    assert!(is("files", "non-browser", &[stop]) && lists("desk", "files", &[stop]));
-    assert!(is("desk", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
+    let elect = r#"step.elect={ at = "30min", force_election = "client" }"#;
+    assert!(is("files", "non-browser", &[stop]) && lists("client", "files", &[stop]));
+    assert!(is("client", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
     let needless = run("", &[start]);
     assert!(timeline_has(&needless, "operator", "nothing comes of it: files runs it already"));
     let result = run("", &[stop, start, elect]);
@@ -143,7 +143,7 @@ fn administrators_stop_start_and_reset_browsers() {
         assert_eq!(figure(&result, &format!("browser.elections.{cause}")), 1.0, "{cause}");
     }
     assert_eq!(figure(&result, "browser.elections"), 3.0);
-    let reset = r#"step.reset={ at = "58min", reset_browser = { from = "desk", to = "files" } }"#;
+    let reset = r#"step.reset={ at = "58min", reset_browser = { from = "client", to = "files" } }"#;
     assert!(!is("files", "master", &[reset]));
     assert!(is("files", "master", &[reset, "host.files.browser.refuse_reset=true"]));
 }
@@ -151,14 +151,14 @@ fn administrators_stop_start_and_reset_browsers() {
 #[test]
 fn registry_values_apply_from_the_next_start_and_keys_override_them() {
     let hidden = registry("LanmanServer", r#""Hidden"=dword:00000001"#);
-    assert!(!lists("files", "desk", &[&hidden]));
-    assert!(lists("files", "desk", &[&hidden, "host.desk.browser.hidden=false"]));
+    assert!(!lists("files", "client", &[&hidden]));
+    assert!(lists("files", "client", &[&hidden, "host.client.browser.hidden=false"]));
     assert!(explain(&office("", &[&hidden]).unwrap()).contains("os level 16, hidden"));
     let never = registry("Browser", r#""MaintainServerList"="No""#);
-    let edit = r#"step.edit={ at = "5min", set_registry = { on = "desk", value = "MaintainServerList", data = "Yes", key = 'System\CurrentControlSet\Services\Browser\Parameters' } }"#;
-    let start = r#"step.start={ at = "50min", start_browser = "desk" }"#;
-    assert!(is("desk", "non-browser", &[&never, edit]));
-    assert!(is("desk", "backup", &[&never, edit, start]));
+    let edit = r#"step.edit={ at = "5min", set_registry = { on = "client", value = "MaintainServerList", data = "Yes", key = 'System\CurrentControlSet\Services\Browser\Parameters' } }"#;
+    let start = r#"step.start={ at = "50min", start_browser = "client" }"#;
+    assert!(is("client", "non-browser", &[&never, edit]));
+    assert!(is("client", "backup", &[&never, edit, start]));
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
     };
     // The client promised its next announcement in four minutes, so one of two entries is stale for
     // twelve of sixty minutes.
-    let dead = run("", &[r#"fault.it={ at = "2min 35s", crash = "desk" }"#]);
+    let dead = run("", &[r#"fault.it={ at = "2min 35s", crash = "client" }"#]);
     near(&dead, "browser.stale_time", 720.0);
     near(&dead, "browser.list_staleness", 10.0);
     near(&dead, "browser.list_completeness", 100.0);
@@ -199,10 +199,10 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
 #[test]
 fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let cut = |lasts| {
-        format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "desk"] }}"#)
+        format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "client"] }}"#)
     };
     let (healed, state) = (cut("20min"), cut("59min"));
-    let stubborn = ["files", "desk"]
+    let stubborn = ["files", "client"]
         .map(|host| format!("host.{host}.browser.planted=['ignores-other-masters']"));
     for sets in [&[&*healed][..], &[&state, &stubborn[0], &stubborn[1]]] {
         let result = run("", sets);
@@ -213,7 +213,7 @@ fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let broken = run("", &sets);
     assert!(!holds(&broken, RULE) && figure(&broken, "browser.breaches") == 1.0);
     let detail = &broken.expectations[0].detail;
-    assert!(detail.contains("files and desk are both master of CORP on north"));
+    assert!(detail.contains("files and client are both master of CORP on north"));
     for harmless in
         ["block = { to = 'files', ports = [42] }", "loss = { on = 'north', odds = '1%' }"]
     {
@@ -234,7 +234,7 @@ fn each_sentence_of_q140064_fails_without_its_behaviour() {
     for (name, without, fails) in [
         ("1e-elections", forwarding, "the PDC has no vote in the branch"),
         ("1e-elections", not_preferred, "the better browser of the branch is elected"),
-        ("1d-master", no_holder, "the branch desk reaches its own master"),
+        ("1d-master", no_holder, "the branch client reaches its own master"),
         ("1d-master", forwarding, "each subnet has its master"),
         ("1b-domain-master", old_server, "the domain master has the list of the branch"),
         ("1b-domain-master", old_visitor, "the visitor sees the domain"),
@@ -250,7 +250,7 @@ fn each_sentence_of_q140064_fails_without_its_behaviour() {
 
 #[test]
 fn an_idle_day_of_a_thousand_hosts_costs_two_events_per_packet() {
-    let rare = r#"host."desk-{1..1000}".browser={ announce = "6h", first_periods = [] }"#;
+    let rare = r#"host."client-{1..1000}".browser={ announce = "6h", first_periods = [] }"#;
     let day = |hours: &str| {
         let (result, _) = shipped("idle-day", &[rare, "host.server.browser.backups_max=0", hours]);
         (result.events as f64, figure(&result, "net.packets"))
@@ -264,13 +264,13 @@ fn an_idle_day_of_a_thousand_hosts_costs_two_events_per_packet() {
 
 #[test]
 fn received_traffic_grows_with_the_number_of_hosts() {
-    let at_once = [r#"host."desk-{1..1000}".boot=0s..1s"#, "host.server.boot=off"];
+    let at_once = [r#"host."client-{1..1000}".boot=0s..1s"#, "host.server.boot=off"];
     let dies = [r#"fault.it={ at = "20min", crash = "master-browser" }"#];
     let samba =
-        [r#"host."desk-{1..1000}".profile=samba"#, r#"host."desk-{1..1000}".boot=120s..122s"#];
+        [r#"host."client-{1..1000}".profile=samba"#, r#"host."client-{1..1000}".boot=120s..122s"#];
     for overrides in [&[][..], &at_once, &dies, &samba] {
         let [few, many] = [50, 200].map(|hosts| {
-            let size = format!(r#"host."desk-{{1..1000}}".count={hosts}"#);
+            let size = format!(r#"host."client-{{1..1000}}".count={hosts}"#);
             shipped("idle-day", &[&[&size, "duration=1h"], overrides].concat()).1
         });
         assert!(few > 250 && many < few * 5, "{overrides:?}: {few} wake-ups, then {many}");
@@ -283,7 +283,7 @@ fn samba_is_domain_master_without_being_a_controller() {
     let clients = ["files", "far"].map(|host| format!(r#"host.{host}.nbt.servers=["wins"]"#));
     let plain = [FAR, wins, &clients[0], &clients[1], "host.files.profile=samba"];
     let master = [&plain[..], &["host.files.browser.domain_master=true"]].concat();
-    assert!(!lists("far", "desk", &plain) && in_the_end("browse_lists_complete = true", &master));
+    assert!(!lists("far", "client", &plain) && in_the_end("browse_lists_complete = true", &master));
     let modern = run("", &[&master[..], &["host.files.browser.smb1=false"]].concat());
     assert!(timeline_has(&modern, "far", "cannot fetch the list of FILES"));
     assert!(timeline_has(&modern, "far", "SMB1"));
@@ -291,9 +291,9 @@ fn samba_is_domain_master_without_being_a_controller() {
 
 #[test]
 fn finding_no_master_of_another_domain_forces_an_election_there() {
-    let ask = r#"step.ask={ at = "10min", browse = { host = "desk", domain = "lab" } }"#;
+    let ask = r#"step.ask={ at = "10min", browse = { host = "client", domain = "lab" } }"#;
     let result = run("domain.lab = \"LAB\"", &[ask]);
-    assert!(timeline_has(&result, "desk", "forces an election of LAB on north"));
+    assert!(timeline_has(&result, "client", "forces an election of LAB on north"));
     assert!(timeline_has(&result, "operator", "error 6118"));
     assert_eq!(figure(&result, "browse.success"), 0.0);
 }
@@ -308,18 +308,18 @@ fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
 
 #[test]
 fn invalid_settings_are_rejected() {
-    let (samba, master) = ("host.desk.profile=samba", "host.desk.browser.domain_master=true");
+    let (samba, master) = ("host.client.profile=samba", "host.client.browser.domain_master=true");
     let pdc = "host.files.nbt.role=pdc";
-    let browse = r#"step.a={ at = "5min", browse.host = "desk" }"#;
+    let browse = r#"step.a={ at = "5min", browse.host = "client" }"#;
     for (sets, description) in [
-        (&[pdc, "host.desk.nbt.role=pdc"][..], "`files` and `desk` are both the PDC of CORP"),
+        (&[pdc, "host.client.nbt.role=pdc"][..], "`files` and `client` are both the PDC of CORP"),
         (&[pdc, samba, master], "both the domain master browser of CORP"),
-        (&[samba, master, "host.desk.nbt={}"], "a domain master browser without a domain"),
-        (&[&format!("host.desk.browser.comment={}", "x".repeat(256))], "too long"),
+        (&[samba, master, "host.client.nbt={}"], "a domain master browser without a domain"),
+        (&[&format!("host.client.browser.comment={}", "x".repeat(256))], "too long"),
         (&[master], "under Windows only the PDC"),
-        (&["host.desk.nbt.local_master=true"], "`local_master` beside `browser`"),
-        (&["host.desk.nbt=false"], "has no NetBIOS over TCP/IP"),
-        (&["host.desk.browser=false", browse], "takes no part"),
+        (&["host.client.nbt.local_master=true"], "`local_master` beside `browser`"),
+        (&["host.client.nbt=false"], "has no NetBIOS over TCP/IP"),
+        (&["host.client.browser=false", browse], "takes no part"),
         (&[r#"fault.a={ at = "5min", crash = "master-browser of nrth" }"#], "did you mean `north`"),
     ] {
         let errors = office("", sets).err().unwrap_or_default();
@@ -331,17 +331,17 @@ fn invalid_settings_are_rejected() {
 #[test]
 fn ineffective_settings_cause_warnings() {
     let (plain, short) =
-        ("host.desk.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
+        ("host.client.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
     assert_eq!(office("", &[]).unwrap().notes, []);
     for (sets, description) in [
-        (&["host.desk.browser.master_check=1min"][..], "only Samba has it"),
-        (&["host.desk.profile=samba", "host.desk.browser.backup_delay=1s"], "timers of its own"),
+        (&["host.client.browser.master_check=1min"][..], "only Samba has it"),
+        (&["host.client.profile=samba", "host.client.browser.backup_delay=1s"], "timers of its own"),
         (
-            &[r#"host.desk.browser={ maintain_server_list = "no", os_level = 64 }"#],
+            &[r#"host.client.browser={ maintain_server_list = "no", os_level = 64 }"#],
             "never a browser",
         ),
-        (&[plain, "host.desk.nbt.local_master=true"], "holds the 1D name that `files` needs"),
-        (&[plain, "host.files.nbt.role=pdc", "host.desk.nbt.role=pdc"], "both the PDC"),
+        (&[plain, "host.client.nbt.local_master=true"], "holds the 1D name that `files` needs"),
+        (&[plain, "host.files.nbt.role=pdc", "host.client.nbt.role=pdc"], "both the PDC"),
         (&[&short], "60 is not from 300"),
         (&[&short, plain], "takes no part in browsing"),
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
@@ -368,10 +368,10 @@ fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
 fn an_error_neither_hides_another_nor_causes_a_false_one() {
     let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
     let errors =
-        office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
+        office(fault, &["host.client.browser.colour=1"]).map(drop).expect_err("two mistakes");
     assert!(errors.contains("`colour`") && errors.contains("`nort`"), "{errors}");
-    let people = "workload.people.browsing = { hosts = 'desk', every = '15 mn' }
-        [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'desk' }";
+    let people = "workload.people.browsing = { hosts = 'client', every = '15 mn' }
+        [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'client' }";
     let errors = office(people, &[]).map(drop).expect_err("one mistake");
     assert!(errors.contains("`15 mn`") && !errors.contains("ever asks"), "{errors}");
 }

@@ -46,8 +46,8 @@ fn it_is_named_by_address_network_name_group_and_resource() {
         let partner = plan.wins_of(far).expect("it runs WINS").pull_from[0].host;
         assert_eq!(plan.server_address(partner), ADDRESS, "{name}");
         assert_eq!(plan.server_name(partner), "names", "{name}");
-        let desk = plan.nbt_of(plan.host("desk").expect("it is in the file"));
-        assert_eq!(desk.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
+        let client = plan.nbt_of(plan.host("client").expect("it is in the file"));
+        assert_eq!(client.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
     }
     let errors = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
     assert!(errors.contains("unknown host `naminq`"), "{errors}");
@@ -67,7 +67,7 @@ fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
 #[test]
 fn put_record_needs_no_version_if_the_owner_is_the_virtual_address() {
     let put = |owner: &str| {
-        let record = format!("name = \"A#20\", addresses = [\"desk\"], owner = \"{owner}\"");
+        let record = format!("name = \"A#20\", addresses = [\"client\"], owner = \"{owner}\"");
         let step =
             format!("[[step]]\nat = \"00:15\"\nput_record = {{ server = \"names\", {record} }}");
         read(&scenario_text("names", &step)).err()
@@ -116,7 +116,7 @@ within = "5min"
 fn lookups_of_network_names_are_evaluated() {
     let added = r#"
 [workload.asking.lookups]
-hosts = "desk"
+hosts = "client"
 names = ["NAMES"]
 every = "10s"
 law = "fixed"

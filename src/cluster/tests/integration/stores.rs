@@ -211,7 +211,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
 }
 
 /// Returns a metric of one scenario with the table store and with the `redb` store.
-fn with_both((desks, boot): (u32, &str), more: &str, metric: &str) -> [f64; 2] {
+fn with_both((clients, boot): (u32, &str), more: &str, metric: &str) -> [f64; 2] {
     ["table", "redb"].map(|store| {
         let result = lab::run(&format!(
             r#"
@@ -220,7 +220,7 @@ duration = "10min"
 subnet.lan = "10.1.0.0/16"
 host.wins.on = "lan"
 host.wins.wins = {{ commit = "strict", store = "{store}" }}
-host."pc-{{1..{desks}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"] }}
+host."pc-{{1..{clients}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"] }}
 {more}
 "#
         ));

@@ -17,10 +17,10 @@ host.files = { on = "hall", address = "10.2.0.20", nbt = { servers = ["wins"] } 
 const FOUND: &str = r#"
 host.dhcp.on = "office"
 host.dhcp.dhcp_server.scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.150", wins = ["wins"] }]
-workload.day.lookups = { hosts = "desk", names = ["files"], every = "1min", from = "10min" }
+workload.day.lookups = { hosts = "client", names = ["files"], every = "1min", from = "10min" }
 [[expect]]
 always = "found"
-hosts_resolve = { hosts = "desk", name = "files" }
+hosts_resolve = { hosts = "client", name = "files" }
 "#;
 
 const KEY: &str = r"System\CurrentControlSet\Services\NetBT\Parameters";
@@ -30,26 +30,26 @@ fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
     // Each case is the host, the registry value and its data, further setup, and whether the file
     // server is then found.
     for (host, value, data, rest, found) in [
-        ("desk", "ScopeId", "\"X\"", "host.desk.nbt.servers = ['wins']", false),
+        ("client", "ScopeId", "\"X\"", "host.client.nbt.servers = ['wins']", false),
         (
-            "desk",
+            "client",
             "ScopeId",
             "\"*\"",
-            "host.desk.dhcp = true\nhost.dhcp.dhcp_server.netbios_scope = 'X'",
+            "host.client.dhcp = true\nhost.dhcp.dhcp_server.netbios_scope = 'X'",
             true,
         ),
         (
-            "desk",
+            "client",
             "NodeType",
             "1",
-            "host.desk.dhcp = true\nhost.dhcp.dhcp_server.node_type = 'H'",
+            "host.client.dhcp = true\nhost.dhcp.dhcp_server.node_type = 'H'",
             false,
         ),
-        ("desk", "EnableLMHOSTS", "0", "host.desk.nbt.lmhosts = ['10.2.0.20 FILES']", false),
+        ("client", "EnableLMHOSTS", "0", "host.client.nbt.lmhosts = ['10.2.0.20 FILES']", false),
         ("dhcp", "EnableProxy", "1", "host.dhcp.nbt.servers = ['wins']", true),
     ] {
         let finds = |more: &str| {
-            holds(&run(&format!("{SITE}host.desk.on = 'office'\n{rest}\n{more}{FOUND}")), "found")
+            holds(&run(&format!("{SITE}host.client.on = 'office'\n{rest}\n{more}{FOUND}")), "found")
         };
         let kind = if data.starts_with('"') { "" } else { "dword:" };
         let file = format!("REGEDIT4\n[HKEY_LOCAL_MACHINE\\{KEY}]\n\"{value}\"={kind}{data}\n");
@@ -66,11 +66,11 @@ fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
 #[test]
 fn a_server_typed_into_windows_95_goes_before_option_46() {
     for (profile, found) in [("w95", true), ("nt40", false)] {
-        let desk = format!(
+        let client = format!(
             "{{ on = 'office', profile = '{profile}', dhcp = true, nbt.servers = ['wins'] }}"
         );
         let text =
-            format!("{SITE}host.desk = {desk}\nhost.dhcp.dhcp_server.node_type = 'B'{FOUND}");
+            format!("{SITE}host.client = {client}\nhost.dhcp.dhcp_server.node_type = 'B'{FOUND}");
         assert_eq!(holds(&run(&text), "found"), found, "{profile}");
     }
 }
@@ -121,7 +121,7 @@ fn errors_are_reported() {
         ("profile = 'xp', wins = true", "Windows XP has no WINS server"),
         ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
     ] {
-        write("case.toml", &format!("{SITE}host.desk = {{ on = 'office', {keys} }}"));
+        write("case.toml", &format!("{SITE}host.client = {{ on = 'office', {keys} }}"));
         let loaded = load_file(&lab::plugins(), &folder.path().join("case.toml"), &[]);
         let errors = loaded.err().map(|all| all.to_string());
         assert!(
@@ -144,7 +144,7 @@ fn ineffective_settings_cause_warnings() {
         ("proxy = true", "`proxy` has no effect: it has no WINS server"),
         ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
     ] {
-        let plan = plan(&format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}"));
+        let plan = plan(&format!("{SITE}host.client = {{ on = 'office', nbt = {{ {keys} }} }}"));
         assert!(plan.notes.iter().any(|note| note.message == description), "{keys}");
     }
 }
@@ -154,7 +154,7 @@ fn lookup_evaluation_considers_scopes_and_lmhosts() {
     let hosts = "
 host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
 host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
-step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk', name = 'ASKED' } }]";
+step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'client', name = 'ASKED' } }]";
     for (keys, name, failed_and_wrong) in [
         ("scope = 'X'", "DATA#20", [0.0, 0.0]),
         ("scope = 'TYPO'", "DATA#20", [1.0, 0.0]),
@@ -162,7 +162,7 @@ step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk
         ("scope = 'X', lmhosts = ['10.2.0.20 FILES']", "files", [0.0, 1.0]),
         ("lmhosts = ['10.2.0.99 UNIX']", "UNIX#00", [0.0, 0.0]),
     ] {
-        let text = format!("{SITE}host.desk = {{ on = 'office', nbt = {{ {keys} }} }}{hosts}")
+        let text = format!("{SITE}host.client = {{ on = 'office', nbt = {{ {keys} }} }}{hosts}")
             .replace("ASKED", name);
         assert!(plan(&text).notes.is_empty(), "{keys}");
         let result = run(&text);
@@ -192,7 +192,7 @@ expect = [{ always = 'one', from = '15min', one_holder = 'CORP#1B' }]";
 #[test]
 fn a_name_that_is_wanted_twice_is_claimed_once() {
     let names = |services| {
-        let text = format!("{SITE}host.desk = {{ on = 'office', nbt.services = {services} }}");
+        let text = format!("{SITE}host.client = {{ on = 'office', nbt.services = {services} }}");
         figure(&run(&text), "client.names_registered")
     };
     assert_eq!(names("['iis', 'iis']"), names("['iis']"));

@@ -96,7 +96,7 @@ boot = "one"
 
 #[test]
 fn a_power_cut_of_the_server_loses_no_lease() {
-    let desks = "[host.\"early-{1..30}\"]\non = \"north\"\nboot = \"1min..6min\"\ndhcp = \
+    let clients = "[host.\"early-{1..30}\"]\non = \"north\"\nboot = \"1min..6min\"\ndhcp = \
                  true\n[host.\"late-{1..30}\"]\non = \"north\"\nboot = \"10min..12min\"\ndhcp = \
                  true\n";
     let mut forgotten = 0.0;
@@ -106,7 +106,7 @@ fn a_power_cut_of_the_server_loses_no_lease() {
         let at = 100 + seed * 13;
         let cut = |fault: &str| {
             let fault = format!("[[fault]]\nat = \"{at}s\"\nlasts = \"30s\"\n{fault} = \"dhcp\"\n");
-            let text = format!("{SITES}{desks}{fault}").replace("\"3h\"", "\"20min\"");
+            let text = format!("{SITES}{clients}{fault}").replace("\"3h\"", "\"20min\"");
             run_seed(&text, seed)
         };
         let result = cut("power_cut");
@@ -123,17 +123,17 @@ fn a_power_cut_of_the_server_loses_no_lease() {
 #[test]
 fn without_a_server_some_versions_give_themselves_an_address() {
     for (profile, private) in [("nt40", false), ("w95", false), ("w2k", true)] {
-        let desk = format!(
-            "[host.desk]\non = \"north\"\nprofile = \"{profile}\"\nboot = \"1min\"\ndhcp = true\n"
+        let client = format!(
+            "[host.client]\non = \"north\"\nprofile = \"{profile}\"\nboot = \"1min\"\ndhcp = true\n"
         );
-        let served = format!("{SITES}{desk}");
+        let served = format!("{SITES}{client}");
         let dead = format!("{served}[[step]]\nat = \"1s\"\nshut_down = \"dhcp\"\n");
         let (served, dead) = (run(&served), run(&dead));
-        assert!(timeline_has(&dead, "desk", "finds no DHCP server"), "{profile}");
-        assert_eq!(timeline_has(&dead, "desk", "gives itself 169.254."), private, "{profile}");
+        assert!(timeline_has(&dead, "client", "finds no DHCP server"), "{profile}");
+        assert_eq!(timeline_has(&dead, "client", "gives itself 169.254."), private, "{profile}");
         assert_eq!(figure(&dead, "dhcp.hosts_without_address"), 1.0, "{profile}");
-        assert!(!timeline_has(&served, "desk", "finds no"));
-        assert!(!timeline_has(&served, "desk", "gives itself"));
+        assert!(!timeline_has(&served, "client", "finds no"));
+        assert!(!timeline_has(&served, "client", "gives itself"));
         assert_eq!(figure(&served, "dhcp.hosts_without_address"), 0.0, "{profile}");
     }
 }
@@ -158,13 +158,13 @@ fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
 fn a_renewal_brings_another_node_type() {
     for (profile, at_once) in [("nt40", true), ("w95", false)] {
         let text = format!(
-            "{SITES}[host.desk]\non = \"north\"\nboot = \"1min\"\nprofile = \"{profile}\"\ndhcp = \
+            "{SITES}[host.client]\non = \"north\"\nboot = \"1min\"\nprofile = \"{profile}\"\ndhcp = \
              true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ server = \"dhcp\", node_type = \
              \"H\" }}\n{}",
-            known_as("DESK", "10.1.0.50", "32min")
+            known_as("CLIENT", "10.1.0.50", "32min")
         );
         let result = run(&text.replacen("node_type = \"H\"", "node_type = \"B\"", 1));
-        assert_eq!(holds(&result, "DESK is 10.1.0.50"), at_once, "{profile}");
+        assert_eq!(holds(&result, "CLIENT is 10.1.0.50"), at_once, "{profile}");
     }
 }
 
@@ -180,7 +180,7 @@ fn diagnostics(text: &str) -> String {
 /// location.
 #[track_caller]
 fn expect(from: &str, to: &str, message: &str, marked: &str) {
-    let client = "[host.desk]\non = \"north\"\ndhcp = true\n";
+    let client = "[host.client]\non = \"north\"\ndhcp = true\n";
     let sound = format!("{SITES}{client}");
     assert_eq!(diagnostics(&sound), "", "the base is sound");
     let text = sound.replacen(from, to, 1);
@@ -223,19 +223,19 @@ fn errors_in_scopes_are_shown_at_their_location() {
             "[\"10.1.0.10",
         ),
         (
-            with("exclude = [\"10.1.0.60..10.1.0.69\"], reserve = { desk = \"10.1.0.65\" }"),
+            with("exclude = [\"10.1.0.60..10.1.0.69\"], reserve = { client = \"10.1.0.65\" }"),
             "the reserved address 10.1.0.65 is excluded",
-            "{ desk",
+            "{ client",
         ),
         (
-            with("reserve = { desk = \"10.1.0.20\" }"),
+            with("reserve = { client = \"10.1.0.20\" }"),
             "the reserved address 10.1.0.20 is not in the range 10.1.0.50 to 10.1.0.149",
             "\"10.1.0.20\"",
         ),
         (
-            with("reserve = { desk = \"10.2.0.60\" }"),
+            with("reserve = { client = \"10.2.0.60\" }"),
             "the reserved address 10.2.0.60 is not in the subnet",
-            "{ desk",
+            "{ client",
         ),
         (
             format!("{RANGE} }}, {{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\""),
@@ -279,7 +279,7 @@ fn ineffective_or_harmful_settings_cause_warnings() {
     let scope = "{ subnet = \"north\", range = \"10.1.0.50..10.1.0.149\" },";
     expect(scope, "", "no DHCP server has addresses for subnet `north`", "");
     let far = "dhcp = true\n[host.far]\non = \"south\"\ndhcp = true\n";
-    let deaf = format!("{SITES}[host.desk]\non = \"north\"\n{far}")
+    let deaf = format!("{SITES}[host.client]\non = \"north\"\n{far}")
         .replace(", dhcp_relay = [\"dhcp\"]", "");
     assert!(diagnostics(&deaf).contains("no DHCP server hears the clients of subnet `south`"));
     let reserving = format!("{RANGE}, reserve = {{ wins = \"10.1.0.60\" }}");
@@ -301,7 +301,7 @@ profile = "w2k"
 [host."node-{1..2}".dhcp_server]
 clustered = true
 scopes = [{ subnet = "office", range = "10.1.0.100..10.1.0.200" }]
-[host."desk-{1..20}"]
+[host."client-{1..20}"]
 on = "office"
 boot = "5min..20min"
 dhcp = true
@@ -336,7 +336,7 @@ fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
     // Each of twenty relayed requests takes a second, so WINS stops while most are still queued.
     let both = "address = \"10.1.0.3\"\nwins = {}\ncpu = { query = \"1s\" }\n";
     let text = SITES.replace("address = \"10.1.0.3\"\n", both).replace("\"3h\"", "\"10min\"")
-        + "[host.\"desk-{1..20}\"]\non = \"south\"\nboot = \"1min\"\ndhcp = true\n";
+        + "[host.\"client-{1..20}\"]\non = \"south\"\nboot = \"1min\"\ndhcp = true\n";
     let served = |text: &str| crate::lab::events(text, 1, &["processor"]).len();
     let stops = format!("{text}[[step]]\nat = \"2min\"\nstop_wins = \"dhcp\"\n");
     let waited = figure(&run(&text), "dhcp.address_time");

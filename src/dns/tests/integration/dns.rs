@@ -39,16 +39,16 @@ fn step(at: &str, what: &str) -> String {
 }
 
 fn lookup_step(at: &str, name: &str) -> String {
-    step(at, &format!("lookup = {{ host = 'desk', name = '{name}' }}"))
+    step(at, &format!("lookup = {{ host = 'client', name = '{name}' }}"))
 }
 
 fn with_client(profile: &str, more: &str) -> String {
-    format!("{NETWORK}[host.desk]\non = 'office'\nprofile = '{profile}'\n{more}")
+    format!("{NETWORK}[host.client]\non = 'office'\nprofile = '{profile}'\n{more}")
 }
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
-    let results = result.notable.iter().filter_map(|it| match it.what.split_once("desk finds ") {
+    let results = result.notable.iter().filter_map(|it| match it.what.split_once("client finds ") {
         Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
         None => it.what.contains("does not find it").then_some("-"),
     });
@@ -158,8 +158,8 @@ fn later_dns_servers_are_tried_on_schedule() {
 fn sources_are_asked_in_their_order() {
     let both = &format!("{WINS}{DNS}");
     let with = |more: &str| format!("{both}{more}");
-    let own_name = with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 desk']");
-    assert_lookup("7 0", "w11", &own_name, "desk");
+    let own_name = with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 client']");
+    assert_lookup("7 0", "w11", &own_name, "client");
     assert_lookup("4 0", "w11", &with("dns.hosts_file = ['10.9.0.4 x both # old']"), "BOTH#20");
     assert_lookup("2 0", "w11", both, "BOTH#20");
     assert_lookup("1 0", "w11", both, "BOTH#03");
@@ -222,7 +222,7 @@ fn a_lease_switches_netbios_off_and_on_but_not_at_nt() {
     let role = |kind, from, until| {
         format!(
             "[[expect]]\n{kind} = '{from}'\nfrom = '{from}'\nuntil = '{until}'\nbrowser_role = {{ \
-             hosts = 'desk', role = 'master' }}\n"
+             hosts = 'client', role = 'master' }}\n"
         )
     };
     let roles = role("never", "0s", "10min")
@@ -249,9 +249,9 @@ fn an_option_changes_in_one_scope_only() {
 
 #[test]
 fn manually_set_servers_apply_at_once_and_after_a_restart() {
-    let typed = step("2min", "set_wins_servers = { hosts = 'desk', servers = ['wins'] }");
+    let typed = step("2min", "set_wins_servers = { hosts = 'client', servers = ['wins'] }");
     assert_lookup("1 0", "xp", &typed, "WONLY#20");
-    let restarted = typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'desk'";
+    let restarted = typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'client'";
     assert_lookup("1 0", "xp", &restarted, "WONLY#20");
 }
 
@@ -261,10 +261,10 @@ fn an_update_reaches_a_replica_that_was_down() {
         "[host.files]\non = 'servers'\naddress = '10.1.0.77'\nprofile = 'w2022'\n{DNS}
          [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ name = 'corp.example' }}]"
     );
-    let desk = DNS.replace("'dns'", "'second'");
-    assert_lookup("77 0", "w11", &(desk.clone() + &others), "files");
+    let client = DNS.replace("'dns'", "'second'");
+    assert_lookup("77 0", "w11", &(client.clone() + &others), "files");
     let no_updates = others.replace("example' }", "example', dynamic_update = false }");
-    assert_lookup("- 2.25", "w11", &(desk + &no_updates), "files");
+    assert_lookup("- 2.25", "w11", &(client + &no_updates), "files");
 }
 
 #[test]

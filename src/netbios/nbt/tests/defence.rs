@@ -38,16 +38,16 @@ const NO: Option<u16> = Some(0x8503);
 #[test]
 fn each_state_answers_as_the_table_says() {
     let mut rig = rig(sp6());
-    assert_eq!(reactions(&mut rig, "DESK-1", false), [REFUSED, YES, YES]);
-    assert_eq!(reactions(&mut rig, "DESK-1", true), [REFUSED, YES, YES]);
+    assert_eq!(reactions(&mut rig, "CLIENT-1", false), [REFUSED, YES, YES]);
+    assert_eq!(reactions(&mut rig, "CLIENT-1", true), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", false), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", true), [None, YES, YES]);
     assert_eq!(reactions(&mut rig, "NOBODY", false), [None, None, NO]);
     rig.add_name("*STAR");
     assert_eq!(reactions(&mut rig, "*STAR", false), [None, YES, YES]);
-    let index = rig.client.find(&name("DESK-1")).unwrap();
+    let index = rig.client.find(&name("CLIENT-1")).unwrap();
     rig.client.lose_name(index, 4319, OTHER, &mut Outbox::default());
-    assert_eq!(reactions(&mut rig, "DESK-1", false), [None, None, NO]);
+    assert_eq!(reactions(&mut rig, "CLIENT-1", false), [None, None, NO]);
     rig.set(PRIMARY, Silent);
     rig.add_name("NEW");
     assert_eq!(reactions(&mut rig, "NEW", false), [None, None, NO]);
@@ -68,16 +68,16 @@ fn demands(rig: &mut Rig, from: Ipv4Addr, about: NetbiosName, release: bool, bro
 fn demands_take_a_name_away() {
     for (release, broadcast) in [(true, false), (false, true), (false, false)] {
         let mut rig = rig(sp6());
-        demands(&mut rig, OTHER, name("DESK-1"), release, broadcast);
-        assert_eq!(rig.state(name("DESK-1")), Some(NameState::Conflict));
-        assert_eq!(rig.events(), [(4320, name("DESK-1"))]);
+        demands(&mut rig, OTHER, name("CLIENT-1"), release, broadcast);
+        assert_eq!(rig.state(name("CLIENT-1")), Some(NameState::Conflict));
+        assert_eq!(rig.events(), [(4320, name("CLIENT-1"))]);
     }
 }
 
 #[test]
 fn a_rival_that_releases_its_own_claim_takes_nothing_away() {
     let mut rig = rig(sp6());
-    demands(&mut rig, OTHER, name("DESK-1"), true, true);
+    demands(&mut rig, OTHER, name("CLIENT-1"), true, true);
     assert!(rig.outputs.is_empty());
 }
 
@@ -87,10 +87,10 @@ fn a_group_survives_the_release_of_a_member_and_the_switch_stops_strangers() {
     demands(&mut rig1, OTHER, name("CORP#1E"), true, true);
     assert!(rig1.outputs.is_empty());
     let mut rig2 = rig(NbtProfile { ignores_foreign_demands: true, ..NbtProfile::w2k() });
-    demands(&mut rig2, OTHER, name("DESK-1"), false, false); // Q269239
+    demands(&mut rig2, OTHER, name("CLIENT-1"), false, false); // Q269239
     assert!(rig2.outputs.is_empty());
-    demands(&mut rig2, PRIMARY, name("DESK-1"), false, false);
-    assert_eq!(rig2.state(name("DESK-1")), Some(NameState::Conflict));
+    demands(&mut rig2, PRIMARY, name("CLIENT-1"), false, false);
+    assert_eq!(rig2.state(name("CLIENT-1")), Some(NameState::Conflict));
 }
 
 #[test]
@@ -107,5 +107,5 @@ fn node_status_lists_the_names() {
     assert_eq!(bytes.len(), 145 - 42 + 18 * 5);
     let packet = NamePacket::decode(bytes).unwrap();
     let status = packet.answer.as_ref().and_then(|record| record.node_status()).unwrap();
-    assert_eq!(status.names().next().unwrap().name, name("DESK-1#00"));
+    assert_eq!(status.names().next().unwrap().name, name("CLIENT-1#00"));
 }

@@ -27,7 +27,7 @@ fn it_is_small_and_has_one_deadline() {
 
 /// Generates a packet about one of a few names, possibly corrupted.
 fn packet() -> impl Strategy<Value = Vec<u8>> {
-    let names = prop::sample::select(vec!["DESK-1", "CORP#1E", "STRANGER", "CORP#00"]);
+    let names = prop::sample::select(vec!["CLIENT-1", "CORP#1E", "STRANGER", "CORP#00"]);
     let damage = prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..3);
     (names, 0u8..7, 0u16..16, any::<bool>(), damage).prop_map(|(text, kind, id, group, damage)| {
         let (about, scope, out) = (name(text), ScopeId::none(), &mut Vec::new());

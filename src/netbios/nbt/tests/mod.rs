@@ -103,7 +103,7 @@ fn claim_by_other<'a>(
 }
 
 fn workstation() -> Identity {
-    Identity::new("DESK-1", "CORP", Role::Workstation, CodePage::DEFAULT).expect("names")
+    Identity::new("CLIENT-1", "CORP", Role::Workstation, CodePage::DEFAULT).expect("names")
 }
 
 impl Rig {

@@ -41,10 +41,10 @@ fn services_start_one_after_another() {
     rig.run(at(10_000));
     let sent: Vec<_> = rig.sent.iter().map(|s| (s.at.nanos() / 1_000_000, s.name)).collect();
     let expected = [
-        (0, "DESK-1#00"),
+        (0, "CLIENT-1#00"),
         (0, "CORP#00"),
-        (1000, "DESK-1#03"),
-        (2000, "DESK-1#20"),
+        (1000, "CLIENT-1#03"),
+        (2000, "CLIENT-1#20"),
         (3000, "CORP#1E"),
     ];
     assert_eq!(sent, expected.map(|(at, text)| (at, name(text))));
@@ -351,7 +351,7 @@ fn a_multihomed_host_claims_one_address_a_packet() {
     let mut rig = Rig::with(&workstation(), &[ME, THIRD], sp6(), NodeType::H, &[(PRIMARY, GRANTS)]);
     rig.input(NbtInput::Boot);
     rig.run(at(MINUTE));
-    assert_eq!(rig.about(name("DESK-1"), Opcode::MultihomedRegistration).len(), 2);
+    assert_eq!(rig.about(name("CLIENT-1"), Opcode::MultihomedRegistration).len(), 2);
     assert_eq!(rig.about(name("CORP#1E"), Opcode::Registration).len(), 1);
 }
 

@@ -137,7 +137,7 @@ fn lookups_of_one_name_share_one_query() {
 fn own_names_need_no_packet() {
     let mut rig = Rig::booted(NbtProfile::w2k(), NodeType::B, &[]);
     rig.run(at(60_000));
-    assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), AnswerSource::Local));
+    assert_eq!(rig.resolve(name("CLIENT-1")), (0, Some(ME), AnswerSource::Local));
 }
 
 /// Checks that a negative response is accepted only if it contains the queried name. This must also

@@ -99,8 +99,8 @@ subnet.near = "10.1.0.0/16"
 subnet.back = "10.3.0.0/16"
 host.wins = { on = "near", wins = true }
 host.files = { on = "near", also_on = "back", nbt = { servers = ["wins"] } }
-host.desk = { on = "near", profile = "PROFILE", nbt = { servers = ["wins"] } }
-workload.day.lookups = { hosts = "desk", names = ["files"], every = "1min", from = "10min", cache = false }
+host.client = { on = "near", profile = "PROFILE", nbt = { servers = ["wins"] } }
+workload.day.lookups = { hosts = "client", names = ["files"], every = "1min", from = "10min", cache = false }
 [[expect]]
 always = "found"
 from = "10min"

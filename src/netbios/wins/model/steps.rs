@@ -263,7 +263,7 @@ fn operation(server: HostRef, description: String, action: OperatorAction) -> St
 }
 
 /// Creates an `operation` step whose description starts with the server's name, as in
-/// `wins-a: DESK#20 deleted`.
+/// `wins-a: CLIENT#20 deleted`.
 fn at_server(
     builder: &PlanBuilder<'_>,
     server: HostRef,

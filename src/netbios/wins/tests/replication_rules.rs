@@ -140,7 +140,7 @@ fn only_domain_names_replicate_when_configured_and_old_versions_ignore_the_setti
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.register(1, "CORP#1B", Unique);
         bench.register(2, "CORP#1C", Group);
-        bench.register(3, "DESK#20", Unique);
+        bench.register(3, "CLIENT#20", Unique);
         let conn = bench.associate(A, 5);
         let sent = bench.request_records(conn, OwnerRecord::new(OWN, 1, 99)).len();
         let incoming = [unique("OTHER#20", 4, 4), unique("OTHER#1B", 5, 4)];
@@ -731,15 +731,15 @@ fn the_map_holds_every_owner_with_its_maximum() {
 #[test]
 fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
-    bench.register(7, "DESK", Unique);
-    bench.feed(A, A, &[unique("OTHER", 5, 5), unique("DESK", 6, 8), unique("THIRD", 7, 9)]);
+    bench.register(7, "CLIENT", Unique);
+    bench.feed(A, A, &[unique("OTHER", 5, 5), unique("CLIENT", 6, 8), unique("THIRD", 7, 9)]);
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (7, 5));
     // The next pull neither requests the replica again nor forgets that it is undecided.
     bench.feed(A, A, &[unique("FOURTH", 8, 10)]);
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (8, 5));
     bench.wait(SimDuration::from_secs(30));
-    let desk = bench.get("DESK").expect("a record");
-    assert!(desk.has_address(host(8)), "nobody answered for the old address");
+    let client = bench.get("CLIENT").expect("a record");
+    assert!(client.has_address(host(8)), "nobody answered for the old address");
     assert_eq!(bench.stored_maximum(A), 8);
 }
 
