@@ -168,7 +168,7 @@ profile! {
     /// AnnDelta: the maximum time by which an announcement may be early (Q127789).
     announce_delta: SimDuration = secs(if nt { 3 } else { 0 });
     /// The delay before answering a new master's announcement request (MS-BRWS 3.2.5).
-    roll_call_delay: DurationRange = millis(0, 30_000);
+    announcement_request_delay: DurationRange = millis(0, 30_000);
     /// How long the host announces itself continuously when its 32-bit millisecond uptime wraps,
     /// after 1193 hours (Q136935). The article names no service pack for the fix; SP2 is assumed.
     wrap_storm: SimDuration =
@@ -213,7 +213,7 @@ profile! {
     /// The maximum number of backup browsers that a master promotes (MS-BRWS note 51).
     backups_max: u8 = if samba { 0 } else if nt5 { 3 } else { u8::MAX };
     /// How long a browser must have been master before it promotes backups (MS-BRWS note 54).
-    draft_after: SimDuration = mins(15);
+    promote_after: SimDuration = mins(15);
     /// The number of servers that a master must know before it refers clients to its backup
     /// browsers. Below this number, the master answers a backup list request with only its own name
     /// (MS-BRWS note 50).
@@ -286,7 +286,7 @@ profile! {
     /// The interval at which nmbd checks that a master exists (measured).
     master_check: SimDuration = mins(5);
     /// The bugs that the scenario has injected.
-    planted: Vec<InjectedBug> = Vec::new();
+    injected_bugs: Vec<InjectedBug> = Vec::new();
 }
 
 /// SessTimeout: how long a session may go without a response (Q102981).
@@ -294,7 +294,7 @@ const SESSION_TIMEOUT: SimDuration = secs(45);
 
 impl BrowserProfile {
     pub(super) fn has_injected_bug(&self, bug: InjectedBug) -> bool {
-        self.planted.contains(&bug)
+        self.injected_bugs.contains(&bug)
     }
 
     pub(super) fn sessions(&self) -> SessionProfile {

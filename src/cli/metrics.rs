@@ -1,4 +1,4 @@
-//! `winstorm measures`: lists every metric, using the definitions of the code that records it.
+//! `winstorm metrics`: lists every metric, using the definitions of the code that records it.
 
 use super::exit::{Exit, print};
 use super::run::SummaryFormat;
@@ -15,7 +15,7 @@ const INDENT: usize = 6;
 
 /// Help text for `--measure` in every command that charts many runs.
 pub(super) const METRIC_HELP: &str = "Draw these measures instead of those that matter most: a \
-                                      name as `winstorm measures` or a table has it, or its \
+                                      name as `winstorm metrics` or a table has it, or its \
                                       beginning and `*`";
 
 #[derive(Args, Debug)]
@@ -48,7 +48,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
             plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        let help = "`winstorm measures` lists all";
+        let help = "`winstorm metrics` lists all";
         return Err(usage_error!("nothing is measured as `{name}`{near}\n{help}"));
     }
     let text = match arguments.format {
@@ -60,7 +60,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
 
 /// Fails if any name in `wanted` matches no metric that a run can record.
 pub(super) fn ensure_known_metrics(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
-    let why = "nothing is measured under that name; `winstorm measures` lists all";
+    let why = "nothing is measured under that name; `winstorm metrics` lists all";
     let unknown = wanted.iter().find(|name| !is_known_metric(plugins, name));
     unknown.map_or(Ok(()), |name| Err(usage_error!("--measure {name}: {why}")))
 }

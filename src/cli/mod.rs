@@ -96,7 +96,7 @@ enum Command {
     /// Show the expanded plan of a scenario; nothing runs.
     Explain(explain::ExplainArguments),
     /// List what runs measure: meaning, unit, and which direction is better.
-    Measures(metrics::MetricsArguments),
+    Metrics(metrics::MetricsArguments),
     /// Read captures of a network and say who still depends on WINS, and for what.
     Audit(audit::AuditArguments),
     /// Make a scenario of a living network: from its WINS servers, captures and exports.
@@ -164,7 +164,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Shrink(arguments) => shrink::main(plugins, &arguments),
         Command::Check(arguments) => check::main(plugins, &arguments),
         Command::Explain(arguments) => explain::main(plugins, &arguments),
-        Command::Measures(arguments) => metrics::main(plugins, &arguments),
+        Command::Metrics(arguments) => metrics::main(plugins, &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(&arguments),
         Command::Query(arguments) => query::main(&arguments),

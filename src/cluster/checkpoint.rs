@@ -419,7 +419,7 @@ impl Checkpoints {
     ///
     /// Does nothing if the `restore_after_online` bug is injected.
     fn begin_watch(&mut self, at: usize, cx: &mut Context<'_>) {
-        if !cx.config.profile.planted.restore_after_online {
+        if !cx.config.profile.injected_bugs.restore_after_online {
             self.arm(at, cx);
         }
     }
@@ -459,7 +459,7 @@ impl Checkpoints {
         }
         slot.changed = true;
         slot.due.get_or_insert(cx.now.time + cx.config.profile.checkpoint_save_delay);
-        if !cx.config.profile.planted.late_rearm {
+        if !cx.config.profile.injected_bugs.late_rearm {
             self.arm(at, cx);
         }
     }
@@ -499,7 +499,7 @@ impl Checkpoints {
         if slot.changed && slot.due.is_none() {
             slot.due = Some(cx.now.time + cx.config.profile.checkpoint_save_delay);
         }
-        if cx.config.profile.planted.late_rearm && slot.watched {
+        if cx.config.profile.injected_bugs.late_rearm && slot.watched {
             self.arm(at, cx);
         }
         self.complete_waits(cx);

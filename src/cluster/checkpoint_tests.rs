@@ -298,7 +298,7 @@ fn a_change_during_a_save_is_saved_too() {
 #[test]
 fn a_watch_that_is_rearmed_late_misses_a_change() {
     let mut profile = ClusterProfile::w2k(4);
-    profile.planted.late_rearm = true;
+    profile.injected_bugs.late_rearm = true;
     let mut lab = CheckpointLab::new(profile, &[KEY]);
     lab.set(KEY, 1);
     lab.online();

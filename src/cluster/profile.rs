@@ -295,7 +295,7 @@ profile! {
     detects_link_failure: bool = from(W2k, 0);
 
     /// The bugs to inject, to show that the invariants catch them.
-    planted: ClusterInjectedBugs = ClusterInjectedBugs::default();
+    injected_bugs: ClusterInjectedBugs = ClusterInjectedBugs::default();
 }
 
 /// Switches that enable artificial bugs, which no real Windows version had. A scenario enables them

@@ -89,11 +89,11 @@ impl Damages {
     pub(super) fn metrics(&self, index: usize, label: &str, lookups: bool, out: &mut Vec<Metric>) {
         let damage = &self.0[index];
         let of = [label];
-        out.extend(faults::DETECT_TIME.summarize(&of, &damage.detect));
+        out.extend(faults::DETECTION_TIME.summarize(&of, &damage.detect));
         out.extend(faults::UNRESOLVED_TIME.summarize(&of, &damage.unresolved));
         if let Some(at) = damage.recovered {
             let took = at.since(damage.from).as_secs_f64();
-            out.push(faults::RECOVER_TIME.count(&of, took));
+            out.push(faults::RECOVERY_TIME.count(&of, took));
         }
         if lookups {
             out.push(faults::NOT_RECOVERED.count(&of, damage.not_recovered as f64));

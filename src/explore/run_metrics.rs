@@ -159,7 +159,7 @@ impl RunMetrics {
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
             if let Some(spent) = occurrence.packets_sent(sent).filter(|_| !is_over_at_once) {
-                out.push(faults::MESSAGES_SPENT.count(&of, spent as f64));
+                out.push(faults::PACKETS_SENT.count(&of, spent as f64));
             }
         }
     }

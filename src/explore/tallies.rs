@@ -280,7 +280,7 @@ fn not_recovered(
     MetricCondition { definition, name, .. }: &MetricCondition,
     metrics: &[Metric],
 ) -> f64 {
-    let time = definition.filter(|definition| **definition == faults::RECOVER_TIME);
+    let time = definition.filter(|definition| **definition == faults::RECOVERY_TIME);
     let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
     let count = faults::NOT_RECOVERED.named(&parts);
     metrics.iter().find(|metric| metric.name == count).map_or(0.0, |metric| metric.max)
@@ -314,14 +314,15 @@ mod tests {
             Metric { name, unit, n, min, p50, p90, p99, max, dispersion: None }
         };
         let metrics = [
-            metric("wins.answered_yes", "1", 1, 157.0),
+            metric("wins.positive_responses", "1", 1, 157.0),
             metric("net.bytes", "bytes", 1, 2244.0),
             metric("lookup.time", "s", 125, 4.5),
         ];
         let evaluated = |name, figure, value| {
             evaluate_metric(&at_most(name, figure, value), Mode::Always, &metrics)
         };
-        let (verdict, text) = evaluated("wins.answered_yes", Figure::Max, LimitValue::Count(3));
+        let (verdict, text) =
+            evaluated("wins.positive_responses", Figure::Max, LimitValue::Count(3));
         assert_eq!(verdict, Verdict::Fail);
         assert_eq!(text, "wins.answered_yes: 157, wanted at most 3");
         let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
@@ -338,12 +339,15 @@ mod tests {
     fn an_exceeded_limit_is_final_only_if_the_metric_cannot_fall() {
         let second = LimitValue::Duration(SimDuration::from_secs(1));
         let is_final = |name| metric_is_final(&at_most(name, Figure::Max, second), false);
-        for grows in
-            ["loss.unresolved_time", "databases.disagree_total", "lookup.time", "lookup.failed"]
-        {
+        for grows in [
+            "loss.unresolved_time",
+            "databases.total_divergence_time",
+            "lookup.time",
+            "lookup.failed",
+        ] {
             assert!(is_final(grows), "{grows}");
         }
-        for may_fall in ["lookup.success", "fault.outage.recover_time", "name.still_unresolved"] {
+        for may_fall in ["lookup.success", "fault.outage.recovery_time", "name.still_unresolved"] {
             assert!(!is_final(may_fall), "{may_fall}");
         }
     }

@@ -126,8 +126,8 @@ mod tests {
     metrics! {
         GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, always, "Of one group.";
         DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always, "Of all groups.";
-        DETECT = each "cluster.CLUSTER?.detect", "s", Less, always, "Time to detect a failure.";
-        BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, always, "Violations of one invariant.";
+        DETECT = each "cluster.CLUSTER?.detection_time", "s", Less, always, "Time to detect a failure.";
+        BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "1", Less, always, "Violations of one invariant.";
     }
     static PLUGIN: Plugin = Plugin {
         instrumentation: Instrumentation {
@@ -141,11 +141,11 @@ mod tests {
     fn metric_labels_begin_with_names_from_the_scenario() {
         for (name, text) in [
             ("lookup.time", "lookup time"),
-            ("fault.power-cut.recover_time", "power cut: recover time"),
+            ("fault.power-cut.recovery_time", "power cut: recover time"),
             ("cluster.cluster-group.downtime", "cluster group: downtime"),
             ("cluster.downtime", "cluster downtime"),
-            ("cluster.mars.detect", "mars: detect"),
-            ("cluster.broken.one-owner", "cluster broken one owner"),
+            ("cluster.mars.detection_time", "mars: detect"),
+            ("cluster.violated.one-owner", "cluster broken one owner"),
             ("no.such", "no such"),
         ] {
             assert_eq!(metric_label(Plugins::new(&[&PLUGIN]).unwrap().catalogue(), name), text);

@@ -288,7 +288,7 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
 }
 
 /// Strips the prefix `fault.SLUG.` from a metric name, where `SLUG` is `slug`. For example,
-/// `fault.SLUG.detect_time` gives `detect_time`. Returns `None` if the metric does not belong to
+/// `fault.SLUG.detection_time` gives `detection_time`. Returns `None` if the metric does not belong to
 /// that fault.
 pub(super) fn fault_metric<'a>(metric: &'a str, slug: &str) -> Option<&'a str> {
     metric.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')

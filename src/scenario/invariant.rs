@@ -1,4 +1,4 @@
-//! Invariants that a scenario enables by name (`rules_hold`): the guarantees of a protocol under
+//! Invariants that a scenario enables by name (`invariants_hold`): the guarantees of a protocol under
 //! any faults.
 //!
 //! Checking them means inspecting every record or lease, so they are checked only on request.

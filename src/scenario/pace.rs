@@ -34,7 +34,7 @@ impl WorkPace {
     /// The scenario keys that configure the pace.
     pub const KEYS: &[Key] = &[
         required_key("every", Interval, "Mean time between two requests of one host."),
-        key("law", Keyword(&["exponential", "uniform", "fixed"]), "Default exponential."),
+        key("distribution", Keyword(&["exponential", "uniform", "fixed"]), "Default exponential."),
         key("from", Time, "When it begins. Default 00:00."),
         key("until", Time, "When it ends. Default: the end of the run."),
     ];
@@ -42,7 +42,7 @@ impl WorkPace {
     /// Reads [`WorkPace::KEYS`] from `table`. Returns `None` if `every` is missing or invalid.
     pub fn read(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<WorkPace> {
         let (from, until) = builder.window(table);
-        let law = match table.text("law") {
+        let law = match table.text("distribution") {
             Some("uniform") => GapDistribution::Uniform,
             Some("fixed") => GapDistribution::Fixed,
             _ => GapDistribution::Exponential,

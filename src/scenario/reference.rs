@@ -34,7 +34,7 @@ pub fn reference(plugins: &Plugins) -> String {
     let title = "Routers: what runs on a router, in its `[router.NAME]`";
     page.write_section(title, &ROUTER, |p| p.keywords.routers);
     let mut text = page.with_inner_tables();
-    text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n| \
+    text += "\n## Measures\n\nEvery run has them; `metric` makes conditions of them.\n\n| \
              measure | unit | what it says |\n|---|---|---|\n";
     for metric in plugins.catalogue().metrics() {
         let unit = if metric.unit == "1" { "" } else { metric.unit };

@@ -26,7 +26,7 @@ RUNS = [
     "wins/primary-failover.toml --set duration=3d",
     "cluster/quiet-day.toml",
     "browser/idle-day.toml",
-    "swarms/cluster.toml --set vary.planted=late-rearm",
+    "swarms/cluster.toml --set vary.bug=late-rearm",
 ]
 
 

@@ -15,7 +15,7 @@ make() {
     pages+=("$out/report.html")
 }
 make wins 0 run scenarios/wins/primary-failover.toml
-make cluster 1 run scenarios/cluster/swarm-two-nodes.toml --set 'cluster.mars.planted=["late-rearm"]'
+make cluster 1 run scenarios/cluster/swarm-two-nodes.toml --set 'cluster.mars.injected_bugs=["late-rearm"]'
 make browsers 0 run scenarios/browser/three-subnets.toml
 make dhcp 0 run scenarios/dhcp/server-dies.toml
 make million 0 run scenarios/wins/primary-failover.toml --set duration=3d

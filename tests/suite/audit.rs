@@ -171,7 +171,11 @@ fn lookups_are_counted_but_not_retransmissions_or_challenges() {
     net.register(10, "CLIENT#00").query((WINS, 137), 10, "CLIENT#00");
     net.answer(10, (WINS, 137), "CLIENT#00", &[10]);
     for _ in 0..2 {
-        net.query(CLIENT, WINS, "ERP#20").again(0).again(1500).query(CLIENT, ALL, "ERP#20").again(750);
+        net.query(CLIENT, WINS, "ERP#20")
+            .again(0)
+            .again(1500)
+            .query(CLIENT, ALL, "ERP#20")
+            .again(750);
     }
     let audit = audit(&net.pcap());
     let question = &audit["clients"][0]["questions"][0];

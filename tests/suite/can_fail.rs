@@ -209,8 +209,7 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     assert_eq!(code, Some(1), "{printed}");
     assert_eq!(printed.matches("nobody is:").count(), 1, "one thing is said of it: {printed}");
     assert!(!printed.contains("; nobody is"), "{printed}");
-    let idle =
-        "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"client-2\"\n[[expect]]\nnever";
+    let idle = "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"client-2\"\n[[expect]]\nnever";
     let (code, printed) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
     assert_eq!(code, Some(1), "{printed}");
     assert_contains(&printed, &["  WRONG  a pause: nothing fails without it\n"]);

@@ -52,7 +52,7 @@ fn success_is_0_and_a_failed_expectation_is_1() {
     assert!(printed.contains("PASS") || printed.contains("pass"), "{printed}");
     let (_folder, path) = scenario(|text| {
         text + "\n[[expect]]\nalways = \"nothing is asked\"\n\
-                measure = { name = \"lookup.count\", at_most = 0 }\n"
+                metric = { name = \"lookup.count\", at_most = 0 }\n"
     });
     let output = expect_code(1, &["run", arg(&path)]);
     let printed = &output.stdout;
@@ -118,18 +118,18 @@ fn a_scenario_that_expects_nothing_is_0() {
 
 #[test]
 fn every_metric_is_explained_and_an_unknown_one_is_2() {
-    let all = expect_code(0, &["measures"]).stdout;
+    let all = expect_code(0, &["metrics"]).stdout;
     assert_contains(
         &all,
-        &["lookup.time  seconds, each time", "less is better", "fault.LABEL.detect_time"],
+        &["lookup.time  seconds, each time", "less is better", "fault.LABEL.detection_time"],
     );
-    let one = expect_code(0, &["measures", "fault.power-cut.recover_time"]).stdout;
-    assert!(one.starts_with("fault.LABEL.recover_time") && one.lines().count() < 5, "{one}");
-    let listed = expect_code(0, &["measures", "lookup", "--format", "json"]).json();
+    let one = expect_code(0, &["metrics", "fault.power-cut.recovery_time"]).stdout;
+    assert!(one.starts_with("fault.LABEL.recovery_time") && one.lines().count() < 5, "{one}");
+    let listed = expect_code(0, &["metrics", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));
     assert_eq!(success["better"], "more");
-    let output = expect_code(2, &["measures", "lookup.tiem"]).stderr;
+    let output = expect_code(2, &["metrics", "lookup.tiem"]).stderr;
     assert_contains(&output, &["did you mean `lookup.time`?"]);
 }
 
@@ -474,7 +474,7 @@ fn names_of_a_scenario_go_through_its_code_page() {
             host.wins = {{ on = "office", wins = true }}
             host.files = {{ on = "office", computer = "{computer}", nbt = {{ servers = ["wins"] }} }}
             host.client = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
-            workload.work.lookups = {{ hosts = "client", names = ["{computer}#20"], law = "fixed", every = "1min", from = "2min" }}
+            workload.work.lookups = {{ hosts = "client", names = ["{computer}#20"], distribution = "fixed", every = "1min", from = "2min" }}
             [[step]]
             at = "1min"
             register = {{ host = "files", name = "{computer}#14" }}

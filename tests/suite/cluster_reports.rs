@@ -170,7 +170,7 @@ fn a_fault_that_is_over_at_once_lasts_no_time() {
     let lasted: Vec<f64> = result.faults.iter().map(|fault| fault.until - fault.from).collect();
     assert_eq!(lasted, [0.0, 0.0, 60.0], "{:?}", result.faults);
     let spent = |label: &str| {
-        let name = format!("fault.{label}.messages_spent");
+        let name = format!("fault.{label}.packets_sent");
         result.metrics.iter().any(|metric| metric.name == name)
     };
     assert_eq!(["00-10", "00-11", "00-12"].map(spent), [false, false, true]);

@@ -85,7 +85,7 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
 #[test]
 fn a_message_that_is_late_says_how_late() {
     let pause = r#"fault = [{ at = "11min 59s", lasts = "2s", pause = "wins" }]"#;
-    let quick = r#"expect = [{ always = "it is quick", measure = { name = "lookup.time", at_most = "500ms" } }]"#;
+    let quick = r#"expect = [{ always = "it is quick", metric = { name = "lookup.time", at_most = "500ms" } }]"#;
     let why = json(&["why"], &[pause, quick]);
     assert_contains_all(
         &lines(&why["brief"]),
@@ -189,7 +189,7 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
     }
     let never = [
         OUTAGE,
-        r#"expect = [{ always = "quiet", measure = { name = "net.packets", at_least = 9999 } }]"#,
+        r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
     assert_contains_all(&ask(0, &["why"], &never), &["in the same way without any fault"]);
     assert_contains_all(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);

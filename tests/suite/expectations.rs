@@ -39,7 +39,7 @@ nbt = { servers = ["wins-a", "wins-b"] }
 hosts = "reader"
 names = ["files"]
 every = "1min"
-law = "fixed"
+distribution = "fixed"
 from = "10min"
 [[step]]
 label = "ask for nobody"
@@ -132,7 +132,11 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
     (Pass, "always", "wrong_answers = { at_most = 0 }"),
     (Pass, "always", "answer = { name = 'NOBODY#20', count = 0 }"),
     (Fail, "always", "answer = { name = 'NOBODY#20', count = 1 }"),
-    (Pass, "always", "answer = { name = 'KIOSK#20', contains = ['client-n1'], hosts = 'client-n2' }"),
+    (
+        Pass,
+        "always",
+        "answer = { name = 'KIOSK#20', contains = ['client-n1'], hosts = 'client-n2' }",
+    ),
     (Fail, "always", "answer = { name = 'KIOSK#20', lacks = ['client-n1'], hosts = 'client-n2' }"),
     (
         Fail,
@@ -151,14 +155,14 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
     (Pass, "always|until = '2h'", "one_holder = true"),
     (Pass, "always", "one_holder = 'KIOSK#20'"),
     // Metrics.
-    (Pass, "always", "measure = { name = 'lookup.time', at_least = '4s', at_most = '20s' }"),
-    (Fail, "always", "measure = { name = 'lookup.time', at_most = '4s' }"),
-    (Pass, "always", "measure = { name = 'lookup.time', figure = 'p50', at_most = '100ms' }"),
-    (Fail, "always", "measure = { name = 'lookup.time', figure = 'count', at_most = 10 }"),
-    (Pass, "never", "measure = { name = 'lookup.success', at_least = '100%' }"),
-    (Pass, "always", "measure = { name = 'events.4164', at_most = 0 }"),
-    (Fail, "always", "measure = { name = 'events.4164', at_least = 1 }"),
-    (Inconclusive, "always", "measure = { name = 'fault.alone.recover_time', at_most = '1s' }"),
+    (Pass, "always", "metric = { name = 'lookup.time', at_least = '4s', at_most = '20s' }"),
+    (Fail, "always", "metric = { name = 'lookup.time', at_most = '4s' }"),
+    (Pass, "always", "metric = { name = 'lookup.time', figure = 'p50', at_most = '100ms' }"),
+    (Fail, "always", "metric = { name = 'lookup.time', figure = 'count', at_most = 10 }"),
+    (Pass, "never", "metric = { name = 'lookup.success', at_least = '100%' }"),
+    (Pass, "always", "metric = { name = 'events.4164', at_most = 0 }"),
+    (Fail, "always", "metric = { name = 'events.4164', at_least = 1 }"),
+    (Inconclusive, "always", "metric = { name = 'fault.alone.recovery_time', at_most = '1s' }"),
 ];
 
 const KNOWN_A: &str = "server_knows = { server = 'wins-a', name = 'files' }";
@@ -256,7 +260,10 @@ fn invariants_hold_or_are_violated_individually() {
     let injected = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
     check(
         injected.split_once("expect = ").expect("its own expectation").0,
-        &[(Fail, "always", "rules_hold = true"), (Pass, "always", "rules_hold = ['granted-only']")],
+        &[
+            (Fail, "always", "invariants_hold = true"),
+            (Pass, "always", "invariants_hold = ['granted-only']"),
+        ],
     );
 }
 

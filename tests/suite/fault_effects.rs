@@ -89,8 +89,8 @@ fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
 #[test]
 fn crash_leaves_a_stale_record() {
     let (calm, hit) = without_and_with(SITES, "at = '1h'\ncrash = 'files'");
-    assert_eq!(figure(&calm, "lookup.ghost"), 0.0);
-    assert!(figure(&hit, "lookup.ghost") > 500.0, "two hours of six clients");
+    assert_eq!(figure(&calm, "lookup.host_down"), 0.0);
+    assert!(figure(&hit, "lookup.host_down") > 500.0, "two hours of six clients");
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn power_cut_sends_clients_to_their_second_server() {
     let (calm, hit) = without_and_with(SITES, "at = '1h'\nlasts = '30min'\npower_cut = 'wins-a'");
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
     assert!(figure(&hit, "client.server_switches") >= 6.0, "all six clients");
-    assert!(count(&hit, "fault.f.detect_time") >= 6);
+    assert!(count(&hit, "fault.f.detection_time") >= 6);
     // The client makes three attempts of 1.5 s each.
     assert!(figure(&hit, "lookup.time") >= 4.5, "{}", figure(&hit, "lookup.time"));
     assert!(figure(&calm, "lookup.time") < 0.5);
@@ -258,7 +258,7 @@ fn delay_makes_answers_late() {
 fn duplicate_makes_servers_answer_twice() {
     let fault = "at = '1h'\nduplicate = { on = 'wan', odds = '100%' }";
     let (calm, hit) = without_and_with(SITES, fault);
-    let answered = |result| figure(result, "wins.answered_yes");
+    let answered = |result| figure(result, "wins.positive_responses");
     let more = answered(&hit) - answered(&calm);
     // Three clients make one lookup per minute for two hours.
     assert!((340.0..=440.0).contains(&more), "{} and {}", answered(&calm), answered(&hit));

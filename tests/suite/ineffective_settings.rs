@@ -54,7 +54,10 @@ fn a_key_without_its_prerequisite_causes_a_warning() {
             "broadcast_tries",
         ),
         ("domain.corp=CORP", "corp"),
-        ("workload.own={ lookups = { hosts = 'client', names = ['client'], every = '5min' } }", "client"),
+        (
+            "workload.own={ lookups = { hosts = 'client', names = ['client'], every = '5min' } }",
+            "client",
+        ),
     ] {
         let reported = notes("", &[set]);
         assert!(
@@ -109,7 +112,7 @@ fn one_error_has_one_message_and_hides_no_other() {
 fn a_message_leads_to_what_was_meant() {
     let flap = "[[fault]]\nlabel = 'flap'\nat = '1h'\nevery = '10min'\nlasts = '1min'\n\
                 link_down = 'wan'\n[[expect]]\nalways = 'few'\n\
-                measure = { name = 'fault.flap.failed_lookups', at_most = 9 }\n";
+                metric = { name = 'fault.flap.failed_lookups', at_most = 9 }\n";
     let reported = refused(flap, &[]);
     assert_contains(&reported, &["did you mean `fault.flap.1.failed_lookups`?"]);
     let reported = refused("", &["host.client.nbt={ node = 'b' }"]);

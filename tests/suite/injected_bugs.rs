@@ -1,8 +1,8 @@
-//! Tests the catalog of injected bugs, `tests/planted.toml`: it lists every switch, each bug is
+//! Tests the catalog of injected bugs, `tests/injected_bugs.toml`: it lists every switch, each bug is
 //! caught by its invariant, and `why` identifies most bugs without knowing about them.
 //!
-//! `docs/planted.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
-//! are in `results/planted`.
+//! `docs/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
+//! are in `results/injected-bugs`.
 
 use crate::lab;
 use crate::support::files::{files_in, read_file};
@@ -19,10 +19,9 @@ use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::{generated, sample};
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
-const PAGE: &str = "docs/planted.md";
+const PAGE: &str = "docs/injected-bugs.md";
 /// The marker below which the page is generated.
-const MARK: &str =
-    "<!-- From here on written by tests/suite/injected_bugs.rs, from tests/planted.toml. -->\n";
+const MARK: &str = "<!-- From here on written by tests/suite/injected_bugs.rs, from tests/injected_bugs.toml. -->\n";
 
 /// An entry in the catalog, whose header comment explains the fields.
 #[derive(Deserialize)]
@@ -48,19 +47,19 @@ impl CatalogueEntry {
 }
 
 fn catalogue() -> BTreeMap<String, CatalogueEntry> {
-    let text = read_file("tests/planted.toml");
+    let text = read_file("tests/injected_bugs.toml");
     toml::from_str(&text).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn run_with(injected: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) {
-    let plan = plan_of(scenario, &[&format!("vary.planted={injected}")]);
+    let plan = plan_of(scenario, &[&format!("vary.bug={injected}")]);
     let result = run_plan(&plan, with_seed(seed));
     (plan, result)
 }
 
-/// Returns the values that any `planted` key accepts within this part of the schema.
+/// Returns the values that any `injected_bugs` key accepts within this part of the schema.
 fn switches(schema: &Value) -> BTreeSet<String> {
-    let own = schema["planted"]["items"]["enum"].as_array().into_iter().flatten();
+    let own = schema["injected_bugs"]["items"]["enum"].as_array().into_iter().flatten();
     let below = schema.as_object().into_iter().flat_map(|table| table.values());
     let below = below.chain(schema.as_array().into_iter().flatten()).flat_map(switches);
     own.filter_map(Value::as_str).map(String::from).chain(below).collect()
@@ -132,7 +131,7 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
     // key.
-    let ways = [".planted", ".makes(", "planted.toml"];
+    let ways = [".injected_bugs", ".makes(", "injected_bugs.toml"];
     let words =
         Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
     let mut files = files_in(&["src"], &[""]);
@@ -155,7 +154,7 @@ fn generated_page_is_current() {
             new += &format!(
                 "\n### {name}\n\n{what}\n\n- In the field: {seen}\n\
                  - Caught by the rule `{rule}`: `winstorm why {scenario} --seed {seed} --set \
-                 vary.planted={name}`\n\
+                 vary.bug={name}`\n\
                  - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
                 step.join("` or `")
             );
@@ -172,7 +171,7 @@ fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
     let it = &catalogue()["late-rearm"];
     assert!(!read_file(&it.scenario).contains("violation"));
     for (injected, code) in [("nothing", 0), ("late-rearm", 1)] {
-        let (seed, set) = (it.seed.to_string(), format!("vary.planted={injected}"));
+        let (seed, set) = (it.seed.to_string(), format!("vary.bug={injected}"));
         let output =
             expect_code(code, &["run", &it.scenario, "--seed", &seed, "--set", &set]).stdout;
         let named = output.contains("FAIL  mars: changes-are-saved");

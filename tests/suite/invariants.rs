@@ -1,11 +1,11 @@
-//! Tests `rules_hold`: which invariants it checks and when, and which exceptions they allow. The
+//! Tests `invariants_hold`: which invariants it checks and when, and which exceptions they allow. The
 //! injected-bug tests show that each invariant catches its bug.
 
 use crate::lab::run;
 use crate::support::assert_contains;
 use crate::support::runs::errors_of;
 
-const ALL: &str = "rules_hold = true";
+const ALL: &str = "invariants_hold = true";
 
 fn office(script: &str, expected: &str) -> String {
     format!(
@@ -22,7 +22,7 @@ fn first_violation(script: &str, expected: &str) -> Option<String> {
 
 /// Two B nodes want the same name, and the first does not defend it.
 const QUIET: &str = "
-host.first = { on = 'lan', nbt = { planted = ['no-defence'] } }
+host.first = { on = 'lan', nbt = { injected_bugs = ['no-defence'] } }
 host.second = { on = 'lan', nbt = {} }
 step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
 ";
@@ -32,11 +32,11 @@ fn only_requested_invariants_count_and_only_in_their_period() {
     let output = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
     assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(output));
     assert_eq!(
-        first_violation(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(),
+        first_violation(QUIET, "invariants_hold = ['unique-on-subnet']").as_deref(),
         Some(output)
     );
-    assert_eq!(first_violation(QUIET, "rules_hold = ['granted-only']"), None);
-    assert_eq!(first_violation(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
+    assert_eq!(first_violation(QUIET, "invariants_hold = ['granted-only']"), None);
+    assert_eq!(first_violation(QUIET, "invariants_hold = true\nfrom = '00:11'"), None);
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn unknown_or_inapplicable_invariants_are_rejected() {
         ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
         ("[]", "no rule to hold"),
     ] {
-        let text = office(QUIET, &format!("rules_hold = {rules}"));
+        let text = office(QUIET, &format!("invariants_hold = {rules}"));
         assert_contains(&errors_of(&text), &[expected]);
     }
 }

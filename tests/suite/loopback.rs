@@ -71,7 +71,8 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
         }
     }
     let objections = |name: &str| {
-        let claim = format!("claim = {{ host = \"client\", server = \"wins\", name = \"{name}\" }}");
+        let claim =
+            format!("claim = {{ host = \"client\", server = \"wins\", name = \"{name}\" }}");
         let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
         let (tell, receiver) = channel();
         let options = RunOptions { capture: Some(Box::new(Answers(tell))), ..Default::default() };

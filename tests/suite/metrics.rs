@@ -17,7 +17,7 @@ subnet.a = "10.1.0.0/24"
 domain.corp = "CORP"
 host.wins = { on = "a", wins = true }
 host.client = { on = "a", nbt = { servers = ["wins"], domain = "corp" } }
-workload.w.lookups = { hosts = "client", names = ["{name}"], every = "1min", law = "fixed", from = "6min" }
+workload.w.lookups = { hosts = "client", names = ["{name}"], every = "1min", distribution = "fixed", from = "6min" }
 [[expect]]
 always = "it is found"
 lookup_success = { at_least = "100%" }
@@ -26,7 +26,8 @@ const CONTROLLER: &str =
     "host.dc = { on = 'a', nbt = { servers = ['wins'], domain = 'corp', role = 'pdc' } }\n";
 
 fn domain(name: &str, before: &str, after: &str) -> RunResult {
-    let text = DOMAIN.replace("{name}", name).replace("host.client", &format!("{before}host.client"));
+    let text =
+        DOMAIN.replace("{name}", name).replace("host.client", &format!("{before}host.client"));
     run(&(text + after))
 }
 
@@ -116,7 +117,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("name = 'lookup.failed', at_most = 5, figure = 'p90'", "`lookup.failed` is one number"),
     ("name = 'lookup.time', at_most = '5s', figure = 'count'", "without a unit"),
     ("name = 'replication.lag', at_most = '5s'", "it takes two WINS servers"),
-    ("name = 'fault.outage.detect_time', at_most = '5s'", "the scenario has none"),
+    ("name = 'fault.outage.detection_time', at_most = '5s'", "the scenario has none"),
     ("name = 'server.wisn.queue_peak', at_most = 5", "did you mean `server.wins.queue_peak`?"),
     ("name = 'cluster.formed', at_most = 5", "unknown measure `cluster.formed`"),
     ("name = 'events.many', at_most = 5", "a number"),
@@ -134,7 +135,7 @@ fn an_unknown_or_unrecorded_metric_is_an_error() {
         );
     }
     let part = "[[expect]]\nalways = 'it'\nfrom = '5min'\n\
-                measure = { name = 'net.packets', at_most = 5 }\n";
+                metric = { name = 'net.packets', at_most = 5 }\n";
     assert!(errors_of(&(text + part)).contains("a measure is of the whole run"));
 }
 

@@ -20,10 +20,10 @@ host.client = { on = "office", nbt = { servers = ["wins"] } }
 workload.work.lookups = { hosts = "client", names = ["files"], every = "20s", from = "1min" }
 [[expect]]
 always = "the client asks"
-measure = { name = "lookup.count", at_least = 1 }
+metric = { name = "lookup.count", at_least = 1 }
 [vary.design]
 "as it is" = {}
-"much wanted"."expect.1.measure.at_least" = 1000
+"much wanted"."expect.1.metric.at_least" = 1000
 "#;
 
 /// Creates a directory whose names contain shell metacharacters.

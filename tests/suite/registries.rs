@@ -478,10 +478,10 @@ every = "5min"
 from = "105min"
 [[expect]]
 always = "the server is given up after three times 1.5 s"
-measure = { name = "lookup.time", at_least = "6s", at_most = "7s" }
+metric = { name = "lookup.time", at_least = "6s", at_most = "7s" }
 [[expect]]
 always = "nobody refreshes every 20 minutes"
-measure = { name = "server.wins.refreshes", at_most = 0 }
+metric = { name = "server.wins.refreshes", at_most = 0 }
 "#;
     let scenario = server("a.reg", &more.replace("SERVICES", services)).replace("15min", "2h");
     Folder::new(&scenario, &[("a.reg", text.as_bytes())]).holds();

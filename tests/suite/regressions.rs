@@ -19,9 +19,11 @@ pub(crate) fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
 
 /// Returns `text` with its lists of injected bugs emptied.
 fn without_injected_bugs(text: &str) -> String {
-    let mut parts = text.split("planted = [");
+    let mut parts = text.split("injected_bugs = [");
     let first = parts.next().unwrap_or_default().to_string();
-    parts.fold(first, |all, part| all + "planted = [" + &part[part.find(']').expect("a list")..])
+    parts.fold(first, |all, part| {
+        all + "injected_bugs = [" + &part[part.find(']').expect("a list")..]
+    })
 }
 
 #[test]

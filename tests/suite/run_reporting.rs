@@ -40,7 +40,7 @@ fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
         }
         let chart = winstorm_report::charts(&result).remove(0).svg();
         assert!(chart.contains(&format!("outage ({victim})")), "the shade says whom it hit");
-        assert!(result.metrics.iter().any(|m| m.name == "fault.outage.messages_spent"));
+        assert!(result.metrics.iter().any(|m| m.name == "fault.outage.packets_sent"));
         hit.push(victim);
     }
     hit.dedup();
@@ -264,7 +264,10 @@ databases_agree = ["wins-a", "wins-b"]
     );
     let result = run(&text);
     let detail = &result.expectations[0].detail;
-    assert_contains(detail, &["CLIENT-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"]);
+    assert_contains(
+        detail,
+        &["CLIENT-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"],
+    );
     assert_contains(detail, &["wins-b has no such record"]);
 }
 

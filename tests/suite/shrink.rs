@@ -197,11 +197,13 @@ fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
 #[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
 fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let text = read_file("scenarios/swarms/addresses.toml");
-    let catalogue: toml::Table = include_str!("../planted.toml").parse().expect("it is TOML");
+    let catalogue: toml::Table = include_str!("../injected_bugs.toml").parse().expect("it is TOML");
     let seed = &catalogue["lease-not-written"]["seed"];
-    let options = format!("--seed {seed} --set vary.planted=lease-not-written");
+    let options = format!("--seed {seed} --set vary.bug=lease-not-written");
     let (output, _, plan) = ShrinkFixture::with(&text).shrunk(&options);
-    assert!(output.contains("as lease-kept/") && output.contains("passes  without `planted`"));
+    assert!(
+        output.contains("as lease-kept/") && output.contains("passes  without `injected_bugs`")
+    );
     assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
 }
 

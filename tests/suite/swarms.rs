@@ -104,8 +104,9 @@ fn a_budget_withholds_or_leaves_only_safety() {
 fn faults_that_follow_each_other_on_a_host_last_as_one() {
     let text = cuts("odds = \"100%\"\nbudget = [{ hosts = \"client-*\", lasts = \"3min\" }]");
     let withheld = |at: &str| {
-        let two =
-            format!("lasts = \"2min\", pause = \"client-2\" }}, {{ at = \"{at}\", lasts = \"2min\"");
+        let two = format!(
+            "lasts = \"2min\", pause = \"client-2\" }}, {{ at = \"{at}\", lasts = \"2min\""
+        );
         figure(&run_seed(&text.replace("lasts = \"1s\"", &two), 1), "swarm.withheld")
     };
     assert_eq!(["7min", "7min 30s", "8min", "9min"].map(withheld), [0.0, 1.0, 1.0, 0.0]);

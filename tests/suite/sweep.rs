@@ -33,7 +33,7 @@ always = "the client finds the file server at once"
 lookup_time = { at_most = "1s" }
 [[expect]]
 always = "the server comes back"
-measure = { name = "lookup.count", at_least = 1 }
+metric = { name = "lookup.count", at_least = 1 }
 [vary.design]
 one = {}
 two.remove = "fault.outage"

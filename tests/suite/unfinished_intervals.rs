@@ -27,12 +27,12 @@ fn apart(more: &[String]) -> RunResult {
 #[test]
 fn a_host_that_never_resolves_again_counts_to_the_end() {
     let out = |at| fault("out", at, "power_cut = \"wins\"");
-    for metric in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recover_time"] {
+    for metric in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recovery_time"] {
         let result = apart(&[out("1h"), at_most(metric, "50min")]);
         assert_eq!(verdict(&result, "it"), Verdict::Fail, "{metric}");
         assert!((3400.0..=3600.0).contains(&figure(&result, metric)), "{metric}");
     }
-    let result = apart(&[out("110min"), at_most("fault.out.recover_time", "50min")]);
+    let result = apart(&[out("110min"), at_most("fault.out.recovery_time", "50min")]);
     assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
@@ -50,7 +50,7 @@ fn another_fault_takes_nothing_away() {
     let first = fault("first", "1h", "lasts = \"30min\"\npower_cut = \"wins\"");
     let of_first = |result: &RunResult| -> Vec<(String, f64)> {
         let own = result.metrics.iter().filter(|m| m.name.starts_with("fault.first."));
-        let about = own.filter(|m| !m.name.ends_with("messages_spent"));
+        let about = own.filter(|m| !m.name.ends_with("packets_sent"));
         // Round off the millisecond differences that the other faults cause.
         about.map(|m| (m.name.clone(), m.max.round())).collect()
     };
@@ -116,12 +116,12 @@ disk.quorum = {{ letter = "Q" }}
 disk.data = {{ letter = "F" }}
 group.files.resource.data = {{ type = "physical-disk" }}
 {}"#,
-        at_most("cluster.online", "1min")
+        at_most("cluster.online_time", "1min")
     );
     let broken = run(&format!("{text}{}", fault("disk", "0s", "disk_failed = \"data\"")));
     assert_eq!(verdict(&broken, "it"), Verdict::Fail);
-    assert!(figure(&broken, "cluster.online") > 1600.0);
+    assert!(figure(&broken, "cluster.online_time") > 1600.0);
     let well = run(&text);
     assert_eq!(verdict(&well, "it"), Verdict::Pass);
-    assert_eq!(count(&well, "cluster.online"), count(&broken, "cluster.online"));
+    assert_eq!(count(&well, "cluster.online_time"), count(&broken, "cluster.online_time"));
 }

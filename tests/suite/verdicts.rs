@@ -93,13 +93,13 @@ lookup_success = { at_least = "50%" }
 lookups_min = 50
 [[expect]]
 always = "enough is counted"
-measure = { name = "lookup.count", at_least = 50 }
+metric = { name = "lookup.count", at_least = 50 }
 [[expect]]
 always = "few packets"
-measure = { name = "net.packets", at_most = 3 }
+metric = { name = "net.packets", at_most = 3 }
 [[expect]]
 never = "nothing is asked"
-measure = { name = "lookup.count", at_most = 50 }
+metric = { name = "lookup.count", at_most = 50 }
 "#;
     use Verdict::{Fail, Inconclusive, Pass};
     for (minutes, wanted) in [
@@ -195,7 +195,7 @@ fn an_event_that_no_host_logs_is_an_error() {
     let reported = refused("event_logged = { id = 9999 }");
     assert_contains(&reported, &["no machine here ever logs event 9999"]);
     assert!(refused("event_logged = { id = 4312 }").contains("ever logs event 4312"));
-    assert!(refused("measure = { name = 'events.9999', at_most = 0 }").contains("events.9999"));
+    assert!(refused("metric = { name = 'events.9999', at_most = 0 }").contains("events.9999"));
     for id in [26, 1069, 4102, 4319, 4320, 7023] {
         office(&format!("[[expect]]\nnever = 'it'\nevent_logged = {{ id = {id} }}\n"));
     }
@@ -235,7 +235,8 @@ fn impossible_names_and_lookups_are_reported() {
     let mute = "[host.mute]\non = 'a'\nnbt = false\nnames = ['FOO#20']\n";
     let reported = warnings_of(&format!("{OFFICE}{mute}"));
     assert_contains(&reported, &["`names` has no effect: `mute` has no NetBIOS"]);
-    let off = OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
+    let off =
+        OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
     let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
     let reported = warnings_of(&format!("{off}{step}"));
     assert_contains(&reported, &["nobody makes these look-ups"]);
@@ -268,21 +269,23 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
 
 #[test]
 fn a_broken_condition_says_what_was_found() {
-    let knows = detail("server_knows = { server = 'wins', name = 'files', addresses = ['client'] }");
+    let knows =
+        detail("server_knows = { server = 'wins', name = 'files', addresses = ['client'] }");
     assert_contains(&knows, &[": wins has 10.1.0.", "(active, version"]);
     let count = detail("record_count = { server = 'wins', at_most = 3 }");
     assert_contains(&count, &[": wins has 11 records"]);
     let lacks = detail("server_lacks = { server = 'wins', name = 'files' }");
     assert_contains(&lacks, &[": wins has 10.1.0."]);
     let other = "[host.other]\non = 'a'\nwins = true\n";
-    let uses = detail(&format!("current_server = {{ hosts = 'client', server = 'other' }}\n{other}"));
+    let uses =
+        detail(&format!("current_server = {{ hosts = 'client', server = 'other' }}\n{other}"));
     assert_contains(&uses, &[": client uses wins"]);
     let metric =
-        "[[expect]]\nalways = 'it'\nmeasure = { name = 'wins.answered_yes', at_most = 3 }\n";
+        "[[expect]]\nalways = 'it'\nmeasure = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(metric.starts_with("wins.answered_yes: ") && metric.ends_with(", wanted at most 3"));
     let metric =
-        "[[expect]]\nnever = 'it'\nmeasure = { name = 'wins.answered_yes', at_least = 3 }\n";
+        "[[expect]]\nnever = 'it'\nmeasure = { name = 'wins.positive_responses', at_least = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(metric.ends_with(", must never be at least 3"), "{metric}");
 }
@@ -291,7 +294,8 @@ fn a_broken_condition_says_what_was_found() {
 /// the host were down.
 #[test]
 fn values_of_a_host_without_a_registry_are_an_error() {
-    let value = "registry_value = { on = \"client\", key = 'Software\\A', value = \"B\", data = 1 }";
+    let value =
+        "registry_value = { on = \"client\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
     assert_contains(&errors_of(&text), &["`client` has no registry"]);
 }

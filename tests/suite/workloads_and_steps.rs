@@ -64,7 +64,7 @@ host."client-{1..3}" = { on = "office", browser = true }
 [workload.people.browsing]
 hosts = "browsers"
 every = "5min"
-law = "fixed"
+distribution = "fixed"
 from = "10min"
 until = "30min"
 "#);
@@ -88,7 +88,7 @@ host."client-{{1..1000}}" = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
 hosts = "client-*"
 at = "10min"
 within = "100s"
-law = "{law}"
+distribution = "{law}"
 "#
     );
     let seen = events(&text, 1, &["boot"]);
@@ -159,7 +159,7 @@ fn lookups_ask_the_server_or_the_cache() {
     };
     let (cached, asked) = (run(&text("true")), run(&text("false")));
     assert_eq!(figure(&cached, "lookup.count"), figure(&asked, "lookup.count"));
-    let answers = |result| figure(result, "wins.answered_yes");
+    let answers = |result| figure(result, "wins.positive_responses");
     // An answer stays cached for eleven minutes, which gives six queries instead of 360.
     let spared = answers(&asked) - answers(&cached);
     assert!((350.0..=356.0).contains(&spared), "{spared}");
@@ -459,7 +459,10 @@ fn reload_cache_makes_a_host_ask_again() {
         "workload.day.lookups = { hosts = 'bdc', names = ['pdc'], every = '10s', from = '3min' }";
     let (without, with) =
         without_and_with(&format!("{DOMAIN}{asks}"), "at = '5min'\nreload_cache = 'bdc'");
-    assert_eq!(figure(&with, "wins.answered_yes"), figure(&without, "wins.answered_yes") + 1.0);
+    assert_eq!(
+        figure(&with, "wins.positive_responses"),
+        figure(&without, "wins.positive_responses") + 1.0
+    );
 }
 
 #[test]

@@ -43,7 +43,7 @@ static SETTINGS: Spec = spec(
     &[
         key("server", Kind::HostOrAddress, "The server to poll. Default: none."),
         key("poll", Kind::Interval, "The time between two requests. Default 64s."),
-        key("planted", Kind::Keyword(&["ignores-alarm"]), "A deliberate bug. Default: none."),
+        key("injected_bugs", Kind::Keyword(&["ignores-alarm"]), "A deliberate bug. Default: none."),
     ],
 );
 
@@ -56,7 +56,7 @@ const HOST_KEY: Keyword<InstalledService> = table_keyword(
             None => None,
         };
         let poll = table.parse("poll", values::interval).unwrap_or(SimDuration::from_secs(64));
-        let config = Config { server, poll, ignores_alarm: table.get("planted").is_some() };
+        let config = Config { server, poll, ignores_alarm: table.get("injected_bugs").is_some() };
         let description = server.map_or("time server".into(), |at| format!("time client of {at}"));
         let mut service = InstalledService::new(description, move |_, host, world, _| {
             world.add_service(host.id(), Box::new(TimeService::new(config)));

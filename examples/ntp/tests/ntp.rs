@@ -10,7 +10,7 @@ use winstorm_ntp::NTP;
 
 const FILE: &str = "scenarios/reference-lost.toml";
 const TEXT: &str = include_str!("../scenarios/reference-lost.toml");
-const BUG: &str = "host.client-{1..3}.ntp.planted=ignores-alarm";
+const BUG: &str = "host.client-{1..3}.ntp.injected_bugs=ignores-alarm";
 
 /// Runs the program, and asserts its exit code and a part of its output.
 #[track_caller]

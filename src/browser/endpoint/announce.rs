@@ -188,7 +188,7 @@ impl BrowserContext<'_> {
         } else if self.is_master() {
             self.announce_again();
         } else if !self.is_set(Timer::AnnounceOnRequest) {
-            let delay = self.random_duration(self.profile.roll_call_delay);
+            let delay = self.random_duration(self.profile.announcement_request_delay);
             self.set(Timer::AnnounceOnRequest, delay);
         }
     }

@@ -90,7 +90,11 @@ impl BrowserContext<'_> {
             self.own.failures = 0;
             // A new master may have requested announcements, so wait until all hosts have answered.
             let has_list = !self.servers().entries().is_empty();
-            let wait = if has_list { self.profile.roll_call_delay.high } else { SimDuration::ZERO };
+            let wait = if has_list {
+                self.profile.announcement_request_delay.high
+            } else {
+                SimDuration::ZERO
+            };
             self.set(Timer::Exchange, wait);
         }
     }

@@ -262,7 +262,7 @@ impl BrowserContext<'_> {
         self.announce_domain();
         let delay = self.random_duration(self.profile.first_master_announcement);
         self.set(Timer::Announce, delay);
-        self.set(Timer::Promotion, self.profile.draft_after);
+        self.set(Timer::Promotion, self.profile.promote_after);
     }
 
     /// Gives up the master role or the claim to it. A host that always maintains a list becomes a

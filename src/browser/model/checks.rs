@@ -22,7 +22,7 @@ const WINDOWS_BROWSER_KEYS: &[&str] = &[
     "opens_with_empty_frame",
     "first_master_announcement",
     "servers_per_backup",
-    "draft_after",
+    "promote_after",
     "backups_max",
     "alone_below",
     "backup_periodicity",
@@ -32,13 +32,13 @@ const WINDOWS_BROWSER_KEYS: &[&str] = &[
 ];
 /// Keys that apply only to Windows announcements and browse clients.
 const WINDOWS_SERVER_KEYS: &[&str] =
-    &["roll_call_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
+    &["announcement_request_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
 /// Keys that apply only to hosts that can be elected.
 const BROWSER_KEYS: &[&str] = &[
     "preferred_master",
     "os_level",
     "master_periodicity",
-    "planted",
+    "injected_bugs",
     "max_ttl",
     "asks_controllers",
     "comment_max",

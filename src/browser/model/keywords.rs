@@ -55,7 +55,7 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         start_delay: Duration, "From the start of NetBT to its first frame.";
         first_periods, "Minutes between its first announcements.";
         first_domain_periods, "Minutes between a master's first domain announcements.";
-        roll_call_delay, "Before it answers a new master's call for announcements.";
+        announcement_request_delay, "Before it answers a new master's call for announcements.";
         wrap_storm: Duration, "How long it announces itself without rest after 1193 hours (Q136935).";
         search_tries: Number(1, 255), "How often it asks for the master before it calls an election.";
         search_wait: Interval, "The wait after each of these.";
@@ -69,7 +69,7 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         elects_at_shutdown: Switch, "Whether a master that shuts down calls for an election.";
         servers_per_backup: Number(1, 100_000), "A master drafts one more backup for so many servers.";
         backups_max: Number(0, 255), "Backups that a master drafts at most.";
-        draft_after: Duration, "How long it is master before it drafts any.";
+        promote_after: Duration, "How long it is master before it drafts any.";
         alone_below: Number(0, 100_000), "With fewer servers a master names only itself to clients.";
         max_ttl: Interval, "Samba's `max ttl`: what it has fetched lives three times as long.";
         knows_domain_master: Switch, "Whether it looks for 1B names (Q117633).";
@@ -87,7 +87,7 @@ pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
         hears_twice: Switch, "Whether nmbd handles each broadcast twice (`nmbd bind explicit broadcast`).";
         stuck_after_refusal: Switch, "Whether an nmbd that was refused the 1D name never claims it again.";
         master_check: Interval, "Between two searches of nmbd for a living master.";
-        planted, "Mistakes to plant, for the rules to catch: see docs/planted.md.";
+        injected_bugs, "Mistakes to plant, for the rules to catch: see docs/injected-bugs.md.";
     }
     within {
         datagram_flags = |p| &mut p.datagram_flags.insert(DatagramFlags(0)).0, Number(0, 255),

@@ -42,7 +42,7 @@ pub static BROWSERS: Plugin = Plugin {
             (&["server_string", "srvcomment"], &["comment"]),
             (&["net_view", "smbtree"], &["browse", "browsing"]),
             (&["elect", "election"], &["force_election"]),
-            (&["ignores_other_masters"], &["planted"]),
+            (&["ignores_other_masters"], &["injected_bugs"]),
             (&["one_master"], &["master_browsers"]),
         ],
         ..Keywords::EMPTY

@@ -89,7 +89,7 @@ impl Failover {
     /// Starts to bring a resource online.
     fn start(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let full = self.monitored() >= cx.config.profile.resources_max as usize;
-        let restore_first = !cx.config.profile.planted.restore_after_online;
+        let restore_first = !cx.config.profile.injected_bugs.restore_after_online;
         let resource = self.resource_mut(id);
         resource.failed = false;
         resource.abort = false;
@@ -123,7 +123,7 @@ impl Failover {
             }
             Some(Phase::Restoring) => self.call_online(id, cx),
             // Injected bug: the keys were restored after the resource started.
-            Some(Phase::Online) if cx.config.profile.planted.restore_after_online => {
+            Some(Phase::Online) if cx.config.profile.injected_bugs.restore_after_online => {
                 cx.notice(Notice::WatchKeys { resource: id });
             }
             // The resource was deleted or forced to stop during the restore.
@@ -174,7 +174,7 @@ impl Failover {
         resource.phase = Phase::Online;
         resource.online_at = cx.now.time;
         if !resource.is_quorum {
-            cx.notice(match cx.config.profile.planted.restore_after_online {
+            cx.notice(match cx.config.profile.injected_bugs.restore_after_online {
                 true => Notice::RestoreKeys { resource: id },
                 false => Notice::WatchKeys { resource: id },
             });

@@ -25,7 +25,8 @@ impl GlobalUpdates {
         self.repairing = true;
         self.catching_up = NodeSet::EMPTY;
         self.asked = None;
-        let skips = cx.config.profile.planted.no_locker_succession && was_locker != self.locker;
+        let skips =
+            cx.config.profile.injected_bugs.no_locker_succession && was_locker != self.locker;
         let mut known: Vec<SequencedUpdate> = self.last.clone().into_iter().collect();
         match self.sending.clone() {
             Sending::Logging(SequencedUpdate { origin, update, .. }) => {

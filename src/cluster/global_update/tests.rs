@@ -244,7 +244,7 @@ fn an_update_on_one_survivor_reaches_all_survivors() {
 #[test]
 fn without_locker_succession_histories_diverge() {
     let mut profile = ClusterProfile::w2k(4);
-    profile.planted.no_locker_succession = true;
+    profile.injected_bugs.no_locker_succession = true;
     let found =
         (0..3000).find(|&seed| UpdateLab::new(4, profile.clone(), seed).play(30, 2).is_err());
     assert!(found.is_some_and(|seed| seed < 500), "first found by seed {found:?}");

@@ -51,7 +51,7 @@ impl Setting for ClusterInjectedBugs {
 /// The parameters of the cluster profile that a scenario can override individually.
 pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     ClusterProfile {
-        planted, "Mistakes to plant, for the rules to catch: see docs/planted.md.";
+        injected_bugs, "Mistakes to plant, for the rules to catch: see docs/injected-bugs.md.";
         nodes_max: Number(1, 64), "Nodes it supports.";
         heartbeat: Interval, "Between two heartbeats of an interface (KB 892422).";
         interface_lost_after: Number(1, 1000), "Heartbeats missed until event 1123.";

@@ -78,11 +78,11 @@ metrics! {
     DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always,
         "Each time a group had been online and was not, until it was again or the run ended: all \
          groups together.";
-    DETECT = each "cluster.CLUSTER?.detect", "s", Less, always,
+    DETECT = each "cluster.CLUSTER?.detection_time", "s", Less, always,
         "From the silence of a member to the first regroup after it.";
-    ARBITRATE = each "cluster.CLUSTER?.arbitrate", "s", Less, always,
+    ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "s", Less, always,
         "From the beginning of an arbitration for the quorum that was won to its end.";
-    ONLINE = each "cluster.CLUSTER?.online", "s", Less, always,
+    ONLINE = each "cluster.CLUSTER?.online_time", "s", Less, always,
         "From the moment a node took a group that was to be online until all its resources were, on whichever \
          node, or the run ended.";
     RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "s", Less, always,
@@ -115,9 +115,9 @@ metrics! {
         "Changes of the cluster database that came from the quorum log.";
     RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "1", Less, always,
         "How often a resource failed.";
-    VIOLATIONS = "cluster.CLUSTER?.breaches", "1", Less, always,
+    VIOLATIONS = "cluster.CLUSTER?.violations", "1", Less, always,
         "How often a rule of the cluster was broken; the first thousand of a run are counted.";
-    BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, always,
+    BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "1", Less, always,
         "How often this rule was broken, whatever explains it.";
     QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "1", Less, always,
         "How many of the breaches this documented fault explains.";

@@ -147,7 +147,7 @@ impl Arbitration {
                 // remainder.
                 disks.adopt(disk, self.sent, cx);
                 let until = self.earliest;
-                if until > now && !profile.planted.hasty_challenger {
+                if until > now && !profile.injected_bugs.hasty_challenger {
                     self.phase = Phase::Settling { until };
                 } else {
                     self.end(true, cx);

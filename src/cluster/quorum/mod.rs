@@ -113,7 +113,7 @@ impl Quorum {
 
     fn challenge_wait(&self, cx: &Context<'_>) -> SimDuration {
         let profile = &cx.config.profile;
-        if profile.planted.hasty_challenger {
+        if profile.injected_bugs.hasty_challenger {
             profile.reservation_renewal / 3
         } else if !self.in_cluster && profile.booting_node_takes_quorum {
             SimDuration::ZERO

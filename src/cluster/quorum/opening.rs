@@ -123,7 +123,7 @@ impl QuorumOpening {
             FoundLog::Damaged(_) => return bad_log(false, switches, cx),
             FoundLog::Good(log) => log,
         };
-        let replay = log::replay(log, profile.planted.keeps_earlier_record);
+        let replay = log::replay(log, profile.injected_bugs.keeps_earlier_record);
         if !profile.log_always_wins && own_sequence > replay.tail {
             return LogRemedy::Own;
         }
@@ -392,7 +392,7 @@ impl Quorum {
         if let FoundLog::Good(log) = found {
             length = log.length;
             let is_whole = !log.torn;
-            let replay = log::replay(log, cx.config.profile.planted.keeps_earlier_record);
+            let replay = log::replay(log, cx.config.profile.injected_bugs.keeps_earlier_record);
             // Halt if others continued without this node, because their confirmed changes must not
             // be lost. The signs are a later epoch than this node's, or more updates than the one
             // that can be in flight.

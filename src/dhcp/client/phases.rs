@@ -298,7 +298,7 @@ impl DhcpClient {
         let lease = self.lease.as_ref().expect("this phase has a lease");
         let left = |seconds| lease.left(seconds, now);
         let ignores_expiry =
-            self.profile.planted.contains(&DhcpClientInjectedBug::KeepsExpiredAddress);
+            self.profile.injected_bugs.contains(&DhcpClientInjectedBug::KeepsExpiredAddress);
         if left(lease.duration_secs).is_zero() && ignores_expiry {
             self.enter_and_send(LeasePhase::Rebinding, now, out);
             self.deadline = now.time + self.profile.pause;

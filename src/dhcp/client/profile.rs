@@ -12,7 +12,7 @@ pub struct ClientProfile {
     /// The version name, as written in scenario files.
     pub label: &'static str,
     /// The bugs that a scenario has injected.
-    pub planted: Vec<DhcpClientInjectedBug>,
+    pub injected_bugs: Vec<DhcpClientInjectedBug>,
     /// How long the client waits for a reply after each transmission of a DHCPDISCOVER or
     /// DHCPREQUEST. There is one entry per transmission, and the attempt fails when the last wait
     /// ends.
@@ -148,7 +148,7 @@ impl ClientProfile {
             broadcast: false,
             vendor_class: "",
             wants: &[1, 15, 3, 44, 46, 47, 6],
-            planted: Vec::new(),
+            injected_bugs: Vec::new(),
         }
     }
 

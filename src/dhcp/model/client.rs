@@ -37,16 +37,17 @@ pub(super) enum ClientProtocolEvent {
 }
 
 /// Returns a service definition that installs a DHCP client on a host ("Obtain an IP address
-/// automatically"). `planted` lists the bugs to inject into the client.
+/// automatically"). `injected_bugs` lists the bugs to inject into the client.
 pub(super) fn install_client(
     releases_at_shutdown: bool,
-    planted: Vec<DhcpClientInjectedBug>,
+    injected_bugs: Vec<DhcpClientInjectedBug>,
 ) -> InstalledService {
     let description = "gets its address and WINS servers by DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);
-        let profile = ClientProfile { releases_at_shutdown, planted: planted.clone(), ..version };
+        let profile =
+            ClientProfile { releases_at_shutdown, injected_bugs: injected_bugs.clone(), ..version };
         let profile = shared_profile(profile, world);
         let name = &plan.hosts[host.index()].name;
         let rng = SuspendedRngStream::new(&format!("host/{name}/dhcp"));

@@ -1,5 +1,5 @@
 //! Invariants that DHCP servers and clients must maintain under any faults, checked by
-//! `rules_hold`.
+//! `invariants_hold`.
 
 use super::addressing::owner_of;
 use super::checks::DhcpSetup;

@@ -30,7 +30,7 @@ keyword_enum! { DhcpClientInjectedBug {
     "keeps-expired-address" => KeepsExpiredAddress,
 } }
 
-const INJECTED_BUGS_HELP: &str = "Mistakes no version made, for `rules_hold` to find.";
+const INJECTED_BUGS_HELP: &str = "Mistakes no version made, for `invariants_hold` to find.";
 
 /// The DHCP keywords of a host entry.
 pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
@@ -44,7 +44,7 @@ pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
         |_, entry| {
             let table = entry.node.table();
             let releases = table.and_then(|table| table.switch("release_at_shutdown"));
-            let injected = table.and_then(|table| table.value("planted")).unwrap_or_default();
+            let injected = table.and_then(|table| table.value("injected_bugs")).unwrap_or_default();
             let mut installed =
                 is_on(&entry.node).then(|| install_client(releases.unwrap_or(false), injected))?;
             installed.facts.add(ClientFact(entry.key_span));
@@ -168,7 +168,7 @@ static CLIENT: Spec = spec(
             Switch,
             "Whether it gives its address back when it is shut down (Q271455). Default false.",
         ),
-        key("planted", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
+        key("injected_bugs", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
     ],
 );
 
@@ -217,7 +217,7 @@ static SERVER: Spec = Spec {
                 Switch,
                 "Whether it runs as a resource of its cluster. Default false.",
             ),
-            key("planted", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
+            key("injected_bugs", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
         ],
     )
 };
@@ -257,7 +257,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         }
     };
     profile.lease = table.parse("lease", values::interval).unwrap_or(profile.lease);
-    profile.planted = table.value("planted").unwrap_or_default();
+    profile.injected_bugs = table.value("injected_bugs").unwrap_or_default();
     profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
     let mut config = without_scopes(profile, &options(builder, table));
     let (mut description, mut spans) = (Vec::new(), Vec::new());

@@ -10,7 +10,7 @@ use winstorm_base::SimDuration;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpProfile {
     /// The bugs that a scenario has injected.
-    pub planted: Vec<DhcpServerInjectedBug>,
+    pub injected_bugs: Vec<DhcpServerInjectedBug>,
     /// The default lease duration: 3 days in NT 4.0 and 8 days in Windows 2000 (Q236339, Q158016).
     pub lease: SimDuration,
     /// How long the server keeps an offered address for a client that has not accepted it. This is
@@ -90,7 +90,7 @@ impl DhcpProfile {
     /// Returns the profile of Windows 2000.
     pub fn w2k() -> DhcpProfile {
         DhcpProfile {
-            planted: Vec::new(),
+            injected_bugs: Vec::new(),
             lease: SimDuration::from_days(8),
             offer_hold: SimDuration::from_mins(2),
             keeps_unchosen: false,

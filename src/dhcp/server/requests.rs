@@ -233,7 +233,7 @@ impl DhcpServer {
     }
 
     fn has_bug(&self, bug: DhcpServerInjectedBug) -> bool {
-        self.config.profile.planted.contains(&bug)
+        self.config.profile.injected_bugs.contains(&bug)
     }
 
     /// Handles a DHCPDECLINE, by which a client reports that its new address is already in use (RFC

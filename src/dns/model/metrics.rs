@@ -11,8 +11,8 @@ use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::HostEvent;
 
 metrics! {
-    YES = "dns.answered_yes", "1", Neither, has_zones, "Queries that DNS servers answered with an address.";
-    NO = "dns.answered_no", "1", Neither, has_zones, "Queries that they answered without one.";
+    YES = "dns.positive_responses", "1", Neither, has_zones, "Queries that DNS servers answered with an address.";
+    NO = "dns.negative_responses", "1", Neither, has_zones, "Queries that they answered without one.";
     FROM_WINS = "dns.found_in_wins", "1", Neither, has_zones,
         "Addresses that DNS servers got from WINS, by the WINS record of a zone: a hidden dependence.";
     WINS_SILENT = "dns.wins_silent", "1", Less, has_zones, "How often they asked WINS so and no server answered.";

@@ -16,7 +16,7 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
-const INJECTED_BUGS_KEY: &str = "planted";
+const INJECTED_BUGS_KEY: &str = "injected_bugs";
 /// The least extra time that a goal is given to test whether it was merely reached late. A goal
 /// with a long deadline gets three times that deadline instead.
 const MORE_TIME_MIN: SimDuration = SimDuration::from_hours(1);

@@ -82,7 +82,7 @@ impl ImportedNetwork {
             let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
             let rounded = if millis > 10_000 { millis - millis % 1000 } else { millis };
             page.duration("every", SimDuration::from_millis(rounded));
-            page.string("law", "fixed");
+            page.string("distribution", "fixed");
             if demand.names.len() > 1 {
                 page.set("in_turn", true);
             }

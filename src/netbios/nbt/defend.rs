@@ -107,7 +107,7 @@ impl NbtClient {
     ) {
         let Some(claimed) = claimed_entry(packet) else { return };
         let Some(index) = self.held_for(name, from) else { return };
-        if self.config.profile.planted.contains(&NbtInjectedBug::NoDefence) {
+        if self.config.profile.injected_bugs.contains(&NbtInjectedBug::NoDefence) {
             return;
         }
         let both_groups = claimed.flags.is_group() && self.names[index].is_group();

@@ -46,7 +46,7 @@ pub struct NbtProfile {
     /// The version's name in scenario files.
     pub label: &'static str,
     /// The bugs that the scenario has injected.
-    pub planted: Vec<NbtInjectedBug>,
+    pub injected_bugs: Vec<NbtInjectedBug>,
     /// Time to wait for a response from a name server (NameSrvQueryTimeout).
     pub server_timeout: SimDuration,
     /// Number of requests sent to a server before it is considered unresponsive
@@ -207,7 +207,7 @@ pub struct NbtProfile {
     pub capitalizes_scope: bool,
     /// Whether a client with manually configured servers ignores the node type that DHCP supplies
     /// in option 46 (Q142042).
-    pub typed_servers_make_h: bool,
+    pub static_servers_make_h: bool,
     /// Whether an M-node switches to its other server each time a request for one of its names goes
     /// unanswered (Q151472).
     pub swaps_for_each_name: bool,
@@ -227,7 +227,7 @@ impl NbtProfile {
             label: "nt35",
             domain_lines_max: 5,
             asks_next_on_negative: false,
-            typed_servers_make_h: false,
+            static_servers_make_h: false,
             ..NbtProfile::w95()
         }
     }
@@ -273,7 +273,7 @@ impl NbtProfile {
             broadcast_tries: 3,
             broadcasts_in_pairs: false,
             answers_twice: false,
-            planted: Vec::new(),
+            injected_bugs: Vec::new(),
             master_names_by_broadcast: false,
             broadcasts_at_shutdown: true,
             broadcast_ttl: 300_000,
@@ -320,7 +320,7 @@ impl NbtProfile {
             proxy: false,
             proxy_checks_claims: false,
             capitalizes_scope: true,
-            typed_servers_make_h: false,
+            static_servers_make_h: false,
             swaps_for_each_name: false,
             skips_multihomed_refresh: false,
             releases_first_adapter: service_pack < 4,
@@ -332,7 +332,7 @@ impl NbtProfile {
     pub fn w95() -> NbtProfile {
         NbtProfile {
             label: "w95",
-            typed_servers_make_h: true,
+            static_servers_make_h: true,
             skips_multihomed_refresh: false,
             releases_first_adapter: false,
             return_rule: ReturnRule::Never,
@@ -351,7 +351,7 @@ impl NbtProfile {
             preloads_max: 100,
             preloads_before_network: true,
             swaps_for_each_name: true,
-            typed_servers_make_h: false,
+            static_servers_make_h: false,
             sends_to_one_member: true,
             refresh_every: Some(SimDuration::from_mins(16)),
             ..NbtProfile::w95()

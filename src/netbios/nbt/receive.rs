@@ -102,7 +102,7 @@ impl NbtClient {
             return false;
         }
         let ignores_refusal = self.names[index].phase == NamePhase::Claim
-            && self.config.profile.planted.contains(&NbtInjectedBug::IgnoresRefusal);
+            && self.config.profile.injected_bugs.contains(&NbtInjectedBug::IgnoresRefusal);
         let accepted = rcode == Rcode::Ok || ignores_refusal;
         if releases {
             self.release_answered(index, accepted, now, out);

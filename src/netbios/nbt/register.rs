@@ -172,7 +172,8 @@ impl NbtClient {
     pub(super) fn server_failed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         let count = self.server_count();
         let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
-        let may_fail_over = !self.config.profile.planted.contains(&NbtInjectedBug::NoSecondary);
+        let may_fail_over =
+            !self.config.profile.injected_bugs.contains(&NbtInjectedBug::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {

@@ -226,7 +226,7 @@ profile! {
     only_configured_partners: bool = true;
     /// Whether this server sends static records to servers that are not its configured partners.
     /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
-    statics_to_strangers: bool = !from(W2k3, 0);
+    statics_to_non_partners: bool = !from(W2k3, 0);
     /// Whether replication connections (associations) can stay open between exchanges (W2K and
     /// later, MS-WINSRA 3.1.5.1).
     persistent_associations: bool = from(W2k, 0);
@@ -374,7 +374,7 @@ profile! {
     /// Q193887).
     pause_until_replicated: bool = false;
     /// The bugs that the scenario has injected.
-    planted: Vec<WinsInjectedBug> = Vec::new();
+    injected_bugs: Vec<WinsInjectedBug> = Vec::new();
     /// The backup settings, or `None` if `BackupDirPath` is not set.
     backup: Option<BackupSettings> = None;
     /// `LoggingOn`: whether database logging is enabled. Backups fail without it (Q155040).

@@ -84,7 +84,9 @@ fn decide(
         },
         NameKind::Unique | NameKind::Multihomed => match kind.has_single_holder() {
             true if same.is_some() => renew,
-            _ if core.profile.planted.contains(&WinsInjectedBug::NoChallenge) => Decision::Insert,
+            _ if core.profile.injected_bugs.contains(&WinsInjectedBug::NoChallenge) => {
+                Decision::Insert
+            }
             _ => Decision::Challenge,
         },
     }

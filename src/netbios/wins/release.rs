@@ -59,7 +59,7 @@ impl Ctx<'_> {
         remove_expired_members(&mut stored, own, self.now.wall);
         let from = *request.from.ip();
         let trusts_anybody =
-            self.core.profile.planted.contains(&WinsInjectedBug::ReleaseByStranger);
+            self.core.profile.injected_bugs.contains(&WinsInjectedBug::ReleaseByStranger);
         let whole = match decide(&stored, request.nb_flags.is_group(), from) {
             Decision::Acknowledge => return self.answer(&request, Rcode::Ok),
             Decision::Refuse => return self.answer(&request, Rcode::Active),

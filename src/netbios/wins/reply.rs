@@ -112,7 +112,7 @@ impl Ctx<'_> {
         let positive = code == Rcode::Ok;
         let after_commit = positive
             && self.core.profile.commit == CommitMode::Strict
-            && !self.core.profile.planted.contains(&WinsInjectedBug::AnswersBeforeCommit);
+            && !self.core.profile.injected_bugs.contains(&WinsInjectedBug::AnswersBeforeCommit);
         self.out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
         let group = request.nb_flags.is_group();
         self.core.counters.answered(request.request_kind, group, positive);

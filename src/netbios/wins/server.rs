@@ -116,7 +116,8 @@ impl WinsServer {
         self.core.names.set_maxima(self.core.own, &loaded.maxima);
         let own = self.core.names.maximum(self.core.own);
         let start = VersionId(self.core.profile.version_start);
-        let forgets = self.core.profile.planted.contains(&WinsInjectedBug::ForgetsVersionCounter);
+        let forgets =
+            self.core.profile.injected_bugs.contains(&WinsInjectedBug::ForgetsVersionCounter);
         let reserve = if forgets { VersionId::ZERO } else { loaded.reserve };
         self.core.start_versions_after(reserve.max(own).max(start));
     }

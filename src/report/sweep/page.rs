@@ -170,7 +170,7 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     if compared {
         page.markup(
             "<p class=\"soft\">Against the first setting: on the seeds that both were run with. \
-             What is better is said where one direction is good; <code>winstorm measures</code> \
+             What is better is said where one direction is good; <code>winstorm metrics</code> \
              tells which.</p>",
         );
     }

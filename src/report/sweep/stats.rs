@@ -95,8 +95,8 @@ pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     all.filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep)).collect()
 }
 
-/// Removes the occurrence number from a fault's metric name: `fault.outage.2.recover_time` becomes
-/// `fault.outage.recover_time`.
+/// Removes the occurrence number from a fault's metric name: `fault.outage.2.recovery_time` becomes
+/// `fault.outage.recovery_time`.
 ///
 /// A comparison of settings is about a fault's overall effect, not that of one occurrence.
 fn without_occurrence(name: &str) -> String {
@@ -227,11 +227,14 @@ mod tests {
 
     #[test]
     fn occurrences_of_a_fault_are_one_metric() {
-        assert_eq!(without_occurrence("fault.outage.12.recover_time"), "fault.outage.recover_time");
-        assert_eq!(without_occurrence("fault.outage.recover_time"), "fault.outage.recover_time");
+        assert_eq!(
+            without_occurrence("fault.outage.12.recovery_time"),
+            "fault.outage.recovery_time"
+        );
+        assert_eq!(without_occurrence("fault.outage.recovery_time"), "fault.outage.recovery_time");
         assert_eq!(without_occurrence("cluster.2.x.downtime"), "cluster.2.x.downtime");
         let of =
-            |time: &str, value| faults::RECOVER_TIME.count(&[&format!("outage.{time}")], value);
+            |time: &str, value| faults::RECOVERY_TIME.count(&[&format!("outage.{time}")], value);
         let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
         // In the second run, the fault never recovered.
@@ -249,9 +252,9 @@ mod tests {
     fn faults_and_lookups_come_before_server_counters() {
         let catalogue = Catalogue::default();
         let rank = |name| catalogue.rank(name);
-        assert!(rank("fault.outage.recover_time") < rank("lookup.time"));
+        assert!(rank("fault.outage.recovery_time") < rank("lookup.time"));
         assert!(rank("something.new") < rank("net.packets"));
-        let words = ["lookup.success", "lookup.failed", "wins.answered_yes", "something.new"];
+        let words = ["lookup.success", "lookup.failed", "wins.positive_responses", "something.new"];
         assert_eq!(
             words.map(|name| preferred_direction(&catalogue, name)),
             [Better::More, Better::Less, Better::Neither, Better::Neither]

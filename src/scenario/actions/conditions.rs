@@ -17,7 +17,7 @@ use winstorm_sim::{Host, HostEventKind, ProgramState};
 /// The conditions on hosts and on the whole run.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("measure", Table(&METRIC), "A measure at the end of the run."),
+        key("metric", Table(&METRIC), "A measure at the end of the run."),
         "A number that was counted or timed all along, such as the longest time a change took to \
          reach every server.",
         |builder, table| {
@@ -46,13 +46,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key(
-            "rules_hold",
+            "invariants_hold",
             Either(&[Switch, List(&Text)]),
             "No rule is broken: of all, or of these.",
         ),
         "Servers and clients keep their word whatever breaks around them; docs/rules.md has the \
          rules.",
-        super::invariants::rules_hold,
+        super::invariants::invariants_hold,
     ),
 ];
 

@@ -1,4 +1,4 @@
-//! The `rules_hold` condition, and the oracle that runs the checkers of the requested invariants.
+//! The `invariants_hold` condition, and the oracle that runs the checkers of the requested invariants.
 
 use crate::document::{Entry, Item, Toml};
 use crate::metrics::{ExpectationResult, Violation};
@@ -16,14 +16,14 @@ use winstorm_sim::{HostEvent, World};
 /// last recorded violation is assumed to contain a violation.
 const VIOLATIONS_MAX: usize = 100_000;
 
-/// The invariants that a `rules_hold` condition needs to have checked during the run.
+/// The invariants that a `invariants_hold` condition needs to have checked during the run.
 struct RequestedInvariants(Vec<Invariant>);
 
 fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
     plan.plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
 }
 
-pub(super) fn rules_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     let applicable = invariant_sets(&builder.plan).filter(|set| (set.apply_to)(&builder.plan));
     let applicable: Vec<Invariant> = applicable.flat_map(|set| set.invariants).copied().collect();
     let rules = match entry.node.value {

@@ -39,7 +39,11 @@ static BOOT_STORM: Spec = spec(
         required_key("hosts", Hosts, "Which hosts."),
         required_key("at", Time, "When the first may start."),
         required_key("within", Duration, "In how much time all have started."),
-        key("law", Keyword(&["uniform", "exponential", "burst-front"]), "Default uniform."),
+        key(
+            "distribution",
+            Keyword(&["uniform", "exponential", "burst-front"]),
+            "Default uniform.",
+        ),
     ],
 );
 
@@ -97,7 +101,7 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
         }
         plan.boot = Boot::ByWorkload(workload);
     }
-    let (law, spread) = match table.text("law") {
+    let (law, spread) = match table.text("distribution") {
         Some("exponential") => (Arrivals::Exponential, "many at first, ever fewer later"),
         Some("burst-front") => (Arrivals::BurstFront, "half of them in the first tenth"),
         _ => (Arrivals::Uniform, "spread evenly"),

@@ -39,7 +39,7 @@ impl PlanBuilder<'_> {
             let hint = "only a goal has it; use `from` and `until`";
             self.misplaced(table, &["after", "within", "stays"], hint);
         }
-        if table.get("measure").is_some() {
+        if table.get("metric").is_some() {
             self.misplaced(table, &["from", "until"], "a measure is of the whole run");
         }
         let period = self.period(table);
@@ -93,7 +93,7 @@ impl PlanBuilder<'_> {
         let after = after?;
         let stays = table.parse("stays", values::duration);
         self.check_deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
-        if table.get("measure").is_some() {
+        if table.get("metric").is_some() {
             self.misplaced(table, &["goal"], "a measure is of the whole run: write `always`");
         }
         Some(ExpectKind::Goal { after, within, stays })

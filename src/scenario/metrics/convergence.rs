@@ -18,9 +18,9 @@ metrics! {
     LAG = each "replication.lag", "s", Less, has_two_servers,
         "From the moment a server gave a record a new version until another server had stored it, or until \
          the run ended before it reached one that replicates with it; versions replaced meanwhile are left out.";
-    DISAGREE_TOTAL = "databases.disagree_total", "s", Less, has_two_servers,
+    DISAGREE_TOTAL = "databases.total_divergence_time", "s", Less, has_two_servers,
         "How long the databases of the servers that were up did not agree, all in all.";
-    DISAGREE_TIME = each "databases.disagree_time", "s", Less, has_two_servers,
+    DISAGREE_TIME = each "databases.divergence_time", "s", Less, has_two_servers,
         "How long they did not agree, each time.";
     AGREE_SINCE = latest "databases.agree_since", "s", Less, has_two_servers,
         "When the agreement began that still lasted at the end, counted from the start of the run.";
@@ -230,6 +230,6 @@ mod tests {
         c.metrics(at(100), &mut m);
         let find = |name: &str| m.iter().find(|m| m.name == name).unwrap();
         assert_eq!(find("replication.lag").max.round(), 30.0);
-        assert_eq!(find("databases.disagree_total").max.round(), 40.0);
+        assert_eq!(find("databases.total_divergence_time").max.round(), 40.0);
     }
 }

@@ -5,7 +5,7 @@
 //! [`super::catalogue`] combines the lists for lookup.
 //!
 //! A name is a pattern. An uppercase part is a placeholder for something in the scenario
-//! (`fault.LABEL.detect_time`). A placeholder that ends in `?` is omitted if the scenario has only
+//! (`fault.LABEL.detection_time`). A placeholder that ends in `?` is omitted if the scenario has only
 //! one such thing (`cluster.CLUSTER?.downtime`).
 
 use super::distribution::Distribution;
@@ -313,11 +313,11 @@ mod tests {
 
     #[test]
     fn names_are_made_from_their_pattern_and_found_again() {
-        let detect = of("fault.LABEL.detect_time");
+        let detect = of("fault.LABEL.detection_time");
         let name = detect.named(&["power-cut.2"]);
-        assert_eq!(name, "fault.power-cut.2.detect_time");
+        assert_eq!(name, "fault.power-cut.2.detection_time");
         assert_eq!(detect.parts(&name), Some(vec!["power-cut.2"]));
-        assert_eq!(detect.parts("fault.detect_time"), None);
+        assert_eq!(detect.parts("fault.detection_time"), None);
         let down = of("cluster.CLUSTER?.GROUP.downtime");
         assert_eq!(down.named(&["", "billing"]), "cluster.billing.downtime");
         assert_eq!(down.parts("cluster.billing.downtime"), Some(vec!["", "billing"]));

@@ -7,12 +7,12 @@
 use super::definition::metrics;
 
 metrics! {
-    DETECT_TIME = each "fault.LABEL.detect_time", "s", Less, hits_server,
+    DETECTION_TIME = each "fault.LABEL.detection_time", "s", Less, hits_server,
         "From the beginning of the fault until a client turned from the server that it hit to another one.";
     UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "s", Less, has_lookups,
         "For how long a client could not resolve a name (see `name.unresolved_time`), each time that began \
          during the fault, whatever else was wrong then.";
-    RECOVER_TIME = latest "fault.LABEL.recover_time", "s", Less, has_lookups,
+    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "s", Less, has_lookups,
         "From the beginning of the fault until the last client resolved again what it had lost during it, which \
          shows when it asks, or until the run ended.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "pairs", Less, has_lookups,
@@ -22,9 +22,9 @@ metrics! {
          else was wrong then.";
     STALE_ANSWERS = "fault.LABEL.stale_answers", "answers", Less, has_lookups,
         "Answers with an address that led to no live holder, counted like `fault.LABEL.failed_lookups`.";
-    CONVERGE_TIME = latest "fault.LABEL.converge_time", "s", Less, heals_with_two_servers,
+    CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "s", Less, heals_with_two_servers,
         "From the end of the fault until all WINS databases agreed.";
-    MESSAGES_SPENT = "fault.LABEL.messages_spent", "packets", Neither, always,
+    PACKETS_SENT = "fault.LABEL.packets_sent", "packets", Neither, always,
         "Packets that subnets and links carried while the fault lasted.";
     FAMILY = "swarm.FAMILY.faults", "1", Neither, always,
         "How often a fault of this family has struck in the seed of a swarm.";

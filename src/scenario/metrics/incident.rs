@@ -95,6 +95,8 @@ mod tests {
         assert!(
             ["client-12", "CORP<1D>", "10.1.0.25", "Software\\Stock"].into_iter().all(is_mentioned)
         );
-        assert!(!["client-1", "client", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned));
+        assert!(
+            !["client-1", "client", "CORP", "10.1.0.2", "Stock", ""].into_iter().any(is_mentioned)
+        );
     }
 }

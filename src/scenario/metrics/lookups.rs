@@ -10,7 +10,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 metrics! {
     SUCCESS = latest "lookup.success", "%", More, has_lookups,
         "Right answers, late ones included, among all look-ups that could have succeeded.";
-    PROMPT = latest "lookup.prompt", "%", More, has_lookups,
+    PROMPT = latest "lookup.within_1s", "%", More, has_lookups,
         "Right answers within a second among all look-ups that could have succeeded.";
     COUNT = "lookup.count", "look-ups", Neither, has_lookups,
         "Look-ups that ended, however they came out.";
@@ -20,7 +20,7 @@ metrics! {
         "Look-ups answered with an address that the holder had before, or that a holder now down has.";
     WRONG = "lookup.wrong", "look-ups", Less, has_lookups,
         "Look-ups answered with an address that no holder ever had.";
-    GHOST = "lookup.ghost", "look-ups", Less, has_lookups,
+    GHOST = "lookup.host_down", "look-ups", Less, has_lookups,
         "Of the stale ones those whose holder is down: nobody could have succeeded, and `lookup.success` leaves them out.";
     SLOW = "lookup.slow", "look-ups", Less, has_lookups,
         "Right answers that took more than a second.";
@@ -343,7 +343,7 @@ mod tests {
         let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
         l.metrics(&mut m);
         l.charts(&mut s, &mut h);
-        assert_eq!(m.iter().find(|m| m.name == "lookup.prompt").unwrap().max, 0.0);
+        assert_eq!(m.iter().find(|m| m.name == "lookup.within_1s").unwrap().max, 0.0);
         assert_eq!(m.iter().find(|m| m.name == "lookup.success").unwrap().max, 100.0);
         assert_eq!(s[0].line, "south");
         assert_eq!(s[0].points, [(300.0, 100.0)]);

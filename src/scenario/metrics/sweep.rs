@@ -289,7 +289,7 @@ impl Sweep {
         for (id, (name, _)) in (0u32..).zip(&self.metrics) {
             let Some(definition) = counter(name) else { continue };
             // A collector that can record this metric always records others with the same prefix:
-            // `cluster.breaches` accompanies `cluster.broken.RULE`, and any metric at all
+            // `cluster.violations` accompanies `cluster.violated.INVARIANT`, and any metric at all
             // accompanies `events.ID`.
             let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
@@ -534,7 +534,7 @@ pub(super) mod tests {
     }
 
     crate::metrics::definition::metrics! {
-        BROKEN = "cluster.broken.RULE", "1", Less, always, "Violations of one invariant.";
+        BROKEN = "cluster.violated.INVARIANT", "1", Less, always, "Violations of one invariant.";
     }
 
     #[test]
@@ -542,8 +542,8 @@ pub(super) mod tests {
         static LIST: (Heading, &[&MetricDefinition]) = (Heading::FAILOVER, METRICS);
         let mut sweep = Sweep { catalogue: Catalogue::new([&LIST], [], [], [], []), ..empty() };
         sweep.add(0, 1, result(1, false, "events.4319"));
-        sweep.add(0, 2, result(2, false, "cluster.broken.one-owner"));
-        sweep.add(0, 3, result(3, false, "cluster.breaches"));
+        sweep.add(0, 2, result(2, false, "cluster.violated.one-owner"));
+        sweep.add(0, 3, result(3, false, "cluster.violations"));
         sweep.finish();
         let figure = |row: usize, name: &str| {
             let id = sweep.metrics.iter().position(|(own, _)| own == name).unwrap() as u32;
@@ -552,7 +552,7 @@ pub(super) mod tests {
         };
         let events = [0, 1, 2].map(|row| figure(row, "events.4319"));
         assert_eq!(events, [Some(1.0), Some(0.0), Some(0.0)]);
-        let broken = [0, 1, 2].map(|row| figure(row, "cluster.broken.one-owner"));
+        let broken = [0, 1, 2].map(|row| figure(row, "cluster.violated.one-owner"));
         assert_eq!(broken, [None, Some(1.0), Some(0.0)], "the first run has no cluster");
     }
 

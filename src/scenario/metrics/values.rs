@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// statistics are equal.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Metric {
-    /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
+    /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detection_time` (see
     /// `FaultSpan::slug`). In JSON, it is the key of the object that holds the other fields.
     #[serde(skip)]
     pub name: String,

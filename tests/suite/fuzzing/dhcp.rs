@@ -69,7 +69,8 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
     let mut relay =
         RelayAgent::new(RelayConfig { secs_min: 0, ..RelayConfig::new(vec![SERVER]) }, vec![RELAY]);
     let (profile, rng) = (Arc::new(ClientProfile::w2k()), SuspendedRngStream::new("client"));
-    let mut client = DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"CLIENT", RngFactory::new(1), rng);
+    let mut client =
+        DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"CLIENT", RngFactory::new(1), rng);
     let (mut asked, mut answered, mut relayed) =
         (Outbox::default(), Outbox::default(), Outbox::default());
     client.handle(ClientInput::Start { remembered: None }, now, &mut asked);

@@ -95,9 +95,9 @@ fn metrics() -> Vec<Metric> {
         many("lookup.time", "ms", 48_211, [0.4, 0.9, 21.0, 1512.0, 4502.0]),
         many("replication.lag", "s", 2310, [0.02, 912.0, 1711.0, 1799.0, 3621.0]),
         many("queue.wins-a", "requests", 86_400, [0.0, 0.0, 1.0, 12.0, 118.0]),
-        one("fault.power-cut-of-wins-a.detect_time", "s", 4.5),
-        one("fault.power-cut-of-wins-a.recover_time", "s", 1860.0),
-        one("fault.power-cut-of-wins-a.messages_spent", "1", 2140.0),
+        one("fault.power-cut-of-wins-a.detection_time", "s", 4.5),
+        one("fault.power-cut-of-wins-a.recovery_time", "s", 1860.0),
+        one("fault.power-cut-of-wins-a.packets_sent", "1", 2140.0),
         many("never.measured", "s", 0, [f64::NAN; 5]),
     ]
 }

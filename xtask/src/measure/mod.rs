@@ -49,7 +49,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             cmd!(sh, "cargo bench --package winstorm-benches --bench {bench} -- {args...}")
                 .run()?;
         }
-        ["planted", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
+        ["injected-bugs", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,
         ["scale"] => cost::scale(sh)?,
         ["serve", ref args @ ..] => cmd!(sh, "bash tests/samba/throughput.sh {args...}").run()?,

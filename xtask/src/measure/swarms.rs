@@ -41,17 +41,18 @@ pub(super) fn cluster(sh: &Shell, seeds: Option<u32>) -> Result<()> {
     Ok(())
 }
 
-/// Searches for, shrinks and explains the named bugs of `tests/planted.toml`, or all of them.
+/// Searches for, shrinks and explains the named bugs of `tests/injected_bugs.toml`, or all of them.
 pub(super) fn injected_bugs(sh: &Shell, names: &[&str]) -> Result<()> {
     const SEEDS: u32 = 1000;
     let winstorm = winstorm(sh, "release")?;
-    let catalog: BTreeMap<String, Value> = toml::from_str(&sh.read_file("tests/planted.toml")?)?;
+    let catalog: BTreeMap<String, Value> =
+        toml::from_str(&sh.read_file("tests/injected_bugs.toml")?)?;
     let all: Vec<&str> = catalog.keys().map(String::as_str).collect();
     let mut scenarios = BTreeSet::new();
     table_head("bug | in | invariant | seeds | faults | hosts | lines | seconds | named");
     for name in if names.is_empty() { &all } else { names } {
         let bug = catalog.get(*name).with_context(|| format!("unknown bug `{name}`"))?;
-        let (scenario, setting) = (text(&bug["scenario"]), format!("vary.planted={name}"));
+        let (scenario, setting) = (text(&bug["scenario"]), format!("vary.bug={name}"));
         scenarios.insert(scenario);
         print!("| {name} | {} | {} | ", text(&bug["protocol"]), text(&bug["rule"]));
         let runs = sweep(sh, &winstorm, scenario, SEEDS, &["--set", &setting, "--until-failure"])?;
@@ -61,12 +62,12 @@ pub(super) fn injected_bugs(sh: &Shell, names: &[&str]) -> Result<()> {
         };
         let run = &[scenario, "--seed", &bug["seed"].to_string(), "--set", &setting];
         let why = cost(cmd!(sh, "{winstorm} why {run...} --format json"), ANY_VERDICT)?.stdout;
-        let shrunk = shrink(sh, &winstorm, run, &format!("out/planted/{name}.toml"))?;
+        let shrunk = shrink(sh, &winstorm, run, &format!("out/injected-bugs/{name}.toml"))?;
         println!("{found} | {shrunk} | {} |", is_named(&serde_json::from_str(&why)?, bug));
     }
     println!("\nWithout an injected bug:\n");
     for scenario in scenarios {
-        let runs = sweep(sh, &winstorm, scenario, SEEDS, &["--set", "vary.planted=nothing"])?;
+        let runs = sweep(sh, &winstorm, scenario, SEEDS, &["--set", "vary.bug=nothing"])?;
         println!("- `{scenario}`: {} of {SEEDS} seeds fail", failing_seeds(&runs).len());
     }
     Ok(())

@@ -48,7 +48,7 @@ metrics! {
         "Browser elections that began for this reason.";
     FAILED_FETCHES = "browser.failed_fetches", "1", Less, has_lists,
         "How often a browser could not fetch the lists of another.";
-    VIOLATIONS = "browser.breaches", "1", Less, has_lists,
+    VIOLATIONS = "browser.violations", "1", Less, has_lists,
         "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
     FRAMES = "browser.frames.FRAME", "1", Neither, has_lists,
         "Browser frames of this kind that were sent.";

@@ -199,19 +199,21 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
 #[test]
 fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let cut = |lasts| {
-        format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "client"] }}"#)
+        format!(
+            r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "client"] }}"#
+        )
     };
     let (healed, state) = (cut("20min"), cut("59min"));
     let stubborn = ["files", "client"]
-        .map(|host| format!("host.{host}.browser.planted=['ignores-other-masters']"));
+        .map(|host| format!("host.{host}.browser.injected_bugs=['ignores-other-masters']"));
     for sets in [&[&*healed][..], &[&state, &stubborn[0], &stubborn[1]]] {
         let result = run("", sets);
         assert!(figure(&result, "browser.time_with_several_masters") > 1000.0);
-        assert_eq!((result.verdict(), figure(&result, "browser.breaches")), (Verdict::Pass, 0.0));
+        assert_eq!((result.verdict(), figure(&result, "browser.violations")), (Verdict::Pass, 0.0));
     }
     let sets = [&*healed, &stubborn[0], &stubborn[1]];
     let broken = run("", &sets);
-    assert!(!holds(&broken, RULE) && figure(&broken, "browser.breaches") == 1.0);
+    assert!(!holds(&broken, RULE) && figure(&broken, "browser.violations") == 1.0);
     let detail = &broken.expectations[0].detail;
     assert!(detail.contains("files and client are both master of CORP on north"));
     for harmless in
@@ -221,7 +223,7 @@ fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
         assert!(!holds(&run("", &[sets[0], sets[1], sets[2], &fault]), RULE), "{harmless}");
     }
     let expected = run("[[expect]]\nreach = \"two\"\nmaster_browsers = { count = 2 }", &sets);
-    assert_eq!((expected.verdict(), figure(&expected, "browser.breaches")), (Verdict::Pass, 1.0));
+    assert_eq!((expected.verdict(), figure(&expected, "browser.violations")), (Verdict::Pass, 1.0));
 }
 
 #[test]
@@ -335,7 +337,10 @@ fn ineffective_settings_cause_warnings() {
     assert_eq!(office("", &[]).unwrap().notes, []);
     for (sets, description) in [
         (&["host.client.browser.master_check=1min"][..], "only Samba has it"),
-        (&["host.client.profile=samba", "host.client.browser.backup_delay=1s"], "timers of its own"),
+        (
+            &["host.client.profile=samba", "host.client.browser.backup_delay=1s"],
+            "timers of its own",
+        ),
         (
             &[r#"host.client.browser={ maintain_server_list = "no", os_level = 64 }"#],
             "never a browser",

@@ -250,7 +250,7 @@ fn cycles_and_missing_disks_do_not_start_and_do_no_harm() {
 #[test]
 fn the_injected_bug_restores_keys_after_the_start() {
     let mut profile = profile();
-    profile.planted.restore_after_online = true;
+    profile.injected_bugs.restore_after_online = true;
     let lab = FailoverLab::new(config(1, profile));
     assert!(lab.all_online());
     let order: Vec<&str> =

@@ -129,7 +129,7 @@ fn two_never_hold_the_quorum_whatever_the_pause() {
 #[test]
 fn a_hasty_challenger_is_caught() {
     let mut profile = ClusterProfile::w2k(1);
-    profile.planted.hasty_challenger = true;
+    profile.injected_bugs.hasty_challenger = true;
     let lost = |seed: &u64| play(*seed, profile.clone(), 1, SimDuration::ZERO).halted.contains(&0);
     let all = seeds(200).count();
     assert!(seeds(200).filter(lost).count() > all / 4, "a live owner loses its quorum");

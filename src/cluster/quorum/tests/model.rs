@@ -84,7 +84,7 @@ fn forming_node_recovers_what_was_written() {
 #[test]
 fn keeping_the_earlier_of_two_records_is_found() {
     let mut profile = small(ClusterProfile::w2k(4));
-    profile.planted.keeps_earlier_record = true;
+    profile.injected_bugs.keeps_earlier_record = true;
     let found = (0..300).find(|seed| history(*seed, &profile).is_err());
     assert!(found.is_some(), "no history of 300 shows it");
 }

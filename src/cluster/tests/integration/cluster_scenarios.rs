@@ -28,9 +28,9 @@ fn a_cluster_survives_a_power_cut_and_is_measured() {
     }
 
     assert!(lab::count(&result, "cluster.downtime") >= 2, "{timeline}");
-    assert!(lab::figure(&result, "cluster.detect") > 5.0);
+    assert!(lab::figure(&result, "cluster.detection_time") > 5.0);
     assert!(lab::figure(&result, "cluster.checkpoint_saves") > 100.0);
-    assert_eq!(lab::figure(&result, "cluster.breaches"), 0.0);
+    assert_eq!(lab::figure(&result, "cluster.violations"), 0.0);
     assert!(result.series.iter().any(|series| series.chart == "owners-mars"));
 }
 
@@ -48,7 +48,7 @@ fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let until = Some(SimTime::ZERO + SimDuration::from_mins(16));
     let options = RunOptions { seed: Some(5), until, ..RunOptions::default() };
     let result = run_file("swarm-four-nodes.toml", options);
-    assert_eq!(lab::figure(&result, "cluster.breaches"), 0.0);
+    assert_eq!(lab::figure(&result, "cluster.violations"), 0.0);
 }
 
 /// A sweep can be tabulated by violated invariant, and by the documented defect that explains the
@@ -61,16 +61,16 @@ fn violations_and_documented_faults_are_counted_individually() {
         let those = result.metrics.iter().filter(|m| m.name.starts_with(prefix));
         those.map(|m| (m.name.clone(), m.max)).collect()
     };
-    let all = counted("cluster.breaches")[0].1;
-    let (broken, quirks) = (counted("cluster.broken."), counted("cluster.quirk."));
+    let all = counted("cluster.violations")[0].1;
+    let (broken, quirks) = (counted("cluster.violated."), counted("cluster.quirk."));
     assert!(all > 0.0);
     assert_eq!(broken.iter().map(|(_, n)| n).sum::<f64>(), all, "{broken:?}");
-    assert!(broken.iter().any(|(name, _)| name == "cluster.broken.one-writer"), "{broken:?}");
+    assert!(broken.iter().any(|(name, _)| name == "cluster.violated.one-writer"), "{broken:?}");
     assert_eq!(quirks, [("cluster.quirk.Q289863".to_string(), all)]);
 
     let metrics = run_failover().metrics;
     let named = |part: &str| metrics.iter().any(|m| m.name.contains(part));
-    assert!(!named(".broken.") && !named(".quirk."), "what never happened is not measured");
+    assert!(!named(".violated.") && !named(".quirk."), "what never happened is not measured");
 }
 
 /// A scenario in which all nodes boot at once, and the quorum owner loses power and returns.

@@ -119,7 +119,7 @@ fn lookups_of_network_names_are_evaluated() {
 hosts = "client"
 names = ["NAMES"]
 every = "10s"
-law = "fixed"
+distribution = "fixed"
 cache = false
 from = "00:10"
 [[step]]

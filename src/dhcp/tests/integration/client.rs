@@ -140,7 +140,10 @@ fn ineffective_settings_cause_warnings() {
             r"`\0x1b` is no suffix here: pad the name to 15 characters",
         ),
         ("swaps_for_each_name = true", "`swaps_for_each_name` has no effect: it is no M-node"),
-        ("typed_servers_make_h = true", "`typed_servers_make_h` has no effect: it takes no lease"),
+        (
+            "static_servers_make_h = true",
+            "`static_servers_make_h` has no effect: it takes no lease",
+        ),
         ("proxy = true", "`proxy` has no effect: it has no WINS server"),
         ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
     ] {

@@ -48,10 +48,11 @@ fn with_client(profile: &str, more: &str) -> String {
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
-    let results = result.notable.iter().filter_map(|it| match it.what.split_once("client finds ") {
-        Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
-        None => it.what.contains("does not find it").then_some("-"),
-    });
+    let results =
+        result.notable.iter().filter_map(|it| match it.what.split_once("client finds ") {
+            Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
+            None => it.what.contains("does not find it").then_some("-"),
+        });
     Vec::from_iter(results).join(" ")
 }
 

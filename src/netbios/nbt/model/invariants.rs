@@ -1,4 +1,4 @@
-//! Invariants on the outcome of a claim to a unique name, checked by `rules_hold`.
+//! Invariants on the outcome of a claim to a unique name, checked by `invariants_hold`.
 //!
 //! In NetBT an unanswered claim succeeds. A name won by broadcast is therefore checked only if the
 //! network neither lost nor delayed a packet during the claim, and the host that should have

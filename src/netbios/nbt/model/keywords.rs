@@ -75,12 +75,12 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         proxy: Switch, "Whether it answers for WINS to B-nodes (EnableProxy). Default false.";
         proxy_checks_claims: Switch, "A proxy refuses names that WINS has (EnableProxyRegCheck).";
         capitalizes_scope: Switch, "The dialog turns a typed scope into capitals (Q163112).";
-        typed_servers_make_h: Switch, "With servers of its own it ignores option 46 (Q142042).";
+        static_servers_make_h: Switch, "With servers of its own it ignores option 46 (Q142042).";
         swaps_for_each_name: Switch, "An M-node swaps its servers for each unanswered name (Q151472).";
         skips_multihomed_refresh: Switch, "Names with several addresses are not refreshed (Q150144).";
         releases_first_adapter: Switch, "Shutting down releases the first address only (Q184832).";
         reregisters_first_adapter: Switch, "nbtstat -RR registers the first address only (Q304559).";
-        planted, "Mistakes no version made, for `rules_hold` to find.";
+        injected_bugs, "Mistakes no version made, for `invariants_hold` to find.";
     }
     without {
         label: "the host's `profile`";

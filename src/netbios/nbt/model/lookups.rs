@@ -204,9 +204,9 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let by = program(builder, table, hosts.as_ref()?, &targets);
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
     let in_turn = table.is_on("in_turn");
-    if in_turn && table.text("law") != Some("fixed") {
+    if in_turn && table.text("distribution") != Some("fixed") {
         let message = "names take turns at a fixed pace only";
-        builder.out.refuse(table.span("in_turn"), message, "add `law = \"fixed\"`");
+        builder.out.refuse(table.span("in_turn"), message, "add `distribution = \"fixed\"`");
     }
     let turns = if in_turn { " in turn" } else { "" };
     let (hosts, pace, describer) = (hosts?, pace?, builder.describer());

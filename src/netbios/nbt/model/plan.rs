@@ -68,7 +68,7 @@ impl NbtPlan {
         let PlainNbt { profile, node_type, servers, scope } = self.plain.clone();
         NbtConfig {
             keeps_node_type: node_type.is_some()
-                || profile.typed_servers_make_h && !servers.is_empty(),
+                || profile.static_servers_make_h && !servers.is_empty(),
             keeps_scope: scope.is_some(),
             scope: scope.unwrap_or_default(),
             lmhosts: self.lmhosts.clone(),

@@ -143,7 +143,7 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Ta
     let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;
     let may_be_m = nbt.node_type == NodeType::M || has_lease;
     let needs: [(bool, &[&str], &str); 7] = [
-        (has_lease, &["typed_servers_make_h"], "it takes no lease"),
+        (has_lease, &["static_servers_make_h"], "it takes no lease"),
         (may_be_m, &["swaps_for_each_name"], "it is no M-node"),
         (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "it has no `lmhosts`"),
         (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),

@@ -1,4 +1,4 @@
-//! Invariants that WINS servers must maintain under any faults, checked by `rules_hold`. Names in
+//! Invariants that WINS servers must maintain under any faults, checked by `invariants_hold`. Names in
 //! NetBIOS scopes are not checked.
 
 use super::current::wins_at;

@@ -83,7 +83,7 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         commit, "When answers leave. Default lazy.";
         version_start: Number(0, 0x7FFF_FFFF), "VersCounterStartVal (Q135405).";
         only_configured_partners: Switch, "RplOnlyWCnfPnrs. Default true.";
-        statics_to_strangers: Switch, "Whether unlisted pullers get statics.";
+        statics_to_non_partners: Switch, "Whether unlisted pullers get statics.";
         persistent_associations: Switch, "Whether associations stay open.";
         replica_beats_own: Switch, "Q136571.";
         merge_takes_ownership: Switch, "Q168076.";
@@ -118,7 +118,7 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         verify_with_partners: Switch, "UseRplPnrs.";
         logging: Switch, "LoggingOn. Default true.";
         pause_until_replicated: Switch, "InitTimePause (Q193887).";
-        planted, "Mistakes no version made, for `rules_hold` to find.";
+        injected_bugs, "Mistakes no version made, for `invariants_hold` to find.";
     }
     within {
         backup_every = |p| &mut p.backup.get_or_insert_default().every, Interval, "Backups; none unless set (Q160471).";

@@ -9,7 +9,7 @@ use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::convergence::Convergence;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
-use winstorm_scenario::metrics::faults::CONVERGE_TIME;
+use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::losses::LostNames;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Metric, Readings};
 use winstorm_scenario::{HostRef, Plan};
@@ -17,9 +17,9 @@ use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    ANSWERED_YES = "wins.answered_yes", "1", Neither, has_server,
+    ANSWERED_YES = "wins.positive_responses", "1", Neither, has_server,
         "Requests that servers answered positively.";
-    ANSWERED_NO = "wins.answered_no", "1", Neither, has_server,
+    ANSWERED_NO = "wins.negative_responses", "1", Neither, has_server,
         "Requests that servers refused, or for names they did not know.";
     DROPPED = "wins.dropped", "1", Less, has_server,
         "Requests that servers read and did not answer.";
@@ -186,7 +186,7 @@ impl Collector for WinsCollector {
 
     fn after_fault(&self, label: &str, healed: SimTime) -> Option<Metric> {
         let at = self.convergence.first_agreement(healed).filter(|_| self.servers.len() > 1)?;
-        Some(CONVERGE_TIME.count(&[label], at.since(healed).as_secs_f64()))
+        Some(CONVERGENCE_TIME.count(&[label], at.since(healed).as_secs_f64()))
     }
 }
 

@@ -178,7 +178,11 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
         Decision::KeepNewVersion => keep_with_new_version(stored, &incoming, false, ctx),
         Decision::KeepNewVersionPush => keep_with_new_version(stored, &incoming, true, ctx),
         Decision::Challenge
-            if ctx.core.profile.planted.contains(&WinsInjectedBug::ReplicaOverwritesOwner) =>
+            if ctx
+                .core
+                .profile
+                .injected_bugs
+                .contains(&WinsInjectedBug::ReplicaOverwritesOwner) =>
         {
             store(Some(&stored), incoming, ctx)
         }

@@ -55,7 +55,7 @@ impl Replication {
         let partner = self.partner(peer);
         let statics = match partner {
             Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
-            None => ctx.core.profile.statics_to_strangers,
+            None => ctx.core.profile.statics_to_non_partners,
         };
         let scope = ctx.scope(partner);
         // A maximum of zero requests all versions, as Samba interprets it.
