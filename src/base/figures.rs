@@ -191,7 +191,7 @@ mod tests {
         assert_eq!(value(4500.0, "ms"), "4.5 s");
         assert_eq!(value(1_234_567.0, "1"), "1,234,567");
         assert_eq!(value(12.5, "names"), "12.5 names");
-        assert_eq!(value(1.0, "look-ups"), "1 look-up");
+        assert_eq!(value(1.0, "lookups"), "1 lookup");
         assert_eq!(value(f64::NAN, "s"), "-");
         assert_eq!(value(2.0, "d"), "2 d");
         assert_eq!(number(0.25), "0.25");

@@ -24,13 +24,14 @@ pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
 
 /// The duration units: symbol, length in nanoseconds, and common misspellings.
-const UNITS: [(&str, u64, &[&str]); 7] = [
+const UNITS: [(&str, u64, &[&str]); 8] = [
     ("d", 86_400_000_000_000, &["day", "days"]),
     ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
     ("min", 60_000_000_000, &["m", "mins", "minute", "minutes"]),
     ("s", 1_000_000_000, &["sec", "secs", "second", "seconds"]),
     ("ms", 1_000_000, &["msec"]),
     ("us", 1_000, &["usec"]),
+    ("µs", 1_000, &[]),
     ("ns", 1, &[]),
 ];
 

@@ -167,8 +167,9 @@ const LARGE_UNITS: [(u64, &str); 4] = [
     (1_000_000_000, "s"),
 ];
 
-/// Formats less than a minute in the largest unit that fits, with at most `decimals_max` decimals.
-fn format_below_minute(nanos: u64, decimals_max: usize) -> String {
+/// Expresses less than a minute in the largest unit that fits. Returns the number, with at most
+/// `decimals_max` decimals, and the unit.
+fn below_minute(nanos: u64, decimals_max: usize) -> (String, &'static str) {
     let (size, digits, unit) = match nanos {
         0 | 1_000_000_000.. => (1_000_000_000, 9, "s"),
         1_000_000.. => (1_000_000, 6, "ms"),
@@ -178,7 +179,7 @@ fn format_below_minute(nanos: u64, decimals_max: usize) -> String {
     let fraction = format!("{:0digits$}", nanos % size);
     let fraction = fraction[..decimals_max.min(digits)].trim_end_matches('0');
     let point = if fraction.is_empty() { "" } else { "." };
-    format!("{}{point}{fraction}{unit}", nanos / size)
+    (format!("{}{point}{fraction}", nanos / size), unit)
 }
 
 impl SimDuration {
@@ -195,7 +196,8 @@ impl SimDuration {
             }
         }
         if rest > 0 || parts.is_empty() {
-            parts.push(format_below_minute(rest, 9));
+            let (number, unit) = below_minute(rest, 9);
+            parts.push(number + unit);
         }
         parts.join(" ")
     }
@@ -217,15 +219,16 @@ impl fmt::Display for SimTime {
 }
 
 impl fmt::Display for SimDuration {
-    /// Formats the two most significant units: `30min`, `4.5s`, `2h 15min`, `750ms`, `20us`.
+    /// Formats the two most significant units: `30 min`, `4.5 s`, `2 h 15 min`, `750 ms`, `20 µs`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(i) = LARGE_UNITS[..3].iter().position(|&(size, _)| self.0 >= size) else {
-            return f.write_str(&format_below_minute(self.0, 3));
+            let (number, unit) = below_minute(self.0, 3);
+            return write!(f, "{number} {}", unit.replace('u', "µ"));
         };
         let ((size, unit), (small, small_unit)) = (LARGE_UNITS[i], LARGE_UNITS[i + 1]);
         let rest = self.0 % size / small;
-        write!(f, "{}{unit}", self.0 / size)?;
-        if rest > 0 { write!(f, " {rest}{small_unit}") } else { Ok(()) }
+        write!(f, "{} {unit}", self.0 / size)?;
+        if rest > 0 { write!(f, " {rest} {small_unit}") } else { Ok(()) }
     }
 }
 
@@ -274,10 +277,10 @@ mod tests {
     fn times_and_durations_are_human_readable() {
         assert_eq!(SimTime(9 * 3_600_000_000_000 + 220_000_000).to_string(), "09:00:00.220");
         assert_eq!((SimTime::ZERO + SimDuration::from_days(2)).to_string(), "2d 00:00:00.000");
-        assert_eq!(SimDuration::from_millis(4500).to_string(), "4.5s");
-        assert_eq!(SimDuration::from_mins(135).to_string(), "2h 15min");
-        assert_eq!(SimDuration::from_millis(750).to_string(), "750ms");
-        assert_eq!(SimDuration::from_nanos(7).to_string(), "7ns");
+        assert_eq!(SimDuration::from_millis(4500).to_string(), "4.5 s");
+        assert_eq!(SimDuration::from_mins(135).to_string(), "2 h 15 min");
+        assert_eq!(SimDuration::from_millis(750).to_string(), "750 ms");
+        assert_eq!(SimDuration::from_micros(7).to_string(), "7 µs");
     }
 
     #[test]
