@@ -250,7 +250,7 @@ impl Evaluator {
             let seen = one.tracking.lookups();
             if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
                 let few =
-                    format!("{}, and {least} at least were expected", pluralize(seen, "look-up"));
+                    format!("{}, and {least} at least were expected", pluralize(seen, "lookup"));
                 evaluated = match (until > end, evaluated.0) {
                     (true, Verdict::Fail) => evaluated,
                     (true, _) => (Verdict::Inconclusive, format!("{few} by {until}")),

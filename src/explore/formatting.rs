@@ -96,7 +96,7 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
         _ => "",
     };
     let description = match found {
-        [] => format!("gives up its look-up of {name} after {took}"),
+        [] => format!("gives up its lookup of {name} after {took}"),
         all => format!("finds {name} at {} after {took}{flaw}", abbreviate_list(all.iter())),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };

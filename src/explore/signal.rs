@@ -458,7 +458,7 @@ impl Signal {
 fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
     let all = p.good + p.bad;
     if all == 0 && mode != Mode::Reach {
-        return (Inconclusive, "no look-up happened in that time".into());
+        return (Inconclusive, "no lookup happened in that time".into());
     }
     match mode {
         Mode::Always => match p.first_bad {

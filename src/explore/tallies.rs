@@ -147,7 +147,7 @@ pub(super) fn account_for_empty_windows(
         return (verdict, detail);
     }
     let all = tallies.len();
-    let detail = format!("{detail}; no look-up could be judged in {silent} of {all} windows");
+    let detail = format!("{detail}; no lookup could be judged in {silent} of {all} windows");
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 

@@ -24,8 +24,8 @@ const MINUTE_NS: u64 = 60_000_000_000;
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
 const OVERVIEW: [&str; 4] = ["plan", "hosts cut off", "from names", "slowed or interrupted"];
 const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the \
-                      first such look-up; caches and leases hide it for a while. takes: the \
-                      longest look-up now, and one before. Of several seeds the worst counts. \
+                      first such lookup; caches and leases hide it for a while. takes: the \
+                      longest lookup now, and one before. Of several seeds the worst counts. \
                       Only names that the scenario's hosts ask for are judged.";
 
 /// The impact of a change under each setting of a sweep, paired with the name of the setting. A
@@ -211,8 +211,8 @@ fn caveats(all: &Impacts) -> Vec<String> {
 /// Summarizes the impact of one setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
     let mut what = match (impact.lookups, impact.cut_off, impact.slowed) {
-        (0, ..) => "NOT JUDGED: no look-up says anything of the change".into(),
-        (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "look-up")),
+        (0, ..) => "NOT JUDGED: no lookup says anything of the change".into(),
+        (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "lookup")),
         (_, 0, slowed) => format!("{} slowed or interrupted", pluralize(slowed, "machine")),
         (_, hosts, _) => {
             let names = pluralize(impact.names_lost() as u64, "name");

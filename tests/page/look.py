@@ -4,7 +4,7 @@
 
 Each page at three widths, light and dark, as screenshots in SHOTS: no text covers another, nothing sticks out
 sideways, every picture has a text, no script fails and nothing is fetched. The first page must be that of
-primary-failover, in which a look-up is followed by keyboard.
+primary-failover, in which a lookup is followed by keyboard.
 """
 
 import pathlib

@@ -111,7 +111,7 @@ fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
     let (idle, _) = verdicts(Some(work));
     assert_eq!(whole[1], Verdict::Pass);
     assert_eq!(calm, [Verdict::Fail, Verdict::Pass], "the heal still has its time");
-    assert_eq!(idle[0], Verdict::Fail, "too few look-ups");
+    assert_eq!(idle[0], Verdict::Fail, "too few lookups");
     assert_eq!(idle[1], Verdict::Inconclusive);
 }
 

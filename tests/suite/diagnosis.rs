@@ -64,7 +64,7 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     assert_eq!(brief.lines().count(), 3, "{brief}");
     assert_contains_all(
         &brief,
-        &["client gives up its look-up of FILES<20>", "deadline expired", "which is lost"],
+        &["client gives up its lookup of FILES<20>", "deadline expired", "which is lost"],
     );
     assert_contains_all(
         brief.lines().last().expect("three"),

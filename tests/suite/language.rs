@@ -84,8 +84,8 @@ fn an_alias_resolves_to_a_key_of_its_own_table() {
         ("a step", "stop", "shut_down"),
         ("a step", "start", "at"),
         ("a step", "restart", "reboot of a fault"),
-        ("a look-up workload", "clients", "hosts"),
-        ("a look-up workload", "interval", "every"),
+        ("a lookup workload", "clients", "hosts"),
+        ("a lookup workload", "interval", "every"),
         ("a workload", "ping", "lookups"),
         ("an expectation", "latency", "lookup_time"),
         ("an expectation", "deadline", "within"),
@@ -210,7 +210,7 @@ fn explains_the_smallest_scenario() {
 
     expectations
       always  the client finds the file server
-              at least 100% of look-ups by all clients succeed, and 2 look-ups are made at least
+              at least 100% of lookups by all clients succeed, and 2 lookups are made at least
               from the start to the end
     ");
 }

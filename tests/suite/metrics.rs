@@ -101,7 +101,7 @@ fn a_name_that_is_never_held_is_reported_before_the_run() {
     let one = "[[expect]]\nalways = 'it'\none_holder = 'DEKS#20'\n";
     let reported = warnings_of(&(asks("CORP#1E") + one));
     assert!(
-        reported.contains("how many hold it cannot be judged") && !reported.contains("look-up"),
+        reported.contains("how many hold it cannot be judged") && !reported.contains("lookup"),
         "{reported}"
     );
     let late = "[[step]]\nat = '50min'\nregister = { host = 'client', name = 'DEKS#20' }\n";
@@ -219,7 +219,7 @@ fn a_goal_that_held_before_its_clock_started_says_so() {
 #[test]
 fn legends_count_the_values_and_not_the_points() {
     let result = run(lab::SITES);
-    let times = result.histograms.iter().find(|h| h.chart == "resolve-time").expect("look-ups");
+    let times = result.histograms.iter().find(|h| h.chart == "resolve-time").expect("lookups");
     assert_eq!(times.count as f64, figure(&result, "lookup.count"));
     assert!(times.count > 900 && times.values.len() == 400, "{}", times.count);
     let charts = winstorm_report::charts(&result);

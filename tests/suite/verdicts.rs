@@ -56,10 +56,10 @@ fn periods_without_lookups_do_not_pass() {
     };
     let (open, why) = window("20min");
     assert_eq!(open, Verdict::Inconclusive);
-    assert!(why.ends_with("no look-up could be judged in 6 of 8 windows"), "{why}");
+    assert!(why.ends_with("no lookup could be judged in 6 of 8 windows"), "{why}");
     let (most, why) = window("80min");
     assert_eq!(most, Verdict::Pass);
-    assert!(why.ends_with("no look-up could be judged in 2 of 8 windows"), "{why}");
+    assert!(why.ends_with("no lookup could be judged in 2 of 8 windows"), "{why}");
     assert!(!window("2h").1.contains("windows"));
 }
 
@@ -148,7 +148,7 @@ lookup_success = {{ at_least = "100%" }}
 fn lookups_of_a_host_that_never_runs_fail_as_the_note_says() {
     let off =
         OFFICE.replace("host.files = { on = \"a\",", "host.files = { on = 'a', boot = 'off',");
-    assert!(warnings_of(&off).contains("every look-up of it fails"));
+    assert!(warnings_of(&off).contains("every lookup of it fails"));
     let result = run(&off);
     assert_eq!(figure(&result, "lookup.failed"), figure(&result, "lookup.count"));
     assert!(figure(&result, "loss.unresolved_time") > 6000.0);
@@ -239,7 +239,7 @@ fn impossible_names_and_lookups_are_reported() {
         OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
     let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
     let reported = warnings_of(&format!("{off}{step}"));
-    assert_contains(&reported, &["nobody makes these look-ups"]);
+    assert_contains(&reported, &["nobody makes these lookups"]);
     assert_contains(&reported, &["this step does nothing: `client` is never on"]);
     assert_eq!(warnings_of(OFFICE), "");
 }

@@ -41,7 +41,7 @@ impl WinsAudit<'_> {
     pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
         let look_up = self.for_clients(
             "dns-asks-wins",
-            "DNS asks WINS: a zone has a WINS look-up record, so any client of DNS may live on \
+            "DNS asks WINS: a zone has a WINS lookup record, so any client of DNS may live on \
              WINS. Put the names it finds there into the zone, then remove the record.",
             |client| client.asks_for_dns(),
         );
@@ -135,7 +135,7 @@ impl WinsAudit<'_> {
             self.for_clients(
                 "dead-names",
                 "Find what asks for names that WINS does not know: with a stopped server each \
-                 look-up waits 4.5 s more.",
+                 lookup waits 4.5 s more.",
                 |client| client.questions.iter().any(is_dead),
             ),
             self.for_clients(

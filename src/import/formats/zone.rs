@@ -152,7 +152,7 @@ impl ZoneParser {
         match (kind, data) {
             ("winsr" | "wins-r" | "type65282", _) => {
                 return Err(LineIssue::warning(
-                    "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not \
+                    "reverse lookups ask the host itself by NetBIOS, not WINS (Q154553): not \
                      simulated",
                 ));
             }

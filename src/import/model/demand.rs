@@ -58,7 +58,7 @@ impl ImportedNetwork {
                 true => "nobody asks for anything: no source has names to ask for",
                 false => "who asks for what: all clients for a few likely names",
             };
-            self.findings.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
+            self.findings.guesses.insert(0, format!("{what}. Add a capture with lookups"));
         } else if self.has_database {
             // A capture shows neither the clients of other servers nor clients that were idle while
             // it ran.

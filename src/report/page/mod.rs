@@ -151,7 +151,7 @@ fn faults(page: &mut Html, result: &RunResult) {
     if result.faults.len() > 1 {
         page.paragraph(
             "soft",
-            "Each has what went wrong while it lasted, and the look-ups that failed in the hour \
+            "Each has what went wrong while it lasted, and the lookups that failed in the hour \
              after it, whichever fault was to blame: so two faults can show the same damage.",
         );
     }

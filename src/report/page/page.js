@@ -239,7 +239,7 @@ function zoomLanes(factor, at) {
 
 // ---- Links
 
-/** Each fault leads to the first request of its victims that was lost meanwhile: a look-up, if there is one. */
+/** Each fault leads to the first request of its victims that was lost meanwhile: a lookup, if there is one. */
 function linkLostRequests() {
   const lost = rows.filter((row) => row.lost.length && row.kind !== "routine");
   for (const link of document.querySelectorAll("[data-until]")) {

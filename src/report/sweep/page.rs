@@ -60,7 +60,7 @@ fn loss_table(page: &mut Html, sweep: &Sweep) {
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
         "<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
-         client-seconds in which look-ups of live names got no answer or a failure; stale \
+         client-seconds in which lookups of live names got no answer or a failure; stale \
          answers: with an address that led to no live holder; lost registrations: names of live \
          hosts that no server that runs knew for over a minute.</p>",
     );

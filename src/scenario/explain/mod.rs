@@ -242,7 +242,7 @@ fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
         }
     };
     let least = expect.lookups_min.map_or(String::new(), |least| {
-        format!(", and {} are made at least", plural(least as usize, "look-up"))
+        format!(", and {} are made at least", plural(least as usize, "lookup"))
     });
     vec![kind.to_string(), format!("{}\n{condition}{least}\n{when}", expect.name)]
 }

@@ -21,7 +21,7 @@ pub static EXPECT: Spec = Spec {
             key(
                 "lookups_min",
                 Number(1, u32::MAX as u64),
-                "Of look-ups: it fails if fewer are judged. Default: without any it is not judged.",
+                "Of lookups: it fails if fewer are judged. Default: without any it is not judged.",
             ),
         ],
     )

@@ -78,7 +78,7 @@ static IMPACT: Spec = spec(
         required_key(
             "since",
             Time,
-            "When the change begins: later look-ups are compared with earlier ones.",
+            "When the change begins: later lookups are compared with earlier ones.",
         ),
         key(
             "caveats",

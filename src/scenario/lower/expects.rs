@@ -21,7 +21,7 @@ impl PlanBuilder<'_> {
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");
                 if !condition.is_about_lookups() {
-                    let hint = "only a condition about look-ups has it";
+                    let hint = "only a condition about lookups has it";
                     self.misplaced(table, &["lookups_min"], hint);
                 }
                 let expect = ExpectPlan { name, kind, condition, lookups_min };

@@ -43,7 +43,7 @@ impl Catalogue {
         sort_by_key(&mut lists, |(heading, _)| *heading);
         let others = &[Caption {
             id: "resolve-time",
-            title: "Time a look-up takes",
+            title: "Time a lookup takes",
             axis: "from question to answer",
         }];
         Catalogue {
@@ -158,7 +158,7 @@ static RANKS: [(&str, Rank); 10] = [
 
 /// The captions of the charts that are shown first, in display order.
 pub static FIRST_CHARTS: [Caption; 3] = [
-    Caption { id: "resolution", title: "Look-ups over time", axis: "of look-ups" },
+    Caption { id: "resolution", title: "Lookups over time", axis: "of lookups" },
     Caption { id: "names-known", title: "Name records known", axis: "records in the database" },
     Caption {
         id: "replication-lag",

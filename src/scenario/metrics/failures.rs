@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn a_signature_does_not_depend_on_numbers() {
         for (one, other) in [
-            ("lookup.count: 1 look-up, wanted 3", "lookup.count: 2,000 look-ups, wanted 3"),
+            ("lookup.count: 1 lookup, wanted 3", "lookup.count: 2,000 lookups, wanted 3"),
             ("away for 3min 20s at most", "away for 45s at most"),
             ("recovered after 1 h 2 min, wanted 4 s", "recovered after 750 ms, wanted 4 s"),
         ] {

@@ -17,8 +17,8 @@ metrics! {
          shows when it asks, or until the run ended.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "pairs", Less, has_lookups,
         "Clients and names that began to fail together during the fault, and still did when the run ended.";
-    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "look-ups", Less, has_lookups,
-        "Look-ups that failed during the fault, or within an hour after it and before it came again, whatever \
+    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "lookups", Less, has_lookups,
+        "Lookups that failed during the fault, or within an hour after it and before it came again, whatever \
          else was wrong then.";
     STALE_ANSWERS = "fault.LABEL.stale_answers", "answers", Less, has_lookups,
         "Answers with an address that led to no live holder, counted like `fault.LABEL.failed_lookups`.";

@@ -9,27 +9,27 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
     SUCCESS = latest "lookup.success", "%", More, has_lookups,
-        "Right answers, late ones included, among all look-ups that could have succeeded.";
+        "Right answers, late ones included, among all lookups that could have succeeded.";
     PROMPT = latest "lookup.within_1s", "%", More, has_lookups,
-        "Right answers within a second among all look-ups that could have succeeded.";
-    COUNT = "lookup.count", "look-ups", Neither, has_lookups,
-        "Look-ups that ended, however they came out.";
-    FAILED = "lookup.failed", "look-ups", Less, has_lookups,
-        "Look-ups without an answer, or refused, of names that a live host holds or somebody has to provide.";
-    STALE = "lookup.stale", "look-ups", Less, has_lookups,
-        "Look-ups answered with an address that the holder had before, or that a holder now down has.";
-    WRONG = "lookup.wrong", "look-ups", Less, has_lookups,
-        "Look-ups answered with an address that no holder ever had.";
-    GHOST = "lookup.host_down", "look-ups", Less, has_lookups,
+        "Right answers within a second among all lookups that could have succeeded.";
+    COUNT = "lookup.count", "lookups", Neither, has_lookups,
+        "Lookups that ended, however they came out.";
+    FAILED = "lookup.failed", "lookups", Less, has_lookups,
+        "Lookups without an answer, or refused, of names that a live host holds or somebody has to provide.";
+    STALE = "lookup.stale", "lookups", Less, has_lookups,
+        "Lookups answered with an address that the holder had before, or that a holder now down has.";
+    WRONG = "lookup.wrong", "lookups", Less, has_lookups,
+        "Lookups answered with an address that no holder ever had.";
+    GHOST = "lookup.host_down", "lookups", Less, has_lookups,
         "Of the stale ones those whose holder is down: nobody could have succeeded, and `lookup.success` leaves them out.";
-    SLOW = "lookup.slow", "look-ups", Less, has_lookups,
+    SLOW = "lookup.slow", "lookups", Less, has_lookups,
         "Right answers that took more than a second.";
     STILL_UNRESOLVED = latest "name.still_unresolved", "pairs", Less, has_lookups,
         "Clients and names that had failed together last when the run ended.";
     TIME = each "lookup.time", "s", Less, has_lookups,
         "From the question to the answer or the failure.";
     UNRESOLVED_TIME = each "name.unresolved_time", "s", Less, has_lookups,
-        "For how long a client could not resolve a name: from the beginning of a look-up that failed, was \
+        "For how long a client could not resolve a name: from the beginning of a lookup that failed, was \
          answered falsely or took over a second to the end of the client's next one with a right answer, \
          however much later it asked. If it never asked again: to its next right answer of any name, unless \
          the name had failed again after such a one, or to the end of the run.";
@@ -249,7 +249,7 @@ impl Lookups {
         let sites = self.sites.iter().enumerate();
         series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
         series.extend(self.line("all sites, prompt", 0..self.sites.len(), false));
-        histograms.extend(self.time.histogram("resolve-time", "all look-ups"));
+        histograms.extend(self.time.histogram("resolve-time", "all lookups"));
         histograms.extend(self.outages.histogram("unresolved-time", "client and name"));
     }
 

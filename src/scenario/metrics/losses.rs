@@ -21,9 +21,9 @@ use winstorm_wire::NetbiosName;
 
 metrics! {
     UNRESOLVED_TIME = "loss.unresolved_time", "s", Less, has_lookups,
-        "Client-seconds without names, of all clients together: from the beginning of a look-up that failed to \
+        "Client-seconds without names, of all clients together: from the beginning of a lookup that failed to \
          the end of the client's next one with an answer, whatever the name and however much later it asked, \
-         and all of a look-up that was answered after more than a second.";
+         and all of a lookup that was answered after more than a second.";
     STALE_ANSWERS = "loss.stale_answers", "answers", Less, has_lookups,
         "Answers with an address that led to no live holder: stale and wrong ones.";
     LOST_REGISTRATIONS = "loss.lost_registrations", "names", Less, has_server,

@@ -51,7 +51,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of look-ups that succeed."),
+        key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of lookups that succeed."),
         "What users would call \"the network works\": nearly every time somebody looks for \
          something, it is found.",
         |builder, table| {
@@ -66,7 +66,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             }
             let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
             let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
-            let description = format!("at least {share} of look-ups by {who} succeed{each}");
+            let description = format!("at least {share} of lookups by {who} succeed{each}");
             let tally = Tally {
                 hosts,
                 window,
@@ -79,19 +79,19 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 },
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
-                none: "no look-up that could succeed ended in that time",
+                none: "no lookup that could succeed ended in that time",
             };
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
         },
     ),
     table_keyword(
-        key("lookup_time", Table(&LOOKUP_TIME), "How long look-ups take, whatever they come to."),
+        key("lookup_time", Table(&LOOKUP_TIME), "How long lookups take, whatever they come to."),
         "How long people stare at an hourglass before a folder opens, or an error appears.",
         |builder, table| {
             let name = table.optional("name", |node| Some(lookup_target(builder, node)?.name))?;
-            let within = builder.bounds(table, "the time of a look-up", table.start());
+            let within = builder.bounds(table, "the time of a lookup", table.start());
             let hosts = querying_hosts(builder, table);
-            let what = name.map_or("look-ups".into(), |name| format!("look-ups of {name}"));
+            let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
             let who = builder.describer().hosts(&hosts);
             let description =
                 format!("{what} by {who} take {}", within.describe(", ", amounts::time));
@@ -211,13 +211,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("answer", Table(&ANSWER), "What look-ups of a name are answered."),
+        key("answer", Table(&ANSWER), "What lookups of a name are answered."),
         "The very list of addresses that a client gets, such as the domain controllers of a logon.",
         answer,
     ),
 ];
 
-const RESOLVE_DOC: &str = "Every look-up of a name gives the right address.";
+const RESOLVE_DOC: &str = "Every lookup of a name gives the right address.";
 const STALE_DOC: &str = "Answers with a former address, or of a holder that is down.";
 const NAME_OR_ALL: &[Kind] = &[Switch, Text];
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
@@ -237,14 +237,14 @@ static LOOKUP_SUCCESS: Spec = spec(
         key(
             "window",
             Interval,
-            "In each window of this length; half of them may not be without look-ups. Default: \
+            "In each window of this length; half of them may not be without lookups. Default: \
              the whole period.",
         ),
         QUERYING_HOSTS,
     ],
 );
 static LOOKUP_TIME: Spec = spec(
-    "a time of look-ups",
+    "a time of lookups",
     &[
         key("at_most", Duration, "Not more than this."),
         key("at_least", Duration, "Not less."),
@@ -254,7 +254,7 @@ static LOOKUP_TIME: Spec = spec(
 );
 static ANSWERS: Spec = spec(
     "a limit on answers",
-    &[required_key("at_most", Amount, "How many, or which share of all look-ups."), QUERYING_HOSTS],
+    &[required_key("at_most", Amount, "How many, or which share of all lookups."), QUERYING_HOSTS],
 );
 static CURRENT_SERVER: Spec = spec(
     "a server in use",
@@ -351,7 +351,7 @@ fn answer_limit(
             Amount::Count(_) => true,
             Amount::Share(share) => share.is_never(),
         },
-        none: "no look-up ended in that time",
+        none: "no lookup ended in that time",
     };
     Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
 }

@@ -60,13 +60,13 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
 /// The probes for lookups and registrations.
 pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
-        key("success", Hosts, "Share of successful look-ups by these hosts."),
+        key("success", Hosts, "Share of successful lookups by these hosts."),
         "How many of those who look for something find it: what people complain about when it \
          falls.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description =
-                format!("successful look-ups by {}", builder.describer().hosts(&hosts));
+                format!("successful lookups by {}", builder.describer().hosts(&hosts));
             Some(Probe::new(description, "%", ProbeSource::Successes(hosts)))
         },
     ),
@@ -85,7 +85,7 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         },
     ),
     table_keyword(
-        key("lookup", Table(&ONE_LOOKUP), "The time one look-up takes."),
+        key("lookup", Table(&ONE_LOOKUP), "The time one lookup takes."),
         "A monitoring tool asks for the same name again and again, and writes down how long it \
          waits.",
         |builder, table| {
@@ -114,7 +114,7 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
 static LOOKUPS: Spec = Spec {
     more: WorkPace::KEYS,
     ..spec(
-        "a look-up workload",
+        "a lookup workload",
         &[
             required_key("hosts", Hosts, "Who asks."),
             required_key(
@@ -134,7 +134,7 @@ static LOOKUPS: Spec = Spec {
 };
 
 static ONE_LOOKUP: Spec =
-    spec("a look-up", &[required_key("host", Hosts, "Who asks."), QUERIED_NAME, BY]);
+    spec("a lookup", &[required_key("host", Hosts, "Who asks."), QUERIED_NAME, BY]);
 
 const BY: Key = key(
     "by",
@@ -197,7 +197,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         }
     }
     if let Some(node) = table.get("names").filter(|n| n.items().is_empty()) {
-        builder.report_error(node.span, "the look-ups have nothing to look up");
+        builder.report_error(node.span, "the lookups have nothing to look up");
     }
     targets.dedup();
     let use_cache = table.switch("cache").unwrap_or(true);

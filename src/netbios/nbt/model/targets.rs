@@ -72,7 +72,7 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             let message =
                 format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
             let warning = Diagnostic::new(span, message).suggest(Some(&near));
-            builder.out.warn(warning.note("every look-up of it fails"));
+            builder.out.warn(warning.note("every lookup of it fails"));
             continue;
         }
         match lists.last_mut() {
@@ -94,7 +94,7 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             count => format!("any of the {count} names `{one}` to `{last}`"),
         };
         let message = format!("nobody in this scenario ever holds {what}");
-        let warning = Diagnostic::new(span, message).note(format!("every look-up of {it} fails"));
+        let warning = Diagnostic::new(span, message).note(format!("every lookup of {it} fails"));
         builder.out.warn(match first.suffix() {
             Suffix::DOMAIN_CONTROLLERS => warning
                 .hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain"),
@@ -121,7 +121,7 @@ fn warn_groups_without_hosts(
         {
             let message =
                 format!("no host of this scenario is a member of `{}`", scenario_syntax(name));
-            let note = "it has members by hand, and every look-up of it fails";
+            let note = "it has members by hand, and every lookup of it fails";
             builder.out.warn(Diagnostic::new(asked[name], message).note(note));
         }
     }

@@ -102,7 +102,7 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
     for (entry, workload) in builder.named("workload").iter().zip(&builder.plan.workloads) {
         let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
         if workload.workload.hosts.iter().all(|host| builder.never_runs(*host)) {
-            let message = "nobody makes these look-ups: no such host is ever on";
+            let message = "nobody makes these lookups: no such host is ever on";
             let hint = "boot a host in a step, or name another";
             builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
         }

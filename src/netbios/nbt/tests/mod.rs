@@ -248,10 +248,10 @@ impl Rig {
                     return (at.since(begun).nanos() / 1_000_000, first, *source);
                 }
             }
-            let next = self.client.next_deadline().expect("a look-up ends");
+            let next = self.client.next_deadline().expect("a lookup ends");
             self.run(next);
         }
-        panic!("no answer to a look-up");
+        panic!("no answer to a lookup");
     }
 }
 
