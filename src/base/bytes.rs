@@ -25,7 +25,7 @@ impl<const IS_BIG_ENDIAN: bool> BinaryFormatError for TruncatedInput<IS_BIG_ENDI
 
 impl<const IS_BIG_ENDIAN: bool> From<TruncatedInput<IS_BIG_ENDIAN>> for &'static str {
     fn from(_: TruncatedInput<IS_BIG_ENDIAN>) -> &'static str {
-        "a record that goes beyond the end"
+        "a record that extends past the end of the data"
     }
 }
 

@@ -19,12 +19,17 @@ pub const NAMED_BYTES_MAX: u64 = 128 << 20;
 pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, String> {
     let meta = std::fs::metadata(path).map_err(|e| e.to_string())?;
     if meta.len() > bytes_max {
-        return Err(format!("{} bytes, more than {bytes_max}", meta.len()));
+        return Err(format!(
+            "the file has {} bytes, which exceeds the limit of {bytes_max}",
+            meta.len()
+        ));
     }
     // Devices and pipes report no length, and a file may grow while it is read.
     let (file, mut bytes) = (std::fs::File::open(path), Vec::new());
     match file.and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes)) {
-        Ok(count) if count as u64 > bytes_max => Err(format!("no end after {bytes_max} bytes")),
+        Ok(count) if count as u64 > bytes_max => {
+            Err(format!("the input exceeds the limit of {bytes_max} bytes"))
+        }
         read => read.map(|_| bytes).map_err(|e| e.to_string()),
     }
 }

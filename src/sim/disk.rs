@@ -421,7 +421,7 @@ impl DiskState {
             return self.refuse(io::ErrorKind::Other, "the disk has failed");
         }
         if self.operations_left == Some(0) {
-            return self.refuse(io::ErrorKind::Other, "the machine has stopped");
+            return self.refuse(io::ErrorKind::Other, "the host has stopped");
         }
         Ok(())
     }
@@ -638,7 +638,7 @@ impl DiskFile {
         let mut state = self.disk.state();
         if self.generation != state.generation {
             return state
-                .refuse(io::ErrorKind::BrokenPipe, "the machine stopped while this was open");
+                .refuse(io::ErrorKind::BrokenPipe, "the host stopped while the file was open");
         }
         state.check_lease(self.lease)?;
         state.check_operational().map(|()| state)

@@ -29,7 +29,7 @@ kinds! {
     /// The processor has finished a piece of work.
     CPU = 2, "processor";
     /// Something that a host's program was waiting for has completed.
-    WAITING = 6, "step of a program";
+    WAITING = 6, "program step";
     /// A deadline of a shared bus.
     BUS = 7, "shared bus";
     /// A host is switched on.
@@ -43,9 +43,9 @@ kinds! {
     /// A host performs the next action of a workload.
     WORK = 68, "workload";
     /// A host returns from an outage caused by a workload.
-    BACK = 69, "back from outage";
+    BACK = 69, "outage ends";
     /// A probe performs a lookup.
     PROBE = 70, "probe";
     /// A host performs the part of a scenario step that was deferred to a later time.
-    LATER = 71, "rest of a step";
+    LATER = 71, "deferred step";
 }

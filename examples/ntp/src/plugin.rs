@@ -41,15 +41,27 @@ pub static NTP: Plugin = Plugin {
 static SETTINGS: Spec = spec(
     "a time service",
     &[
-        key("server", Kind::HostOrAddress, "The server to poll. Default: none."),
-        key("poll", Kind::Interval, "The time between two requests. Default 64s."),
-        key("injected_bugs", Kind::Keyword(&["ignores-alarm"]), "A deliberate bug. Default: none."),
+        key(
+            "server",
+            Kind::HostOrAddress,
+            "The time server that this host polls. Default: none; the host is only a server.",
+        ),
+        key("poll", Kind::Interval, "The interval between two time requests. Default: `64s`."),
+        key(
+            "injected_bugs",
+            Kind::Keyword(&["ignores-alarm"]),
+            "A bug to inject, to test that the invariant detects it. Default: none.",
+        ),
     ],
 );
 
 const HOST_KEY: Keyword<InstalledService> = table_keyword(
-    key("ntp", Kind::Table(&SETTINGS), "The time service. Default: none."),
-    "The Windows Time service, or ntpd.",
+    key(
+        "ntp",
+        Kind::Table(&SETTINGS),
+        "Installs the time service on the host. Default: not installed.",
+    ),
+    "The host runs the Windows Time service or ntpd.",
     |builder, table| {
         let server = match table.get("server") {
             Some(item) => Some(builder.address_of(item)?.0),
@@ -117,7 +129,7 @@ impl Collector for UpdateCounter {
         event.kind.protocol_event::<Synchronized>()?;
         self.updates += 1;
         let name = self.plan.name_of(HostRef(event.host.0));
-        (self.updates == 1).then(|| format!("{name} is the first to learn the time"))
+        (self.updates == 1).then(|| format!("{name} is the first client to synchronize its clock"))
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
@@ -139,7 +151,8 @@ impl InvariantChecker for AccuracyChecker {
         let truth = SimDuration::from_secs(run.plan.epoch_unix_s) + event.at.since(SimTime::ZERO);
         let error = SimDuration(time.0.abs_diff(truth.0));
         if error > SimDuration::from_secs(1) {
-            let found = format!("{} took a time that is off by {error}", run.name_of(event.host));
+            let found =
+                format!("{} accepted a time that is off by {error}", run.name_of(event.host));
             (run.report_violation)(ACCURATE, event.at, found);
         }
     }

@@ -197,10 +197,12 @@ impl DiskState {
     pub(super) fn check_lease(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
         if !self.leases.contains(&lease) {
-            return self.refuse(io::ErrorKind::BrokenPipe, "the node has lost the shared disk");
+            return self
+                .refuse(io::ErrorKind::BrokenPipe, "the node has lost access to the shared disk");
         }
         if self.unreachable {
-            return self.refuse(io::ErrorKind::Other, "the bus of the shared disk does not answer");
+            return self
+                .refuse(io::ErrorKind::Other, "the bus of the shared disk is not responding");
         }
         Ok(())
     }

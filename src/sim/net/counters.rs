@@ -57,7 +57,7 @@ impl fmt::Display for DropCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             DropCause::Loss => "lost",
-            DropCause::RuleLoss => "lost by a fault",
+            DropCause::RuleLoss => "dropped by a fault",
             DropCause::Corrupted => "corrupted",
             DropCause::Partition => "partition",
             DropCause::QueueFull => "queue full",

@@ -66,7 +66,7 @@ pub enum Delivery {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum SendError {
     /// The payload, whose length in bytes is given, exceeds [`PAYLOAD_MAX`].
-    #[error("a payload of {0} bytes is longer than {PAYLOAD_MAX}")]
+    #[error("a payload of {0} bytes exceeds the limit of {PAYLOAD_MAX} bytes")]
     TooLong(usize),
 }
 

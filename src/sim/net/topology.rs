@@ -67,7 +67,7 @@ pub enum TopologyError {
     #[error("subnet {0} overlaps {1}")]
     Overlap(Prefix, Prefix),
     /// An address is not a valid host address in its subnet.
-    #[error("address {address} is no host address in {subnet}")]
+    #[error("address {address} is not a valid host address in {subnet}")]
     OutsideSubnet {
         /// The rejected address.
         address: Ipv4Addr,
@@ -75,10 +75,10 @@ pub enum TopologyError {
         subnet: Prefix,
     },
     /// A host or router already has the address.
-    #[error("address {0} is already taken")]
+    #[error("address {0} is already in use")]
     AddressTaken(Ipv4Addr),
     /// The named link connects a router to itself.
-    #[error("link {0} joins a router to itself")]
+    #[error("link {0} connects a router to itself")]
     LinkToItself(String),
     /// A router is attached to the same subnet twice.
     #[error("router {router} is attached twice to {subnet}")]
@@ -89,7 +89,7 @@ pub enum TopologyError {
         subnet: Prefix,
     },
     /// The lower bound of a delay is greater than its upper bound.
-    #[error("{name}: the delay's low end {low} is above its high end {high}")]
+    #[error("{name}: the minimum delay {low} is greater than the maximum delay {high}")]
     DelayRange {
         /// The name of the subnet or link.
         name: String,
@@ -99,7 +99,9 @@ pub enum TopologyError {
         high: SimDuration,
     },
     /// The named subnet or link has a bandwidth of zero.
-    #[error("{0}: nothing crosses a bandwidth of 0 bit/s; take the link down instead")]
+    #[error(
+        "{0}: the bandwidth must be greater than 0 bit/s; to block traffic, take the link down"
+    )]
     NoBandwidth(String),
 }
 

@@ -93,7 +93,7 @@ pub enum BusChangeError {
     #[error("two disks have the signature {0}")]
     SignatureTaken(Signature),
     /// The disk to be changed is not on the bus.
-    #[error("no disk with this signature")]
+    #[error("no disk has this signature")]
     NoSuchDisk,
     /// The node to be changed is not attached to the bus.
     #[error("no such node")]

@@ -32,10 +32,10 @@ pub enum ScsiError {
     #[error("reservation conflict")]
     Conflict,
     /// No disk with this signature is visible to the node (event 1034).
-    #[error("no disk with this signature")]
+    #[error("no disk has this signature")]
     NoSuchDisk,
     /// The bus is not terminated or the node's cable is unplugged, so no disk responds.
-    #[error("the bus does not work")]
+    #[error("the shared bus is down")]
     BusDown,
     /// The disk responds with errors.
     #[error("the disk has failed")]
@@ -49,11 +49,11 @@ pub enum ScsiError {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub enum FileError {
     /// The volume is not online on this node.
-    #[error("the volume is not mounted here")]
+    #[error("the volume is not mounted on this node")]
     NotMounted,
     /// The node has just found that another node holds the disk or that the disk is unreachable.
     /// The volume is no longer mounted.
-    #[error("the volume is lost: {0}")]
+    #[error("access to the volume was lost: {0}")]
     Lost(ScsiError),
     /// The file does not exist. An empty file counts as missing.
     #[error("no such file")]
@@ -76,21 +76,21 @@ pub enum MountError {
     #[error("the disk is not reserved")]
     NotReserved,
     /// The disk is new and has no file system (event 1035).
-    #[error("no file system")]
+    #[error("the disk has no file system")]
     NotFormatted,
     /// The check did not leave the volume clean, and the mount rule rejects a dirty volume (event
     /// 1066).
-    #[error("the check ended with {0:?}")]
+    #[error("chkdsk ended with status {0:?}")]
     CheckFailed(Chkdsk),
     /// The volume is already mounted, or being mounted, on this node.
-    #[error("mounted already")]
+    #[error("the volume is already mounted")]
     Already,
     /// The mount was cancelled before it finished, because this node lost the disk or abandoned the
     /// mount.
-    #[error("given up meanwhile")]
+    #[error("the mount was canceled")]
     GivenUp,
     /// The mount or check has not finished yet.
-    #[error("not done yet")]
+    #[error("the mount or disk check has not finished yet")]
     NotYet,
 }
 

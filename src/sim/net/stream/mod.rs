@@ -139,7 +139,7 @@ pub enum StreamError {
     #[error("stream {0} is not open")]
     NotOpen(u32),
     /// The send buffer is full.
-    #[error("{wanted} more bytes do not fit a send buffer of {limit}")]
+    #[error("{wanted} more bytes do not fit in a send buffer of {limit} bytes")]
     BufferFull {
         /// The number of bytes that the caller tried to send.
         wanted: usize,
@@ -147,7 +147,7 @@ pub enum StreamError {
         limit: usize,
     },
     /// The stack already has the maximum number of streams. The field holds that maximum.
-    #[error("more than {0} streams")]
+    #[error("the limit of {0} open streams has been reached")]
     TooManyStreams(usize),
 }
 

@@ -176,7 +176,7 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         let _ = bus.append(A, Q, "log", b"lost", Flush::Behind, now);
         bus.fault(&fault, now).expect("the disk exists");
         assert!(file.write(0, b"y").is_err(), "{fault:?}");
-        assert!(lease.is_valid(), "nobody has noticed");
+        assert!(lease.is_valid(), "the loss has not been detected yet");
         bus.on_deadline(now + bus.params.lazy_write);
         let events = take_event_kinds(&mut bus);
         assert_eq!(events[0], lost(A, "log", 4), "{fault:?}");

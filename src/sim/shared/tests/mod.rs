@@ -43,7 +43,7 @@ fn bus() -> SharedBus {
 
 /// Reserves and mounts a disk, and returns the time at which it is online.
 fn online(bus: &mut SharedBus, node: Initiator, disk: Signature, now: SimTime) -> SimTime {
-    bus.reserve(node, disk, now).result.expect("nobody holds it");
+    bus.reserve(node, disk, now).result.expect("the disk is not reserved");
     let mount = bus.mount(node, disk, MountRule::default(), now);
     mount.result.expect("it can be mounted");
     bus.finish_mount(node, disk, mount.at).expect("it comes online");

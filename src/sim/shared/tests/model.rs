@@ -186,7 +186,7 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
                 MountError::Already => Already,
                 other => panic!("{other}"),
             })?;
-            let mounted = bus.finish_mount(node, Q, begun.at).expect("nobody came between");
+            let mounted = bus.finish_mount(node, Q, begun.at).expect("no other node interfered");
             assert_eq!(mounted.check, None);
             Ok(Done)
         }

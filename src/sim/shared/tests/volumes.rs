@@ -54,7 +54,7 @@ fn the_matrix_of_skip_chkdsk_and_conditional_mount() {
                 assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Online, "{case}");
                 let dismount = bus.dismount(A, Q, t(60_000));
                 assert_eq!(dismount.result, Ok(()), "{case}");
-                assert_eq!(bus.needs_check(Q, dismount.at), dirty, "{case}: a check nobody ran");
+                assert_eq!(bus.needs_check(Q, dismount.at), dirty, "{case}: no check was run");
             }
             Err(status) => {
                 assert_eq!(mounted, Err(MountError::CheckFailed(status)), "{case}");
@@ -157,7 +157,7 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
         let mount = bus.mount(B, Q, SKIP, t(millis + 1000));
         assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
         let dismount = bus.dismount(B, Q, t(millis + 2000));
-        assert!(bus.needs_check(Q, dismount.at), "nobody has checked the volume");
+        assert!(bus.needs_check(Q, dismount.at), "the volume has not been checked");
     };
     assert_stays_dirty(&mut bus, 3000);
     // The same holds for the dirty flag that a media error sets.
