@@ -106,7 +106,7 @@ impl Driver {
         let (now, actor, host) = (event.time, event.target, HostRef(event.target.0));
         let index = (event.payload & kind::INDEX) as usize;
         if matches!(event.payload & !kind::INDEX, kind::BOOT | kind::BACK) {
-            timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is switched on");
+            timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
         }
         let mut context =
             ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };

@@ -245,12 +245,11 @@ impl Evaluator {
                 evaluated = (Verdict::Inconclusive, "the step never took effect".into());
             } else if evaluated.0 == Verdict::Pass && never_on {
                 let hosts = hosts_by_name(&self.plan, about);
-                evaluated = (Verdict::Inconclusive, format!("never on: {hosts}"));
+                evaluated = (Verdict::Inconclusive, format!("never powered on: {hosts}"));
             }
             let seen = one.tracking.lookups();
             if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
-                let few =
-                    format!("{}, and {least} at least were expected", pluralize(seen, "lookup"));
+                let few = format!("only {} (at least {least} required)", pluralize(seen, "lookup"));
                 evaluated = match (until > end, evaluated.0) {
                     (true, Verdict::Fail) => evaluated,
                     (true, _) => (Verdict::Inconclusive, format!("{few} by {until}")),
@@ -276,21 +275,21 @@ fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_
     match host_event.kind {
         HostEventKind::Up => format!("{host} is up"),
         HostEventKind::Down(how) => format!("{host} {}", how.description()),
-        HostEventKind::Paused(true) => format!("{host} stands still"),
-        HostEventKind::Paused(false) => format!("{host} goes on"),
+        HostEventKind::Paused(true) => format!("{host} is paused"),
+        HostEventKind::Paused(false) => format!("{host} resumes"),
         HostEventKind::Moved if world.host(me.id()).address().is_unspecified() => {
-            format!("{host} has lost its address")
+            format!("{host} loses its IP address")
         }
-        HostEventKind::Moved => format!("{host} has another address"),
+        HostEventKind::Moved => format!("{host} changes its IP address"),
         HostEventKind::Program { program, runs } => {
             let programs = &plan.group_of(me).programs;
             let name = programs.get(usize::from(program)).map_or("a program", |p| p.name.as_str());
-            format!("{name} {} on {host}", if runs { "runs" } else { "ends" })
+            format!("{name} {} on {host}", if runs { "starts" } else { "stops" })
         }
-        HostEventKind::Registry => format!("the registry of {host} was changed"),
+        HostEventKind::Registry => format!("the registry of {host} changes"),
         _ => {
             let reported = oracles.iter().find_map(|oracle| oracle.cause(host_event, host));
-            reported.unwrap_or_else(|| format!("something on {host}"))
+            reported.unwrap_or_else(|| format!("an event on {host}"))
         }
     }
 }

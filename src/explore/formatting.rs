@@ -24,7 +24,7 @@ pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pa
         let mut plugins = plan.plugins().iter();
         let known = plugins.find_map(|plugin| (plugin.reporting.packet)(plan, header, payload));
         let mut described = known.unwrap_or_else(|| {
-            PacketDescription::new("unknown", format!("{} bytes of port {port}", payload.len()))
+            PacketDescription::new("unknown", format!("{} bytes on port {port}", payload.len()))
         });
         let texts =
             described.about.iter_mut().chain([&mut described.description, &mut described.label]);
@@ -36,11 +36,15 @@ pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pa
     let flags = [TcpSegment::RST, TcpSegment::SYN, TcpSegment::ACK, TcpSegment::FIN];
     let described = match flags.map(|flag| segment.has(flag)) {
         _ if !payload.is_empty() => of_protocol(),
-        [true, ..] => new("reset", "a reset of the connection"),
-        [_, true, false, _] => new("connect", "a request to connect"),
-        [_, true, ..] => PacketDescription::routine("connected", "its consent to the connection"),
-        [.., true] => PacketDescription::routine("close", "the end of its side of the connection"),
-        _ => PacketDescription::routine("ack", "an acknowledgement"),
+        [true, ..] => new("reset", "a connection reset"),
+        [_, true, false, _] => new("connect", "a connection request"),
+        [_, true, ..] => {
+            PacketDescription::routine("connected", "a connection acknowledgment (SYN-ACK)")
+        }
+        [.., true] => {
+            PacketDescription::routine("close", "a request to close the connection (FIN)")
+        }
+        _ => PacketDescription::routine("ack", "an acknowledgment"),
     };
     // A connection is one transaction.
     let (from, to) = (header.source, header.destination);
@@ -55,20 +59,20 @@ impl EventFormatter for HostFormatter {
         let (kind, description) = match host_event.kind {
             HostEventKind::Up => (Lifecycle, "is up"),
             HostEventKind::Down(how) => (Lifecycle, how.description()),
-            HostEventKind::Paused(true) => (Lifecycle, "stands still"),
-            HostEventKind::Paused(false) => (Lifecycle, "goes on"),
-            HostEventKind::QueueFull => (Decision, "drops a request: its queue is full"),
+            HostEventKind::Paused(true) => (Lifecycle, "is paused"),
+            HostEventKind::Paused(false) => (Lifecycle, "resumes"),
+            HostEventKind::QueueFull => (Decision, "drops a request because its queue is full"),
             HostEventKind::BusReset { is_fault: false, dropped: 0 } => {
                 (Change, "resets the shared bus")
             }
             HostEventKind::BusReset { is_fault: false, .. } => {
-                (Decision, "resets the shared bus, which breaks the reservations of its disks")
+                (Decision, "resets the shared bus, which clears the disk reservations")
             }
             HostEventKind::Program { program, runs } => {
                 let programs = &self.0.group_of(HostRef(host_event.host.0)).programs;
                 let name = programs.get(usize::from(program))?.name.to_string();
                 let description =
-                    if runs { format!("runs {name}") } else { format!("runs {name} no more") };
+                    if runs { format!("starts {name}") } else { format!("no longer runs {name}") };
                 return Some(Annotation::new(Lifecycle, description, vec![name]));
             }
             // The timeline or the affected protocol describes these events.
@@ -90,14 +94,14 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
     let CompletedLookup { lookup, name, found, .. } = ended;
     let took = lookup.ended.since(lookup.started);
     let flaw = match lookup.answer {
-        LookupResult::Stale => ": a stale answer, it is there no more",
-        LookupResult::Wrong => ": a wrong answer",
-        LookupResult::Ghost => ": that machine is down",
+        LookupResult::Stale => " (stale: the name is no longer at that address)",
+        LookupResult::Wrong => " (wrong address)",
+        LookupResult::Ghost => " (that host is down)",
         _ => "",
     };
     let description = match found {
-        [] => format!("gives up its lookup of {name} after {took}"),
-        all => format!("finds {name} at {} after {took}{flaw}", abbreviate_list(all.iter())),
+        [] => format!("fails to resolve {name} after {took}"),
+        all => format!("resolves {name} to {} in {took}{flaw}", abbreviate_list(all.iter())),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
     Annotation::new(kind, description, vec![name.to_string()])

@@ -112,7 +112,7 @@ impl ImpactCollector {
         let mut impact = Impact { since_ns, caveats, ..Impact::default() };
         let visible = self.settled + CACHE_MASKING_TIME;
         if end < visible {
-            let caveat = "the run is too short: caches or leases may hide damage until";
+            let caveat = "the run is too short: caches or leases may hide failures until";
             impact.caveats.push(format!("{caveat} {visible}"));
         }
         let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());

@@ -144,10 +144,10 @@ pub fn first_difference(
 }
 
 fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String {
-    let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
+    let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("an unknown actor");
     let locate = |event: Event| format!("{} at {} on {}", event.id, event.time, who(event.target));
     let [first, second] = [&difference.first, &difference.second].map(|traced| {
-        let Some(traced) = traced else { return "nothing: that run was over".to_string() };
+        let Some(traced) = traced else { return "no event (the run had ended)".to_string() };
         let cause = traced.cause.map_or("the start of the run".into(), |it| locate(it.event));
         let event = traced.dispatched.event;
         format!("{} ({}), caused by {cause}", locate(event), kind::kind_of(event.payload).0)

@@ -4,6 +4,7 @@
 //! or a series of *pulses* (each lookup is correct or not). Both are recorded during the run and
 //! evaluated at its end.
 
+use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
 
@@ -87,10 +88,10 @@ pub(super) struct Signal {
 const CAUSES_MAX: usize = 1000;
 /// The explanation given with a verdict when the condition's target, such as `owner-of GROUP`,
 /// matches no host.
-const NO_SUBJECT: &str = "there was nobody of whom it could be so";
+const NO_SUBJECT: &str = "the condition applied to no host";
 /// The explanation given with a verdict when a goal's condition already held at the start of the
 /// allowed time. The start time is appended to this text.
-const HELD_ALREADY: &str = "held already when the clock started";
+const HELD_ALREADY: &str = "already true at";
 
 /// A verdict with its reason.
 pub(super) type VerdictWithDetail = (Verdict, String);
@@ -256,7 +257,8 @@ impl Signal {
         let shown = (since + stays).min(end);
         let text = || {
             format!(
-                "reached at {since}; whether it stayed so for {stays} nobody asked after {last}"
+                "reached at {since} and must hold for {stays}, but there were no lookups after \
+                 {last}"
             )
         };
         (last < shown && shown.since(last) > SimDuration(stays.0 / 2)).then(text)
@@ -271,13 +273,14 @@ impl Signal {
             Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
             Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
                 match self.mode {
-                    Mode::Never => (Pass, "not once".into()),
+                    Mode::Never => (Pass, "never occurred".into()),
                     _ if until > end => (Inconclusive, format!("the run ended before {until}")),
-                    _ => (Fail, "not once".into()),
+                    _ => (Fail, "never occurred".into()),
                 }
             }
             Truth::Pulses(pulses) => {
-                let evaluated = evaluate_pulses(self.mode, &pulses[i], until, end);
+                let evaluated =
+                    evaluate_pulses(self.mode, &pulses[i], self.silence_counts, until, end);
                 match self.silence(&pulses[i], end).filter(|_| evaluated.0 == Pass) {
                     Some(silent) => (Inconclusive, silent),
                     None => evaluated,
@@ -319,7 +322,10 @@ impl Signal {
     /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
     pub(super) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
         if self.intervals.is_empty() {
-            return (Inconclusive, "the moment it refers to never came".into());
+            return (
+                Inconclusive,
+                "the event that the expectation refers to never occurred".into(),
+            );
         }
         let each = (0..self.intervals.len()).map(|i| self.evaluate_interval(i, end));
         let (open, evaluated): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
@@ -329,7 +335,7 @@ impl Signal {
             (Some(worst), 0) => worst,
             (Some((verdict, seen)), n) => {
                 let all = self.intervals.len();
-                (verdict, format!("{seen}; {n} of {all} times it could not be judged"))
+                (verdict, format!("{seen}; inconclusive in {n} of {all} intervals"))
             }
             (None, _) => open.into_iter().next().expect("there is an interval"),
         }
@@ -371,7 +377,7 @@ impl Signal {
                 return match self.mode {
                     Mode::Always | Mode::Never => (Inconclusive, NO_SUBJECT.into()),
                     _ if until > end => (Inconclusive, NO_SUBJECT.into()),
-                    _ => (Fail, format!("{NO_SUBJECT}, from {since} on")),
+                    _ => (Fail, format!("{NO_SUBJECT} after {since}")),
                 };
             }
             start = back;
@@ -386,12 +392,13 @@ impl Signal {
         match self.mode {
             Mode::Always | Mode::Never => {
                 let wanted = self.mode == Mode::Always;
+                let state = if wanted { "held" } else { "never true" };
                 match held(changes, !wanted, start, until.min(end)).next() {
-                    None => (Pass, format!("from {from} to {until}")),
+                    None => (Pass, format!("{state} from {from} to {until}")),
                     Some((at, back)) => {
                         let (lasted, cause) = (back.since(at), self.cause(at));
                         let found = self.found(at);
-                        (Fail, format!("broken at {at}, for {lasted}{cause}{found}"))
+                        (Fail, format!("violated at {at} for {lasted}{cause}{found}"))
                     }
                 }
             }
@@ -399,7 +406,7 @@ impl Signal {
                 Some((at, _)) => (Pass, format!("reached at {at}")),
                 None => {
                     let found = self.found(until);
-                    (Fail, format!("not once from {from} to {until}{found}"))
+                    (Fail, format!("not reached between {from} and {until}{found}"))
                 }
             },
             Mode::Goal { stays } => {
@@ -410,15 +417,18 @@ impl Signal {
                         let took = at.since(from);
                         let before = changes.partition_point(|&(change, _)| change < from);
                         match at == from && before > 0 && changes[before - 1].1 {
-                            true => (Pass, format!("{HELD_ALREADY}, {from}")),
+                            true => (Pass, format!("{HELD_ALREADY} {from}")),
                             false => (Pass, format!("reached at {at}, {took} after {from}")),
                         }
                     }
-                    Some((at, _)) => {
-                        (Inconclusive, format!("reached at {at}, but the run ended too soon"))
-                    }
+                    Some((at, _)) => (
+                        Inconclusive,
+                        format!(
+                            "reached at {at}, but the run ended too soon to confirm that it holds"
+                        ),
+                    ),
                     None if until > end => {
-                        (Inconclusive, format!("the run ended before the deadline {until}"))
+                        (Inconclusive, format!("the run ended before the deadline ({until})"))
                     }
                     None => (Fail, self.not_reached(changes, (start, until), stays, end)),
                 }
@@ -436,53 +446,64 @@ impl Signal {
     ) -> String {
         let mut runs = held(changes, true, from, end);
         match runs.next() {
-            None => format!("not reached by {until}, nor later{}", self.found(until)),
+            None => format!("not reached by the deadline ({until}) or later{}", self.found(until)),
             Some((at, _)) if at > until => {
-                format!("not reached by {until}, only at {at}{}", self.cause(at))
+                format!("missed the deadline ({until}); reached at {at}{}", self.cause(at))
             }
             Some((at, broken)) => {
                 let (after, cause) = (broken.since(at), self.cause(broken));
                 let lasted = match runs.next() {
                     Some((back, _)) => format!("for {}", back.since(broken)),
-                    None => "for good".to_string(),
+                    None => "until the end".to_string(),
                 };
                 format!(
-                    "reached at {at}, but broken at {broken}, {after} later, {lasted}{cause}; it \
-                     has to stay so for {stays}"
+                    "reached at {at}, but false from {broken} ({after} later) {lasted}{cause}; \
+                     must hold for {stays}"
                 )
             }
         }
     }
 }
 
-fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
+/// Evaluates the pulses of one interval, which are logged events if `are_events` is set and lookups
+/// otherwise.
+fn evaluate_pulses(
+    mode: Mode,
+    p: &Pulses,
+    are_events: bool,
+    until: SimTime,
+    end: SimTime,
+) -> VerdictWithDetail {
     let all = p.good + p.bad;
     if all == 0 && mode != Mode::Reach {
-        return (Inconclusive, "no lookup happened in that time".into());
+        return (Inconclusive, "no lookups occurred in the checked period".into());
     }
+    let logged = || format!("logged {}", pluralize(all, "time"));
     match mode {
         Mode::Always => match p.first_bad {
-            None => (Pass, format!("all {all} of them")),
-            Some(at) => (Fail, format!("{} of {all} not; the first at {at}", p.bad)),
+            None if are_events => (Pass, logged()),
+            None => (Pass, format!("{all} of {all} lookups passed")),
+            Some(at) => (Fail, format!("{} of {all} lookups failed, first at {at}", p.bad)),
         },
         Mode::Never => match p.first_good {
-            None => (Pass, format!("none of {all}")),
-            Some(at) => (Fail, format!("{} of {all}; the first at {at}", p.good)),
+            None => (Pass, format!("0 of {all} lookups matched")),
+            Some(at) if are_events => (Fail, format!("{}, first at {at}", logged())),
+            Some(at) => (Fail, format!("{} of {all} lookups matched, first at {at}", p.good)),
         },
         Mode::Reach => match p.first_good {
             Some(at) => (Pass, format!("reached at {at}")),
-            None => (Fail, format!("not once ({} seen)", p.bad)),
+            None => (Fail, format!("0 of {} lookups matched", p.bad)),
         },
         Mode::Goal { .. } => match (p.good_since, p.last_bad) {
-            (Some(at), _) if at <= until => (Pass, format!("from {at} on")),
+            (Some(at), _) if at <= until => (Pass, format!("reached at {at}")),
             _ if until > end => {
-                (Inconclusive, format!("the run ended before the deadline {until}"))
+                (Inconclusive, format!("the run ended before the deadline ({until})"))
             }
             (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
-                Some(first) => (Fail, format!("so at {first}, but not at {at}")),
-                None => (Fail, format!("still not at {at}")),
+                Some(first) => (Fail, format!("true at {first}, but false again at {at}")),
+                None => (Fail, format!("still false at {at}")),
             },
-            (Some(at), None) => (Fail, format!("not before {at}")),
+            (Some(at), None) => (Fail, format!("missed the deadline ({until}); reached at {at}")),
             (None, None) => unreachable!("every pulse is good or bad"),
         },
     }
@@ -543,25 +564,24 @@ mod tests {
         };
         assert_eq!(run(Mode::Always, 0, 1000), Pass);
         assert_eq!(run(Mode::Always, 0, 9), Inconclusive);
-        assert_eq!(run(goal(0), 0, 9), Fail, "it was true of nobody");
+        assert_eq!(run(goal(0), 0, 9), Fail, "the condition applied to no host");
         assert_eq!(run(goal(60), 0, 20), Pass, "a gap between two owners breaks nothing");
         assert_eq!(run(goal(0), 52, 58), Fail, "what was true of the last owner says nothing");
         assert_eq!(run(goal(0), 52, 70), Pass);
-        assert_eq!(run(goal(100), 60, 70), Fail, "nobody came back to show that it stayed so");
+        assert_eq!(run(goal(100), 60, 70), Fail, "no owner returned to confirm the goal");
     }
 
     #[test]
     fn a_goal_that_did_not_last_reports_the_time_and_cause() {
         let text = |changes: &[(u64, bool)]| evaluate(goal(500), 100, 160, changes);
-        let broken = "reached at 00:01:50.000, but broken at 00:03:20.000, 1min 30s later";
-        let broken =
-            |lasted| format!("{broken}, {lasted} (event 200); it has to stay so for 8min 20s");
+        let broken = "reached at 00:01:50.000, but false from 00:03:20.000 (1 min 30 s later)";
+        let broken = |lasted| format!("{broken} {lasted} (event 200); must hold for 8 min 20 s");
         assert_eq!(text(&[(110, true)]).0, Pass);
-        assert_eq!(text(&[(110, true), (200, false), (202, true)]).1, broken("for 2s"));
-        assert_eq!(text(&[(110, true), (200, false)]).1, broken("for good"));
-        let late = "not reached by 00:02:40.000, only at 00:05:00.000 (event 300)";
+        assert_eq!(text(&[(110, true), (200, false), (202, true)]).1, broken("for 2 s"));
+        assert_eq!(text(&[(110, true), (200, false)]).1, broken("until the end"));
+        let late = "missed the deadline (00:02:40.000); reached at 00:05:00.000 (event 300)";
         assert_eq!(text(&[(300, true)]).1, late);
-        assert_eq!(text(&[]).1, "not reached by 00:02:40.000, nor later");
+        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40.000) or later");
     }
 
     #[test]
@@ -582,7 +602,7 @@ mod tests {
         };
         let (verdict, seen) = evaluated(&[(0, false), (110, true), (200, false)], 920);
         assert_eq!(verdict, Pass);
-        assert!(seen.ends_with("1 of 2 times it could not be judged"), "{seen}");
+        assert!(seen.ends_with("inconclusive in 1 of 2 intervals"), "{seen}");
         assert_eq!(evaluated(&[(0, false)], 920).0, Fail);
         assert_eq!(evaluated(&[(0, false)], 120).0, Inconclusive);
     }
@@ -621,7 +641,11 @@ mod tests {
         assert_eq!(run(Mode::Reach, &[(5, true)]), Fail);
         assert_eq!(run(goal, &[(12, false), (18, true), (25, true)]), Pass);
         assert_eq!(run(goal, &[(18, true), (25, false)]), Fail);
-        assert_eq!(run(goal, &[(18, true), (19, true)]), Inconclusive, "nobody asked again");
+        assert_eq!(
+            run(goal, &[(18, true), (19, true)]),
+            Inconclusive,
+            "there were no further lookups"
+        );
         assert_eq!(run(goal, &[(12, false), (25, true)]), Fail);
     }
 }

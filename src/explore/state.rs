@@ -8,8 +8,7 @@ use winstorm_sim::World;
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
 
 const HOSTS: StateTableHeader = ("hosts", &["state", "subnet", "address"]);
-const QUEUES: StateTableHeader =
-    ("queues", &["processor", "changes", "queries", "stream segments"]);
+const QUEUES: StateTableHeader = ("queues", &["processor", "changes", "queries", "TCP segments"]);
 
 /// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {

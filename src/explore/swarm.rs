@@ -85,7 +85,7 @@ impl Budgets {
             Some(_) if swarm.withholds => {
                 self.withheld += 1;
                 (next.hosts, next.until, next.no_effect_reason) =
-                    (victims, Some(next.from), Some("withheld by the budget"));
+                    (victims, Some(next.from), Some("skipped to stay within the fault budget"));
                 return false;
             }
             Some(budget) => {
@@ -125,7 +125,7 @@ impl Budgets {
         for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
             if one.violation.take_if(|it| it.invariant.is_none() && it.at >= since).is_some() {
                 one.verdict = Verdict::Inconclusive;
-                one.detail = format!("faults went beyond the budget at {since}; {}", one.detail);
+                one.detail = format!("the fault budget was exceeded at {since}; {}", one.detail);
             }
         }
     }

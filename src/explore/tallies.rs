@@ -102,14 +102,14 @@ pub(super) fn evaluate_tallies(
     let seen: Vec<&CountedInterval> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
     let ghosts = match all.iter().map(|(_, counted)| counted.ghosts).sum::<u64>() {
         0 => String::new(),
-        n => format!("; {n} more answers led to a machine that was down"),
+        n => format!("; excludes {n} that resolved to a host that was down"),
     };
     if seen.is_empty() {
         return (Verdict::Inconclusive, format!("{}{ghosts}", tally.none));
     }
     let text = |t: &CountedLookups| {
         let share = t.hits as f64 * 100.0 / t.all as f64;
-        format!("{} of {} ({share:.2} %)", t.hits, t.all)
+        format!("{} of {} lookups ({share:.2} %)", t.hits, t.all)
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());
@@ -120,7 +120,7 @@ pub(super) fn evaluate_tallies(
         // A single window that satisfies the condition is enough; for a goal, the windows end at
         // its deadline.
         (Mode::Reach | Mode::Goal { .. }, _, Some(((from, _), t))) => {
-            (Verdict::Pass, format!("{} from {from} on", text(t)))
+            (Verdict::Pass, format!("{}, starting at {from}", text(t)))
         }
         (Mode::Never, _, Some((_, t))) => (Verdict::Pass, text(t)),
         (_, Some(((from, until), t)), _) => {
@@ -147,7 +147,7 @@ pub(super) fn account_for_empty_windows(
         return (verdict, detail);
     }
     let all = tallies.len();
-    let detail = format!("{detail}; no lookup could be judged in {silent} of {all} windows");
+    let detail = format!("{detail}; {silent} of {all} windows had no lookups to check");
     (if silent * 2 >= all { Verdict::Inconclusive } else { verdict }, detail)
 }
 
@@ -168,7 +168,7 @@ pub(super) fn evaluate_intervals(
     let looked: Vec<(bool, String)> =
         begun.map(|&(from, until)| (condition.evaluate)(view, (from, until.min(end)))).collect();
     let Some(first) = looked.first() else {
-        return (Verdict::Inconclusive, "the run ended before that time".into());
+        return (Verdict::Inconclusive, "the run ended before the checked period".into());
     };
     // A single interval decides the verdict, by either reaching or violating the condition.
     let decides = mode != Mode::Always;
@@ -230,15 +230,15 @@ pub(super) fn evaluate_metric(
     let counted = definition.is_some_and(MetricDefinition::is_counted_when_seen);
     let (value, which) = match (found, figure) {
         (Some(metric), Figure::Count) => (metric.n as f64, "number of values"),
-        (Some(metric), Figure::Min) => (metric.min, "smallest"),
+        (Some(metric), Figure::Min) => (metric.min, "minimum"),
         (Some(metric), Figure::P50) => (metric.p50, "median"),
         (Some(metric), Figure::P90) => (metric.p90, "p90"),
         (Some(metric), Figure::P99) => (metric.p99, "p99"),
-        (Some(metric), Figure::Max) => (metric.max, "largest"),
+        (Some(metric), Figure::Max) => (metric.max, "maximum"),
         // The metric was collected, but nothing of its kind occurred.
         (None, Figure::Count) => (0.0, "number of values"),
         (None, _) if counted => (0.0, ""),
-        (None, _) => return (Verdict::Inconclusive, "there was nothing to measure".into()),
+        (None, _) => return (Verdict::Inconclusive, "the metric has no values in this run".into()),
     };
     let Limit { at_least, at_most } = limit;
     let holds = at_least.is_none_or(|low| value >= in_unit(low))
@@ -259,19 +259,19 @@ pub(super) fn evaluate_metric(
     };
     let which = match found {
         Some(metric) if *figure != Figure::Count && metric.n > 1 => {
-            format!("{which} of {} values ", metric.n)
+            format!("{which} of {} values is ", metric.n)
         }
-        _ if *figure == Figure::Count => format!("{which} "),
+        _ if *figure == Figure::Count => format!("{which} is "),
         _ => String::new(),
     };
     let bounds = limit.describe(" and ", |bound| with_unit(in_unit(bound), unit));
     let text = with_unit(value, unit);
-    let wanted = if mode == Mode::Never { "must never be" } else { "wanted" };
+    let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
     let open = match open > 0.0 {
         true => format!("; {} had not recovered when the run ended", with_unit(open, "pairs")),
         false => String::new(),
     };
-    (verdict, format!("{name}: {which}{text}, {wanted} {bounds}{open}"))
+    (verdict, format!("{name}: {which}{text} ({wanted} {bounds}){open}"))
 }
 
 /// If the condition is on the recovery time of a fault, returns how many (client, name) pairs had
@@ -324,14 +324,14 @@ mod tests {
         let (verdict, text) =
             evaluated("wins.positive_responses", Figure::Max, LimitValue::Count(3));
         assert_eq!(verdict, Verdict::Fail);
-        assert_eq!(text, "wins.answered_yes: 157, wanted at most 3");
+        assert_eq!(text, "wins.positive_responses: 157 (expected at most 3)");
         let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
-        assert_eq!(text, "net.bytes: 2,244 bytes, wanted at most 100,000 bytes");
+        assert_eq!(text, "net.bytes: 2,244 bytes (expected at most 100,000 bytes)");
         let limit = LimitValue::Duration(SimDuration::from_secs(5));
         let text = evaluated("lookup.time", Figure::P90, limit).1;
-        assert_eq!(text, "lookup.time: p90 of 125 values 2 s, wanted at most 5 s");
+        assert_eq!(text, "lookup.time: p90 of 125 values is 2 s (expected at most 5 s)");
         let text = evaluated("events.4319", Figure::Max, LimitValue::Count(0)).1;
-        assert_eq!(text, "events.4319: 0, wanted at most 0");
+        assert_eq!(text, "events.4319: 0 (expected at most 0)");
         assert!(evaluated("replication.lag", Figure::Max, limit).0 == Verdict::Inconclusive);
     }
 

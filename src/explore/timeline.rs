@@ -62,9 +62,9 @@ impl Timeline {
                 let old = std::mem::replace(&mut self.address[host.index()], new);
                 match (old.is_unspecified(), new.is_unspecified()) {
                     _ if old == new => {}
-                    (true, _) => self.note(at, host, format!("has {new}")),
-                    (_, true) => self.note(at, host, "has no address any more".into()),
-                    _ => self.note(at, host, format!("moves from {old} to {new}")),
+                    (true, _) => self.note(at, host, format!("gets IP address {new}")),
+                    (_, true) => self.note(at, host, "loses its IP address".into()),
+                    _ => self.note(at, host, format!("changes its IP address from {old} to {new}")),
                 }
             }
             HostEventKind::Logged(entry) if !entry.is_reported => {
@@ -126,7 +126,7 @@ impl Timeline {
         kind: IncidentKind,
     ) {
         if self.incidents.is_some() {
-            let what = if kind == IncidentKind::Fault { "begins" } else { "over" };
+            let what = if kind == IncidentKind::Fault { "starts" } else { "ends" };
             let description = format!("{}: {what}", self.span(at, occurrence).title());
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
@@ -201,7 +201,7 @@ impl Timeline {
     /// some time after the step was executed.
     pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let place = self.step_indices[&step];
-        let description = format!("of `{}`: {outcome}", self.notable[place].what);
+        let description = format!("result of `{}`: {outcome}", self.notable[place].what);
         self.trace_text(at, self.operator, IncidentKind::Step, &description);
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {

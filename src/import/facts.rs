@@ -317,7 +317,7 @@ pub struct ExportWarning {
 /// The text of the warning about a WINS server that never answered. The warning must also appear in
 /// the final result of the import.
 pub(crate) const NEVER_ANSWERED: &str =
-    "this WINS server is taken to run, though it never answered; it may be dead already";
+    "this WINS server never responded; it is assumed to be running, but may already be retired";
 
 /// The way in which an importer treated a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

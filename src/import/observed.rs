@@ -24,7 +24,7 @@ impl Export {
         for wire in replicas {
             let Some(record) = from_wire(wire, Owner(Ipv4Addr::UNSPECIFIED), &profile, WallTime(0))
             else {
-                let why = "a record in the reserved state";
+                let why = "the record is in the reserved state";
                 self.warn_about(ExportWarningKind::NotUnderstood, why, wire.name.to_string());
                 continue;
             };
@@ -47,7 +47,8 @@ impl Export {
     /// configured replication partners, so the server may have withheld them.
     pub fn warn_if_no_statics(&mut self) {
         if !self.records.iter().any(|record| record.is_static) {
-            let why = "no static records came; Windows gives them to configured partners only";
+            let why =
+                "no static records were received; Windows sends them only to configured partners";
             self.warn_about(ExportWarningKind::Warning, why, String::new());
         }
     }

@@ -31,19 +31,19 @@ fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> St
 /// are listed instead of the chain.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = headline(result, &why.failure, style);
-    heading(&mut out, "because", style);
+    heading(&mut out, "cause", style);
     reasons(&mut out, &why.brief, style);
     for warning in &why.warnings {
         out.push_str(&format!("  ({})\n", hanging(warning, 3, style.width.max(WIDTH_MIN))));
     }
     let chain = if full { &why.all } else { &why.chain };
     if chain.len() > why.brief.len() {
-        heading(&mut out, &format!("backwards from {}", why.at), style);
+        heading(&mut out, &format!("causal chain, backward from {}", why.at), style);
         reasons(&mut out, chain, style);
     }
-    more(&mut out, why.all.len(), chain.len(), " with --full");
+    more(&mut out, why.all.len(), chain.len(), " (use --full)");
     out.push('\n');
-    for (label, verb) in [("compare", "diff"), ("born   ", "when"), ("smaller", "shrink")] {
+    for (label, verb) in [("compare", "diff"), ("onset  ", "when"), ("shrink ", "shrink")] {
         labelled(&mut out, label, &failure_command(verb, result, &why.failure), style);
     }
     out
@@ -87,7 +87,7 @@ pub fn diff_text(
     let verdict = style.paint(verdict_paint(divergence.verdict), verdict_word(divergence.verdict));
     out.push_str(&format!("{verdict}  {}\n", hanging(&other, 6, width)));
     if divergence.rows.is_empty() {
-        return out + "\nup to the failure the two do not differ in what it is about\n";
+        return out + "\nThe two runs do not differ in any relevant event before the failure.\n";
     }
     heading(&mut out, &format!("{:half$}   {short}", format!("seed {}", result.seed)), style);
     let cell = |reason: &Option<Reason>| {
@@ -114,8 +114,8 @@ pub fn diff_text(
             out.extend([format!("{left:half$} {mark} {right}").trim_end(), "\n"]);
         }
     }
-    more(&mut out, rows.len(), shown, &format!(" until {}, with --full", divergence.at));
-    let legend = "\n< > in one run only · ~ at another time or with other figures · = in both\n";
+    more(&mut out, rows.len(), shown, &format!(" until {} (use --full)", divergence.at));
+    let legend = "\n< > only in one run · ~ different time or values · = in both runs\n";
     out + &style.paint(Paint::Dim, legend)
 }
 
@@ -140,35 +140,38 @@ pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
 /// Formats the failure probability over time as bars, and marks its steepest rise.
 pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
     let (mut out, tries) = (headline(result, &curve.failure, style), curve.tries);
-    let title =
-        format!("of {tries} runs with fresh chance from a moment on, so many fail that way");
+    let title = format!("failures in {tries} re-seeded runs, by branch time");
     heading(&mut out, &title, style);
     let step = curve.step();
     let time = curve.points.last().map_or(0, |point| columns(&point.0.to_string()));
     for &(at, failed) in &curve.points {
         let bar = "#".repeat((failed * BAR).div_ceil(tries) as usize);
-        let mark = if step.is_some_and(|step| step[1].0 == at) { "  <- the step" } else { "" };
+        let mark =
+            if step.is_some_and(|step| step[1].0 == at) { "  <- largest increase" } else { "" };
         let line = format!("  {:>time$}  {failed:>4}  {bar}{mark}", at.to_string());
         out.extend([line.trim_end(), "\n"]);
     }
     let Some([(from, before), (until, after)]) = step else {
         return out
-            + "\ncertain from the start: every run fails so, whatever is drawn. Ask `winstorm \
-               why`.\n";
+            + "\nThe failure is inevitable from the start: every re-seeded run fails. Run \
+                 `winstorm why` for the cause.\n";
     };
-    let title = format!("born between {from} and {until}: from {before} to {after} of {tries}");
+    let title = format!(
+        "became likely between {from} and {until} (from {before} to {after} of {tries} runs)"
+    );
     heading(&mut out, &title, style);
     reasons(&mut out, &curve.reasons[..curve.reasons.len().min(ROWS_MAX / 2)], style);
     more(&mut out, curve.reasons.len(), ROWS_MAX / 2, "");
     if from == SimTime::ZERO {
-        out.push_str("  clocks, and the families of a swarm, are drawn at the start\n");
+        out.push_str(
+            "  clock settings and a swarm's fault families are chosen at random at the start\n",
+        );
     } else if curve.reasons.is_empty() {
         out.push_str(
-            "  nothing that the failure is about happens then: a length of time was drawn, or ran \
-             out\n",
+            "  no relevant event occurs in this interval; a random delay was chosen or expired\n",
         );
     }
-    out.extend(curve.certain_from().map(|at| format!("\nno return from {at} on\n")));
+    out.extend(curve.certain_from().map(|at| format!("\ninevitable after {at}\n")));
     out
 }
 
@@ -197,13 +200,13 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     // Leave some room after the failure, because a rise at the very edge would be invisible.
     let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
     let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
-    chart.title = format!("How likely the failure is: {}", curve.failure.title());
+    chart.title = format!("Failure probability: {}", curve.failure.title());
     let (title, seed) = (title_of(result), result.seed);
-    chart.subtitle = format!("{title} · seed {seed} · {} runs from each moment", curve.tries);
-    chart.axis_label = "of the runs fail".into();
+    chart.subtitle = format!("{title} · seed {seed} · {} runs per branch time", curve.tries);
+    chart.axis_label = "failing runs".into();
     chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();
-    chart.lines = vec![ChartLine::new("with fresh chance from then on".into(), true, points)];
+    chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
     let numbers =
         ("when.json".to_string(), super::json::indented(&when_json(result, curve)).into_bytes());
     chart.files().into_iter().chain([numbers]).collect()

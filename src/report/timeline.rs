@@ -44,10 +44,10 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
 }
 
 /// Describes how many packets a fault stopped, delayed or duplicated: `stopped 12 packets`,
-/// `stopped no packet`.
+/// `stopped no packets`.
 fn packets(fault: &FaultSpan) -> Option<String> {
     let hit = fault.packets?;
-    let count = if hit.count == 0 { "no packet".into() } else { pluralize(hit.count, "packet") };
+    let count = if hit.count == 0 { "no packets".into() } else { pluralize(hit.count, "packet") };
     Some(format!("{} {count}", hit.how))
 }
 
@@ -69,9 +69,9 @@ pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
             all.push(entry(fault.from, ""));
             continue;
         }
-        all.push(entry(fault.from, ": begins"));
+        all.push(entry(fault.from, ": starts"));
         if fault.until < end {
-            all.push(entry(fault.until, &format!(": over{figures}")));
+            all.push(entry(fault.until, &format!(": ends{figures}")));
         }
     }
     all.extend(result.notable.iter().map(|e| TimelineEntry {
@@ -104,7 +104,7 @@ pub fn timeline(result: &RunResult) -> String {
     }
     if result.notable_left_out > 0 {
         let more = grouped(result.notable_left_out);
-        out.push_str(&format!("and {more} more moments of hosts, which --trace has\n"));
+        out.push_str(&format!("and {more} more host events (use --trace)\n"));
     }
     out
 }

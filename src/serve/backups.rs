@@ -50,7 +50,7 @@ pub(super) fn check_not_lost(store: &Path, backup: &Path, restored: bool) -> Res
     } else if is_absent && !restored {
         Err(format!(
             "--store {store} does not exist, but the backup {existing} does. Check the path; if \
-             the database is lost, --restored restores the backup there"
+             the database is lost, use --restored to restore the backup"
         ))
     } else {
         Ok(())
@@ -76,7 +76,10 @@ pub(super) fn check_same_database(store: &Path, backups: &[PathBuf]) -> Result<(
     let is_other =
         |path: &&PathBuf| identity(path).and_then(|it| it.id).is_some_and(|id| !own.contains(&id));
     backups.iter().find(is_other).map_or(Ok(()), |other| {
-        Err(format!("{} is a backup of another database, and is not replaced", other.display()))
+        Err(format!(
+            "{} is a backup of a different database and will not be overwritten",
+            other.display()
+        ))
     })
 }
 
@@ -88,7 +91,7 @@ pub(super) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), 
     };
     match (last(store), backups.iter().find_map(|path| Some((path, last(path)?)))) {
         (Some(own), Some((path, copied))) if copied > own => Err(format!(
-            "{} is newer than the database, and is not replaced without --restored",
+            "{} is newer than the database and will not be overwritten without --restored",
             path.display()
         )),
         _ => Ok(()),
@@ -120,7 +123,11 @@ fn rotate(new: &Path, path: &Path) -> io::Result<()> {
     for old in paths.iter().filter(|path| identity(path).is_some_and(|it| it.id.is_none())) {
         let kept = unused_path(path, ".old");
         fs::rename(old, &kept)?;
-        tracing::warn!("{} has no database ID, and is kept as {}", old.display(), kept.display());
+        tracing::warn!(
+            "{} has no database ID and was renamed to {}",
+            old.display(),
+            kept.display()
+        );
     }
     let gap = paths.iter().position(|path| !path.exists()).unwrap_or(paths.len() - 1);
     for at in (0..gap).rev() {

@@ -218,7 +218,7 @@ impl StoreThread {
 }
 
 fn thread_ended_error() -> StoreError {
-    StoreError::Io("the thread that writes it has ended".into())
+    StoreError::Io("the database writer thread has exited".into())
 }
 
 /// Receives a message from another thread. Returns `None` if there is none yet and `wait` is not

@@ -84,7 +84,10 @@ impl LiveEffects {
         if call.is_some_and(|call| !hook.enqueue(call)) {
             self.counters.hooks_lost += 1;
             if let Some(left_out) = self.hook_log.admit(self.now.time) {
-                tracing::warn!(left_out, "--on-change is too slow: changes are lost");
+                tracing::warn!(
+                    left_out,
+                    "the --on-change program is too slow; notifications were dropped"
+                );
             }
         }
     }
@@ -137,7 +140,7 @@ impl Effects for LiveEffects {
                 self.events.write(*event, *about, self.now.time);
             }
             Observation::Pulled { from, owner, records } if owner.address() == self.address => {
-                tracing::info!(peer = %from, records, "a partner gave back records of this server");
+                tracing::info!(peer = %from, records, "recovered this server's own records from a partner");
             }
             Observation::StaticRefused { error } => {
                 let mut error = error.to_string();
@@ -169,7 +172,8 @@ impl Effects for LiveEffects {
                     tracing::info!(
                         peer = %from,
                         left_out,
-                        "a server that is no partner pulled: it gets no static mappings"
+                        "a server that is not a partner pulled records; static mappings were not \
+                         sent"
                     );
                 }
             }
@@ -182,10 +186,10 @@ impl Effects for LiveEffects {
                 tracing::debug!(name = %name.to_string_in(self.code_page), %owner, version, "replica stored");
             }
             Observation::VersionAssigned { name, version, .. } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), version = version.0, "record has a new version");
+                tracing::debug!(name = %name.to_string_in(self.code_page), version = version.0, "record version updated");
             }
             Observation::MembersChanged { name } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), "addresses of a record changed");
+                tracing::debug!(name = %name.to_string_in(self.code_page), "record addresses changed");
             }
             _ => {}
         }

@@ -61,7 +61,7 @@ impl Hook {
         }
         let program = program.canonicalize()?;
         if !is_executable(&program.metadata()?) {
-            let why = "it is no program: nobody may run it (chmod +x)";
+            let why = "the file is not executable (use chmod +x)";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }
         let (queue, changes) = sync_channel::<HookCall>(QUEUE_MAX);
@@ -162,7 +162,7 @@ fn run(program: &Path, call: &HookCall) -> io::Result<()> {
     // The program may have exited since the last check.
     let _ = child.kill();
     let _ = child.wait();
-    Err(io::Error::other("stopped, it took too long"))
+    Err(io::Error::other("the program timed out and was terminated"))
 }
 
 #[cfg(test)]

@@ -301,7 +301,7 @@ fn a_recording_replays_and_a_different_host_is_found_at_its_first_difference() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = record(folder.path(), |n, bytes| {
         if n == 45 {
-            bytes.clone_from(&registration("SOMEBODY-ELSE"));
+            bytes.clone_from(&registration("ANOTHER-OWNER"));
         }
     });
     let replayed = replay(Recording::read(&path).expect("readable")).expect("replayable");

@@ -140,13 +140,15 @@ impl LiveServer {
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
         let system_error = |what| move |error| ServeError::System(what, error);
         let (poll, signals) = create_poll(&mut socket, &mut listener)
-            .map_err(system_error("the machine gives no event queue"))?;
-        let registry = poll.registry().try_clone().map_err(system_error("no event queue"))?;
-        let waker = Waker::new(poll.registry(), DISK).map_err(system_error("no event queue"))?;
+            .map_err(system_error("cannot create an event queue"))?;
+        let registry =
+            poll.registry().try_clone().map_err(system_error("cannot set up the event queue"))?;
+        let waker = Waker::new(poll.registry(), DISK)
+            .map_err(system_error("cannot set up the event queue"))?;
         let metrics =
             options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
         let committer = Committer::start(store, Arc::new(waker))
-            .map_err(system_error("no thread for the database"))?;
+            .map_err(system_error("cannot start the database thread"))?;
         let mut clock = RealClock::start();
         let now = clock.now();
         let effects = LiveEffects {
@@ -228,13 +230,15 @@ impl LiveServer {
         );
         let minimum = self.wins_server().core().profile.update_count_min;
         if let Some(count) = settings.push_after.0.filter(|&count| count < minimum) {
-            tracing::warn!("--push-after {count} counts as {minimum}, the least of this version");
+            tracing::warn!(
+                "--push-after {count} is below the minimum for this WINS version; using {minimum}"
+            );
         }
         self.warn_of_statics(settings);
         if !listen.is_loopback() {
             tracing::warn!(
-                "{listen} is reachable from outside this machine: whoever reaches it can register \
-                 names, and WINS knows no passwords"
+                "{listen} is reachable from other computers; WINS has no authentication, so \
+                 anyone who can reach it can register names"
             );
         }
         Ok(())
@@ -259,8 +263,9 @@ impl LiveServer {
             tracing::warn!(
                 name = %name.to_string_in(settings.code_page),
                 peers = partners.join(" "),
-                "static mappings go to all of these partners. A Samba 4 among them ends each pull at the first \
-                 one and learns nothing that came later: give it --only-dynamic IP"
+                "static mappings are sent to all of these partners. Samba 4 aborts each pull at \
+                 the first static mapping and misses all later records; use --only-dynamic IP for \
+                 Samba partners"
             );
         }
     }
@@ -275,7 +280,7 @@ impl LiveServer {
             match self.poll.poll(&mut events, Some(timeout)) {
                 Ok(()) => {}
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-                Err(error) => return Err(ServeError::System("waiting for sockets", error)),
+                Err(error) => return Err(ServeError::System("cannot poll the sockets", error)),
             }
             self.update_clock();
             for event in &events {
@@ -362,7 +367,7 @@ impl LiveServer {
             if !self.rate_limiter.admits(*from.ip(), now.time) {
                 self.effects.counters.flood_drops += 1;
                 if let Some(left_out) = self.flood_log.admit(now.time) {
-                    tracing::warn!(peer = %from.ip(), left_out, "too many requests from one address: dropped");
+                    tracing::warn!(peer = %from.ip(), left_out, "dropped requests from an address that exceeded the rate limit");
                 }
                 continue;
             }
@@ -389,7 +394,7 @@ impl LiveServer {
                 Some((peer, Err(turned))) => {
                     self.effects.counters.rejected += 1;
                     if let Some(left_out) = self.stream_log.admit(now) {
-                        tracing::warn!(%peer, left_out, ?turned, "a connection was turned away");
+                        tracing::warn!(%peer, left_out, ?turned, "rejected a connection");
                     }
                 }
             }
@@ -427,7 +432,7 @@ impl LiveServer {
         for (peer, why) in self.effects.streams.close_stalled(now) {
             self.effects.counters.stalled += 1;
             if let Some(left_out) = self.stream_log.admit(now) {
-                tracing::warn!(%peer, left_out, "a peer {why}: its connection is closed");
+                tracing::warn!(%peer, left_out, "closed the connection to a peer that {why}");
             }
         }
         self.deliver_stream_events();
@@ -447,7 +452,7 @@ impl LiveServer {
         {
             let same = io::Error::new(error.kind(), error.to_string());
             self.recording_failed = Some(ServeError::Record(path.clone(), same));
-            tracing::error!("--record {}: {error}; the recording ends here", path.display());
+            tracing::error!("--record {}: {error}; recording has stopped", path.display());
         }
     }
 
@@ -523,7 +528,7 @@ impl LiveServer {
             let path = self.options.backup.clone().unwrap_or_default();
             let ok = result.is_ok();
             match &result {
-                Ok(records) => tracing::info!(records, "backup in {}", path.display()),
+                Ok(records) => tracing::info!(records, "backup written to {}", path.display()),
                 Err(why) => tracing::error!("--backup {}: {why}", path.display()),
             }
             self.backup_failed =
@@ -579,7 +584,7 @@ impl LiveServer {
             (None, Err(_)) => Ok(()),
         };
         match &outcome {
-            Ok(()) => tracing::info!("stopped: everything is durable"),
+            Ok(()) => tracing::info!("stopped; all changes are saved"),
             Err(error) => tracing::error!("stopped: {error}"),
         }
         // A requested recording or backup that failed must be reflected in the exit code.

@@ -26,7 +26,7 @@ const COUNTERS: &str = "counters";
 pub enum LogFormat {
     /// Lines for people.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 

@@ -11,21 +11,37 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
     let mut text = String::new();
     let records = wins.core().names.len() as u64;
     for (name, help, value) in [
-        ("uptime_seconds", "Time since the start.", now.since(SimTime::ZERO).secs()),
-        ("records", "Records of all owners and states.", records),
-        ("burst_answers_total", "Registrations answered early.", c.burst),
-        ("challenges_total", "Holders asked whether they still use a name.", c.challenges),
-        ("conflicts_total", "Replicas that met a stored record.", c.conflicts),
+        ("uptime_seconds", "Time since the server started.", now.since(SimTime::ZERO).secs()),
+        ("records", "Number of records, of all owners and states.", records),
+        ("burst_answers_total", "Registrations acknowledged in burst mode.", c.burst),
+        ("challenges_total", "Name challenges sent to name owners.", c.challenges),
+        ("conflicts_total", "Replicas that conflicted with a stored record.", c.conflicts),
         ("replicas_total", "Replicas stored.", c.replicas),
         ("scavenged_total", "Records aged or deleted by scavenging.", c.scavenged),
         ("datagrams_received_total", "Datagrams received.", c.received),
-        ("datagrams_malformed_total", "Datagrams that were no name service packets.", c.malformed),
-        ("flood_drops_total", "Datagrams beyond the limit of their source.", c.flood_drops),
+        (
+            "datagrams_malformed_total",
+            "Datagrams that were not valid name service packets.",
+            c.malformed,
+        ),
+        (
+            "flood_drops_total",
+            "Datagrams dropped because their source exceeded the rate limit.",
+            c.flood_drops,
+        ),
         ("send_failures_total", "Datagrams that could not be sent.", c.send_failures),
-        ("streams_turned_away_total", "Connections beyond the limits.", c.rejected),
+        (
+            "streams_turned_away_total",
+            "Connections rejected because of connection limits.",
+            c.rejected,
+        ),
         ("streams_stalled_total", "Connections closed because the peer stalled.", c.stalled),
-        ("commits_total", "Commits of the database.", c.commits),
-        ("hooks_lost_total", "Changes that --on-change was not told.", c.hooks_lost),
+        ("commits_total", "Database commits.", c.commits),
+        (
+            "hooks_lost_total",
+            "Changes that were not passed to the --on-change program.",
+            c.hooks_lost,
+        ),
     ] {
         family(&mut text, name, help, [(String::new(), value)]);
     }
@@ -39,13 +55,13 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         [("ok", it.ok), ("failed", it.failed), ("dropped", it.dropped)]
             .map(|(result, count)| (format!("{{kind=\"{kind}\",result=\"{result}\"}}"), count))
     });
-    family(&mut text, "requests_total", "Requests of clients.", requests);
+    family(&mut text, "requests_total", "Client requests.", requests);
     let of = |owner| format!("{{owner=\"{owner}\"}}");
     let versions = wins.core().owner_versions().map(|(owner, version)| (of(owner), version.0));
-    family(&mut text, "owner_version", "The owner-version map.", versions);
+    family(&mut text, "owner_version", "Highest version ID of each owner.", versions);
     let pulls = wins.replication().last_pulls();
     let lags = pulls.map(|(from, at)| (format!("{{partner=\"{from}\"}}"), now.since(at).secs()));
-    let help = "Time since the last whole pull from a partner, or since the start.";
+    let help = "Time since the last complete pull from a partner, or since the server started.";
     family(&mut text, "replication_lag_seconds", help, lags);
     text
 }

@@ -13,62 +13,65 @@ use winstorm_base::SimDuration;
 use winstorm_base::parse::parse_duration;
 use winstorm_netbios::wins::StoreError;
 
-/// What a live server needs beside its settings: the other options of `winstorm serve wins`. The help has
-/// each file beside the setting that it belongs to, whose place `display_order` is.
+/// The options of `winstorm serve wins` that are not part of its settings. `display_order` places
+/// each file option next to the related setting in the help.
 #[derive(Clone, Debug, Args)]
 pub struct LiveOptions {
-    /// How the machines behave.
+    /// The settings that determine how the server behaves.
     #[command(flatten)]
     pub settings: Settings,
-    /// The database's file; made if there is neither a database nor a backup.
+    /// The database file. It is created if neither a database nor a backup exists.
     #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
-    /// Start from this server's database, by a pull. If --listen is its address: wait until this machine has
-    /// it, then go on as the same owner. If not: be its partner.
+    /// Copy the database of this WINS server by pull replication. If --listen is the same address,
+    /// wait until this computer has the address, then continue as the same owner. Otherwise, become
+    /// the server's partner.
     #[arg(long, value_name = "IP", conflicts_with = "salvage", display_order = 5)]
     pub take_over: Option<Ipv4Addr>,
-    /// An LMHOSTS file with static mappings; may be given several times.
+    /// Import static mappings from this LMHOSTS file. Can be repeated.
     #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
     pub statics: Vec<PathBuf>,
-    /// Copy the database into this file, every so often and at the end. The two previous
-    /// copies are kept as FILE.1 and FILE.2. A damaged database is restored from the newest usable
-    /// copy; one that is missing together with its journal needs --restored. Not with --record.
+    /// Back up the database to this file periodically and at shutdown. The two previous backups are
+    /// kept as FILE.1 and FILE.2. A damaged database is restored from the newest usable backup; if
+    /// both the database and its journal are missing, --restored is required. Cannot be used with
+    /// --record.
     #[arg(long, value_name = "FILE", conflicts_with = "record", display_order = 13)]
     pub backup: Option<PathBuf>,
-    /// Do not serve: copy what is intact in a damaged database into this new file.
+    /// Copy the intact records of a damaged database to this new file, then exit.
     #[arg(long, value_name = "NEWFILE", display_order = 13)]
     pub salvage: Option<PathBuf>,
-    /// A program to run for every name added, refreshed or deleted: PROGRAM OPERATION NAME TYPE TTL IP..
+    /// Run this program whenever a name is added, refreshed or deleted: PROGRAM OPERATION NAME TYPE
+    /// TTL IP..
     #[arg(long, value_name = "PROGRAM", display_order = 14)]
     pub on_change: Option<PathBuf>,
-    /// Write every input to this file, for `winstorm replay`.
+    /// Record every input to this file for `winstorm replay`.
     #[arg(long, value_name = "FILE", display_order = 14)]
     pub record: Option<PathBuf>,
-    /// Requests a second that one address may send; 0 is no limit. Programs on this machine are limited
-    /// only when this is given.
+    /// Maximum requests per second from one address, or 0 for no limit. Programs on this computer
+    /// are limited only if this option is given.
     #[arg(long, value_name = "N", help = flood_help())]
     pub flood_limit: Option<u32>,
-    /// How the log is written to standard error.
+    /// The format of the log, which is written to standard error.
     #[arg(long, value_enum, default_value_t = LogFormat::Text)]
     pub log: LogFormat,
     /// Log warnings and errors only.
     #[arg(long, conflicts_with = "verbose")]
     pub quiet: bool,
-    /// Log every change of a record.
+    /// Log every change to a record.
     #[arg(long)]
     pub verbose: bool,
-    /// Show counters this often; SIGUSR1 shows them at once.
+    /// Log the counters at this interval. SIGUSR1 logs them immediately.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub counters_every: Option<SimDuration>,
-    /// Answer Prometheus at /metrics of this address and port, such as 127.0.0.1:9137.
+    /// Serve Prometheus metrics at /metrics on this address and port, such as 127.0.0.1:9137.
     #[arg(long, value_name = "IP:PORT", conflicts_with = "salvage")]
     pub metrics: Option<SocketAddr>,
 }
 
 fn flood_help() -> String {
     format!(
-        "Requests a second that one address may send, 0 for no limit [default: {DEFAULT_RATE}, \
-         and no limit for programs on this machine]"
+        "Maximum requests per second from one address, or 0 for no limit [default: \
+         {DEFAULT_RATE}, and no limit for programs on this computer]"
     )
 }
 
@@ -88,7 +91,9 @@ pub enum ServeError {
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),
     /// The old server's database cannot be copied.
-    #[error("--take-over {0}: there is no copy yet, and the old server must answer for one: {1}")]
+    #[error(
+        "--take-over {0}: cannot copy the old server's database, and no earlier copy exists: {1}"
+    )]
     TakeOver(Ipv4Addr, ClientError),
     /// The `--on-change` program cannot be used.
     #[error("--on-change {file}: {error}", file = .0.display(), error = .1)]
@@ -108,11 +113,12 @@ pub enum ServeError {
 fn advice(error: &StoreError) -> &'static str {
     match error {
         StoreError::Damaged(_) => {
-            "; the file is left as it is. --salvage NEWFILE copies what is intact into a new one"
+            "; the file was not modified. Use --salvage NEWFILE to copy the intact records to a \
+             new file"
         }
-        StoreError::OtherServer { .. } => "; --adopt takes it over",
-        StoreError::InUse => ": one database serves one server",
-        StoreError::OtherFormat { .. } => "; the file is left as it is",
+        StoreError::OtherServer { .. } => "; use --adopt to take it over",
+        StoreError::InUse => "; a database can be used by only one server at a time",
+        StoreError::OtherFormat { .. } => "; the file was not modified",
         _ => "",
     }
 }

@@ -76,11 +76,13 @@ fn describe_stop_reason(reason: StopReason) -> String {
 fn advice_on_connecting(kind: ErrorKind) -> &'static str {
     match kind {
         ErrorKind::ConnectionRefused => {
-            "nobody listens there: is the WINS server running, and does it replicate on that port? \
-             Samba's nmbd does not: `winstorm import` reads its wins.dat"
+            "check that the WINS server is running and replicates on that port. Samba's nmbd does \
+             not replicate; read its wins.dat with `winstorm import` instead"
         }
-        ErrorKind::TimedOut | ErrorKind::WouldBlock => "check address and firewall (TCP port 42)",
-        _ => "check address and network",
+        ErrorKind::TimedOut | ErrorKind::WouldBlock => {
+            "check the address and the firewall (TCP port 42)"
+        }
+        _ => "check the address and the network connection",
     }
 }
 
@@ -101,7 +103,7 @@ impl Puller {
     fn open(options: PullOptions) -> Result<Puller, ClientError> {
         let (server, from) = (options.server, options.from);
         let bind = |error| {
-            let advice = options.advise("; give --from an address of this machine");
+            let advice = options.advise("; set --from to an address of this computer");
             ClientError::Local(format!("cannot connect from {from}: {error}{advice}"))
         };
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP)).map_err(bind)?;
@@ -117,10 +119,12 @@ impl Puller {
         let ReplicationBody::StartResponse(Start { sender_handle, major, minor }) =
             puller.receive()?
         else {
-            return Err(puller.protocol_error("it does not answer the start of an association"));
+            return Err(
+                puller.protocol_error("unexpected response to the association start request")
+            );
         };
         if major != VERSION_MAJOR {
-            let what = format!("it answers with version {major}.{minor}, not 2");
+            let what = format!("expected protocol version 2, but received {major}.{minor}");
             return Err(puller.protocol_error(what));
         }
         Ok(Puller { peer_handle: sender_handle, ..puller })
@@ -130,10 +134,10 @@ impl Puller {
     fn pull_map(&mut self) -> Result<Vec<OwnerRecord>, ClientError> {
         self.send(&Message::map_request(self.peer_handle))?;
         let ReplicationBody::MapResponse { owners, .. } = self.receive()? else {
-            return Err(self.protocol_error("it answers a map request with something else"));
+            return Err(self.protocol_error("unexpected response to the owner-version map request"));
         };
         if owners.len() > OWNERS_MAX {
-            let (limit, advice) = (OWNERS_MAX as u64, "; that is no database to be trusted");
+            let (limit, advice) = (OWNERS_MAX as u64, "; the database is probably corrupt");
             return Err(self.limit_error(limit, "owners", advice));
         }
         Ok(owners)
@@ -153,12 +157,15 @@ impl Puller {
             let wanted = OwnerRecord::new(owner.owner, from, upto);
             self.send(&Message::records_request(self.peer_handle, wanted))?;
             let ReplicationBody::RecordsResponse(records) = self.receive()? else {
-                return Err(self.protocol_error("it answers a records request with something else"));
+                return Err(self.protocol_error("unexpected response to a name records request"));
             };
             let strays = records.iter().filter(|r| !(from..=upto).contains(&r.version)).count();
             if strays > 0 {
                 let owner = owner.owner;
-                let what = format!("{strays} records of {owner} outside versions {from} to {upto}");
+                let what = format!(
+                    "{strays} records of {owner} are outside the requested versions {from} to \
+                     {upto}"
+                );
                 return Err(self.protocol_error(what));
             }
             // A server may send only part of the requested range, starting with the lowest
@@ -168,14 +175,17 @@ impl Puller {
             };
             self.records += records.len() as u64;
             if self.records > self.options.records_max {
-                let advice = self.options.advise("; --limit takes more");
+                let advice = self.options.advise("; use --limit to allow more");
                 return Err(self.limit_error(self.options.records_max, "records", advice));
             }
             sink(owner.owner, records).map_err(ClientError::Failed)?;
             let Some(next) = highest.checked_add(1) else { return Ok(()) };
             from = next;
         }
-        let what = format!("the records of {} come in more than {ROUNDS_MAX} parts", owner.owner);
+        let what = format!(
+            "the records of {} are split across more than {ROUNDS_MAX} responses",
+            owner.owner
+        );
         Err(self.protocol_error(what))
     }
 
@@ -203,7 +213,9 @@ impl Puller {
         loop {
             let server = self.options.server;
             let frame = self.frames.next_frame().map_err(|error| {
-                ClientError::Failed(format!("{server} does not speak WINS replication: {error}"))
+                ClientError::Failed(format!(
+                    "{server} does not use the WINS replication protocol: {error}"
+                ))
             })?;
             let Some(frame) = frame else {
                 self.read_more(end)?;
@@ -225,7 +237,7 @@ impl Puller {
             }
             self.unsolicited += 1;
             if self.unsolicited > UNSOLICITED_MAX {
-                let what = format!("more than {UNSOLICITED_MAX} messages nobody asked for");
+                let what = format!("more than {UNSOLICITED_MAX} unsolicited messages");
                 return Err(self.protocol_error(what));
             }
         }
@@ -245,13 +257,11 @@ impl Puller {
             }
             Err((ErrorKind::Interrupted, _)) => return Ok(()),
             Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 => {
-                format!("closed the connection without an answer: {}", self.rejection_advice())
+                format!("closed the connection without responding: {}", self.rejection_advice())
             }
-            Ok(0) => format!(
-                "closed the connection in the middle of a message, after {pending} bytes of it"
-            ),
+            Ok(0) => format!("closed the connection {pending} bytes into a message"),
             Err((ErrorKind::WouldBlock | ErrorKind::TimedOut, _)) => format!(
-                "sent no whole message within {timeout} ({pending} bytes of one){}",
+                "did not send a complete message within {timeout} ({pending} bytes received){}",
                 self.options.advise("; see --timeout")
             ),
             Err((_, error)) => return Err(self.connection_error(error)),
@@ -266,10 +276,10 @@ impl Puller {
         let or = self.options.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
         format!(
-            "most servers answer configured partners only, so enter this machine's address among the partners of the server{or}
+            "most servers respond only to configured partners, so add this computer as a replication partner on the server{or}
   Windows: netsh wins server {server} add partner server={own} type=2
     (in the WINS console: Replication Partners, New Replication Partner)
-  Samba: give these lines to `ldbadd -H /var/lib/samba/private/wins_config.ldb`, then restart samba
+  Samba: pass these lines to `ldbadd -H /var/lib/samba/private/wins_config.ldb`, then restart samba
 dn: CN={own},CN=PARTNERS
 objectClass: wreplPartner
 address: {own}
@@ -284,13 +294,13 @@ type: 0x2
     }
 
     fn connection_error(&self, error: io::Error) -> ClientError {
-        ClientError::Failed(format!("the connection to {} broke: {error}", self.options.server))
+        ClientError::Failed(format!("the connection to {} failed: {error}", self.options.server))
     }
 
     /// Returns the error for a well-formed message that is out of sequence or has impossible
     /// values.
     fn protocol_error(&self, what: impl Display) -> ClientError {
-        self.server_error(format!("does not keep to the protocol: {what}"))
+        self.server_error(format!("violated the protocol: {what}"))
     }
 
     fn limit_error(&self, limit: u64, what: &'static str, advice: &'static str) -> ClientError {
@@ -319,7 +329,7 @@ pub fn pull(
         && !map.iter().any(|known| known.owner == owner)
     {
         puller.close();
-        let what = format!("nothing of owner {owner}; without --owner its map is shown");
+        let what = format!("no records of owner {owner}; omit --owner to list the owners");
         return Err(ClientError::NotFound(format!("{} has {what}", options.server)));
     }
     for owner in map.iter().filter(wanted) {

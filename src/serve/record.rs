@@ -101,10 +101,10 @@ pub enum RecordingError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The file is not a recording.
-    #[error("this is no recording of `winstorm serve`")]
+    #[error("the file is not a `winstorm serve` recording")]
     NotARecording,
     /// The recording has an unsupported format version.
-    #[error("the recording has format {0}, this program reads format {FORMAT}")]
+    #[error("the recording has format version {0}, but this program reads version {FORMAT}")]
     OtherFormat(u8),
     /// The recording is corrupt.
     #[error("the recording is damaged at input {input} (byte {at} of the file): {why}")]
@@ -117,10 +117,10 @@ pub enum RecordingError {
         why: &'static str,
     },
     /// The recorded settings are invalid.
-    #[error("the recording's settings: {0}")]
+    #[error("invalid settings in the recording: {0}")]
     Settings(String),
     /// The recorded database cannot be opened.
-    #[error("the recording's database: {0}")]
+    #[error("cannot open the database in the recording: {0}")]
     Store(#[from] StoreError),
 }
 
@@ -256,17 +256,17 @@ impl Recorder {
 /// Returns the `kind` byte of an input and a short description of it.
 pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
     match input {
-        HostInput::Start => (START, "the start"),
-        HostInput::Boot => (BOOT, "the start of the host's own names"),
-        HostInput::Stop => (STOP, "the stop"),
+        HostInput::Start => (START, "server start"),
+        HostInput::Boot => (BOOT, "registration of the host's own names"),
+        HostInput::Stop => (STOP, "server stop"),
         HostInput::Datagram { .. } => (DATAGRAM, "a datagram"),
-        HostInput::StreamOpened { .. } => (STREAM_OPENED, "a peer's connection"),
+        HostInput::StreamOpened { .. } => (STREAM_OPENED, "an incoming connection"),
         HostInput::StreamConnected { .. } => (STREAM_CONNECTED, "a connection to a partner"),
         HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
-        HostInput::StreamData { .. } => (STREAM_DATA, "bytes on a stream"),
-        HostInput::StreamClosed { .. } => (STREAM_CLOSED, "the end of a stream"),
-        HostInput::Deadline => (DEADLINE, "a deadline"),
-        HostInput::Commit => (COMMIT, "the begin of a commit"),
+        HostInput::StreamData { .. } => (STREAM_DATA, "data on a connection"),
+        HostInput::StreamClosed { .. } => (STREAM_CLOSED, "a closed connection"),
+        HostInput::Deadline => (DEADLINE, "a timer"),
+        HostInput::Commit => (COMMIT, "the start of a commit"),
         HostInput::Durable { .. } => (DURABLE, "the end of a commit"),
         HostInput::BackupDone { ok: true } => (BACKUP_DONE, "the end of a backup"),
         HostInput::BackupDone { ok: false } => (BACKUP_FAILED, "the end of a backup"),

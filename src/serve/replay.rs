@@ -131,7 +131,7 @@ pub fn replay_tapped(
     let verdict = match end {
         Err(early) => early,
         Ok(end) if end.digest != digest => {
-            differs(end.inputs, time, "everything done until the end")
+            differs(end.inputs, time, "the digest of all outputs at the end of the recording")
         }
         Ok(end) if end.store != replayed => {
             ReplayVerdict::OtherStore { recorded: end.store, replayed }
@@ -208,7 +208,7 @@ impl MemoryFile {
         let end = start.saturating_add(length);
         match end <= self.bytes().len() {
             true => Ok(start..end),
-            false => Err(io::Error::new(ErrorKind::UnexpectedEof, "beyond the end of the file")),
+            false => Err(io::Error::new(ErrorKind::UnexpectedEof, "read past the end of the file")),
         }
     }
 }

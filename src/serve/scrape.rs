@@ -39,7 +39,7 @@ impl MetricsPort {
         let refused = |error| bind_error(at, error);
         let mut listener = TcpListener::bind(at).map_err(refused)?;
         registry.register(&mut listener, token, Interest::READABLE).map_err(refused)?;
-        tracing::info!("metrics at http://{}/metrics", listener.local_addr().unwrap_or(at));
+        tracing::info!("serving metrics at http://{}/metrics", listener.local_addr().unwrap_or(at));
         Ok(MetricsPort { listener, token, scrapes: VecDeque::new() })
     }
 
@@ -101,7 +101,7 @@ impl Scrape {
 fn response(request: &[u8], page: impl Fn() -> String) -> String {
     let (status, body) = match request.strip_prefix(b"GET /metrics") {
         Some([b' ' | b'?', ..]) => ("200 OK", page()),
-        _ => ("404 Not Found", "there is only GET /metrics\n".to_string()),
+        _ => ("404 Not Found", "only GET /metrics is supported\n".to_string()),
     };
     format!(
         "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; \

@@ -19,82 +19,86 @@ use winstorm_netbios::wins::{
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
 
-/// How one server shall behave: options of `winstorm serve wins`. A recording has durations in nanoseconds.
+/// The settings of a server, given as options of `winstorm serve wins`. Recordings store durations
+/// in nanoseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
 pub struct Settings {
-    /// The one address to serve; it is also this server's identity at its partners.
+    /// The IP address to listen on. It also identifies this server to its partners.
     #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub listen: Ipv4Addr,
-    /// This host's own NetBIOS name; the machine's name if not given.
+    /// This server's NetBIOS name. Defaults to the computer name.
     #[arg(long, value_name = "NAME", default_value_t = machine_name(), hide_default_value = true)]
     pub name: String,
     /// The workgroup or domain of this host.
     #[arg(long, value_name = "NAME", default_value = "WORKGROUP")]
     pub workgroup: String,
-    /// The code page of names, here and in LMHOSTS files: 850, 437, 852, 866, 1252 and others.
+    /// The code page for names in options and LMHOSTS files, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     #[serde(default)] // recordings made before there was a choice have none
     pub code_page: CodePage,
-    /// The version to behave as: nt35, nt351, nt40, nt40-sp0 to nt40-sp6, w2k, w2k3.
+    /// The WINS version to emulate: nt35, nt351, nt40, nt40-sp0 to nt40-sp6, w2k, w2k3.
     #[arg(long, value_name = "VERSION", default_value = "w2k3")]
     pub profile: String,
-    /// A push and pull partner; may be given several times.
+    /// A push/pull replication partner. Can be repeated.
     #[arg(long = "partner", value_name = "IP")]
     pub partners: Vec<Ipv4Addr>,
-    /// A partner that gets no static mappings (OnlyDynRecs); may be given several times. Samba 4 needs it: it
-    /// ends each pull at the first static mapping and never learns what comes after.
+    /// A partner that is not sent static mappings (OnlyDynRecs). Can be repeated. Required for
+    /// Samba 4, which aborts each pull at the first static mapping and misses all later records.
     #[arg(long, value_name = "IP")]
     #[serde(default)]
     pub only_dynamic: Vec<Ipv4Addr>,
-    /// Let peers that are no partners pull as well. As w2k3 the server keeps its static mappings from them:
-    /// only partners get those. Older versions give them to everybody.
+    /// Allow servers that are not partners to pull records. With w2k3, only partners receive static
+    /// mappings; older versions send them to any server.
     #[arg(long)]
     pub any_partner: bool,
-    /// UDP port of the name service, here and at the clients that are challenged.
+    /// The UDP port of the name service, also used to challenge clients.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     pub name_port: u16,
-    /// TCP port of replication, here and at partners.
+    /// The TCP port for replication, on this server and on its partners.
     #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
     pub replication_port: u16,
-    /// Whether an answer waits until its record is durable.
+    /// Whether a response waits until its record is written to disk.
     #[arg(long = "commit", value_name = "COMMIT", default_value = "strict", action = ArgAction::Set,
           value_parser = EnumValueParser::<Commit>::new().map(|commit| commit == Commit::Strict))]
     pub strict: bool,
     /// Take over a database that belongs to a server with another address.
     #[arg(long)]
     pub adopt: bool,
-    /// The database is an older copy, of the whole disk perhaps: the version counter jumps, so that nothing
-    /// is given out twice. Copies that --backup made are known without it. With --backup: also restore a
-    /// database that is missing together with its journal, and make a backup at once.
+    /// Declare that the database was restored from an older copy, such as a disk image. The version
+    /// counter is advanced so that no version ID is reused. Copies made by --backup are detected
+    /// automatically. With --backup, also restore a database that is missing together with its
+    /// journal, and make a backup immediately.
     #[arg(long)]
     pub restored: bool,
-    /// Time between backups, if any are made; one more is made at the end.
+    /// The time between backups, if enabled. A final backup is made at shutdown.
     #[arg(long = "backup-every", value_name = "DURATION", value_parser = nanos, default_value = "1d",
           help = "How often", requires = "backup")]
     pub backup_every_ns: Option<u64>,
-    /// Renewal interval: how long a name lives without a refresh. The version's own if not given.
+    /// Renewal interval: how long a name stays registered without a refresh. The default depends on
+    /// the WINS version.
     #[arg(long = "renewal", value_name = "DURATION", value_parser = nanos)]
     pub renewal_ns: Option<u64>,
-    /// Extinction interval: from released to tombstone.
+    /// Extinction interval: the time until a released record becomes a tombstone.
     #[arg(long = "extinction", value_name = "DURATION", value_parser = nanos)]
     pub extinction_ns: Option<u64>,
-    /// Extinction timeout: from tombstone to deleted.
+    /// Extinction timeout: the time until a tombstone is deleted.
     #[arg(long = "extinction-timeout", value_name = "DURATION", value_parser = nanos)]
     pub extinction_timeout_ns: Option<u64>,
-    /// Verification interval of replicas.
+    /// Verification interval: the time until a replica is verified with its owner.
     #[arg(long = "verification", value_name = "DURATION", value_parser = nanos)]
     pub verification_ns: Option<u64>,
-    /// Time between two pulls from a partner.
+    /// The time between pulls from each partner.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value_t = PULL_INTERVAL)]
     #[serde(rename = "pull_interval_ns")]
     pub pull_interval: SimDuration,
-    /// Own changes until partners are notified, or `never`.
+    /// The number of local changes after which partners are notified, or `never`.
     #[arg(long, value_name = "N", value_parser = count_or_never, default_value_t = CountOrNever(Some(UPDATE_COUNT)))]
     pub push_after: CountOrNever,
-    /// Registrations waiting from which on answers come early with a short time to live.
+    /// The number of queued registrations at which burst handling starts, which responds early with
+    /// a short TTL.
     #[arg(long, value_name = "N", default_value_t = BURST_QUEUE)]
     pub burst_queue: u32,
-    /// Time to live in query answers, seconds.
+    /// The TTL in query responses, in seconds.
     #[arg(long, value_name = "SECONDS")]
     pub query_ttl: Option<u32>,
     /// Let dynamic registrations replace static mappings.
@@ -127,7 +131,8 @@ impl Settings {
         let mut errors = self.validation_errors();
         let Some(profile) = self.profile() else {
             let known = "nt35, nt351, nt40 (service pack 6), nt40-sp0 to nt40-sp6, w2k, w2k3";
-            errors.push(format!("`{}` is no version: {known}", self.profile));
+            errors
+                .push(format!("unknown WINS version `{}`; expected one of {known}", self.profile));
             return Err(errors);
         };
         if let Err(out_of_range) = profile.validate() {
@@ -161,8 +166,13 @@ impl Settings {
     fn validation_errors(&self) -> Vec<String> {
         let mut errors = Vec::new();
         if self.listen.is_unspecified() || !is_host_address(self.listen) {
-            let (listen, why) = (self.listen, "it is also the owner of what is registered here");
-            errors.push(format!("--listen {listen}: give one address of this machine; {why}"));
+            let (listen, why) = (
+                self.listen,
+                "the address also identifies this server as the owner of its records",
+            );
+            errors.push(format!(
+                "--listen {listen}: specify a single address of this computer, because {why}"
+            ));
         }
         for (option, text) in [("--name", &self.name), ("--workgroup", &self.workgroup)] {
             if let Err(source) = NetbiosName::new_in(text, Suffix::WORKSTATION, self.code_page) {
@@ -171,15 +181,15 @@ impl Settings {
         }
         for (at, &partner) in self.partners.iter().enumerate() {
             if partner == self.listen {
-                errors.push(format!("--partner {partner} is this server itself"));
+                errors.push(format!("--partner {partner} is this server's own address"));
             } else if !is_host_address(partner) {
-                errors.push(format!("--partner {partner} is no host's address"));
+                errors.push(format!("--partner {partner} is not a valid host address"));
             } else if self.partners[..at].contains(&partner) {
                 errors.push(format!("--partner {partner} is listed twice"));
             }
         }
         for ip in self.only_dynamic.iter().filter(|ip| !self.partners.contains(ip)) {
-            errors.push(format!("--only-dynamic {ip} is no partner: add --partner {ip}"));
+            errors.push(format!("--only-dynamic {ip} is not a partner; add --partner {ip}"));
         }
         let second = SimDuration::from_secs(1);
         if self.pull_interval < second {
@@ -187,7 +197,9 @@ impl Settings {
             errors.push(format!("pull_interval is {value}, below its minimum of {second}"));
         }
         if self.push_after.0 == Some(0) {
-            errors.push("push_after is 0: give the number of changes, or `never`".to_string());
+            errors.push(
+                "push_after is 0; specify a positive number of changes, or `never`".to_string(),
+            );
         }
         for name in self.static_only_names() {
             let is_plain =
@@ -195,8 +207,8 @@ impl Settings {
             if !is_plain || !(1..=15).contains(&name.trim_end_matches('.').len()) || name == "none"
             {
                 errors.push(format!(
-                    "--static-only `{name}`: give names of 1 to 15 ASCII characters without \
-                     suffix or wildcard, or only `none`"
+                    "--static-only `{name}`: expected names of 1 to 15 ASCII characters without a \
+                     suffix or wildcard, or `none` alone"
                 ));
             }
         }
@@ -258,9 +270,10 @@ pub(crate) fn parse_version(label: &str) -> Option<(WinsVersion, u8)> {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 enum Commit {
-    /// It waits: what was answered survives a power cut.
+    /// Respond after the write, so that acknowledged registrations survive a power failure.
     Strict,
-    /// It leaves at once, as the original's did; a power cut may take the last half second.
+    /// Respond immediately, as Windows does. A power failure may lose the last half second of
+    /// changes.
     Lazy,
 }
 
@@ -281,7 +294,7 @@ fn count_or_never(text: &str) -> Result<CountOrNever, String> {
     if text == "never" {
         return Ok(CountOrNever(None));
     }
-    let count = text.parse().map_err(|_| "give a number of changes, or `never`")?;
+    let count = text.parse().map_err(|_| "expected a number of changes, or `never`")?;
     Ok(CountOrNever(Some(count)))
 }
 
@@ -323,7 +336,7 @@ mod tests {
     }
 
     fn error_text(settings: &Settings) -> String {
-        settings.config().expect_err("mistakes").join("\n")
+        settings.config().expect_err("the settings are invalid").join("\n")
     }
 
     #[test]

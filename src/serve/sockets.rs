@@ -34,7 +34,8 @@ const EINPROGRESS: i32 = if cfg!(target_os = "linux") { 115 } else { 36 };
 ///
 /// Returns a message with the cause and how to proceed if the socket cannot be opened.
 pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
-    let hint = " (nmbd or samba? `interfaces` in smb.conf keeps nmbd to other addresses)";
+    let hint =
+        " (if it is nmbd or samba, `interfaces` in smb.conf can restrict nmbd to other addresses)";
     udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
 }
 
@@ -73,7 +74,7 @@ fn sockets_at(at: SocketAddrV4) -> Option<usize> {
 ///
 /// Returns a message with the cause and how to proceed if the socket cannot be opened.
 pub(super) fn replication_socket(at: SocketAddrV4) -> Result<TcpListener, String> {
-    let hint = " (samba?)";
+    let hint = " (possibly samba)";
     tcp(at).map_err(|error| explain("TCP port", at, hint, "--replication-port", error))
 }
 
@@ -119,19 +120,22 @@ fn explain(what: &str, at: SocketAddrV4, hint: &str, option: &str, error: io::Er
     let ip = at.ip();
     match error.kind() {
         ErrorKind::AddrInUse => format!(
-            "{what} {at} is in use by another program{hint}; stop it, or give another port with \
-             {option}"
+            "{what} {at} is in use by another program{hint}; stop that program, or choose another \
+             port with {option}"
         ),
         // Ports below 1024 require privileges.
         ErrorKind::PermissionDenied => format!(
-            "no privilege for {what} {at}. Three ways out:\n  sudo setcap \
-             cap_net_bind_service=+ep PROGRAM   (once, for this program)\n  sudo winstorm serve \
-             ...\n  {option} PORT, a port above 1023, where nobody but you looks for names"
+            "permission denied for {what} {at}. Use one of the following:\n  sudo setcap \
+             cap_net_bind_service=+ep PROGRAM   (once for this program)\n  sudo winstorm serve \
+             ...\n  {option} PORT   (a port above 1023, which standard clients do not use)"
         ),
         ErrorKind::AddrNotAvailable => {
-            format!("{ip} is no address of this machine: --listen takes one that an interface has")
+            format!(
+                "{ip} is not an address of this computer; set --listen to the address of a \
+                 network interface"
+            )
         }
-        _ => format!("{what} {at} cannot be opened: {error}"),
+        _ => format!("cannot open {what} {at}: {error}"),
     }
 }
 

@@ -97,8 +97,9 @@ fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), Serve
         .and_then(|()| if settings.restored { Ok(()) } else { check_not_behind(store, backups) });
     checked.map_err(|why| {
         ServeError::Settings(vec![format!(
-            "--backup: {why}. Check --store {}. To serve the backup, move the database and its \
-             journal away and give --restored; to serve the database, give another --backup",
+            "--backup: {why}. Check --store {}. To use the backup, move the database and its \
+             journal elsewhere and pass --restored; to use the database, choose a different \
+             --backup file",
             store.display()
         )])
     })
@@ -117,7 +118,7 @@ fn open_backup(
     let own_length = why.len();
     let restored = backups.iter().enumerate().find_map(|(at, backup)| {
         let failed = |error: &StoreError| {
-            why += &format!("; and the backup {} cannot take its place: {error}", backup.display());
+            why += &format!("; the backup {} cannot be restored either: {error}", backup.display());
         };
         Some((at, restore(&options.store, backup, &store_options).inspect_err(failed).ok()?))
     });
@@ -130,10 +131,8 @@ fn open_backup(
             .map_err(|error| ServeError::Backup(unusable.clone(), error))?;
     }
     let (store, copy) = (options.store.display(), backups[at].display());
-    let outcome = format!(
-        "The backup {copy} takes its place, with everything newer that is intact: {records} \
-         records"
-    );
+    let outcome =
+        format!("Restored the backup {copy} and all newer intact records: {records} records");
     if kept.exists() {
         let kept = kept.display();
         tracing::error!("{store} is damaged: {why}. {outcome}. The damaged file is kept as {kept}");
@@ -157,7 +156,7 @@ pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Resu
     let records = begun
         .and_then(|backup| write_backup(backup, path))
         .map_err(|why| ServeError::Backup(path.clone(), io::Error::other(why)))?;
-    tracing::info!(records, "backup in {}", path.display());
+    tracing::info!(records, "backup written to {}", path.display());
     Ok(())
 }
 
@@ -173,7 +172,7 @@ pub(super) fn finish_recording(
         .and_then(|file| file.digest())
         .and_then(|(length, stored)| recorder.finish(digest, length, stored));
     let inputs = finished.map_err(|error| ServeError::Record(path.clone(), error))?;
-    tracing::info!(inputs, "recorded in {}", path.display());
+    tracing::info!(inputs, "recording written to {}", path.display());
     Ok(())
 }
 
@@ -200,10 +199,10 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
         let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
         let (_, skips) = parse_lmhosts(&text, page).map_err(|error| wrong(error.to_string()))?;
         for skip in skips.iter().take(SKIPS_SHOWN) {
-            tracing::warn!("--static {}: {skip}; the line is left out", file.display());
+            tracing::warn!("--static {}: {skip}; the line was skipped", file.display());
         }
         if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
-            tracing::warn!("--static {}: {more} more lines are left out", file.display());
+            tracing::warn!("--static {}: {more} more lines were skipped", file.display());
         }
         let mut warnings = lmhosts_warnings(&text, page);
         for LmhostsWarning { line, message, .. } in warnings.iter_mut().take(SKIPS_SHOWN) {
@@ -211,7 +210,7 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
             tracing::warn!("--static {}: line {line}: {message}", file.display());
         }
         if let Some(more @ 1..) = warnings.len().checked_sub(SKIPS_SHOWN) {
-            tracing::warn!("--static {}: {more} more lines are such", file.display());
+            tracing::warn!("--static {}: {more} more lines have warnings", file.display());
         }
         Ok(text)
     };

@@ -312,19 +312,19 @@ impl PeerStream {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.closing || !self.connected;
         if waiting && since(self.last_write) > STALL_MAX {
-            return Some("takes nothing of what waits for it");
+            return Some("stopped reading");
         }
         if self.inbound.is_partial() {
             if since(self.last_read) > STALL_MAX {
-                return Some("left a message half");
+                return Some("stopped in the middle of a message");
             }
             if since(self.inbound.began) > MESSAGE_MAX {
-                return Some("takes too long over a message");
+                return Some("took too long to send a message");
             }
         }
         let idle =
             !self.partner && since(self.last_read.max(self.last_write)) > NON_PARTNER_IDLE_MAX;
-        idle.then_some("is no partner and has been silent")
+        idle.then_some("was idle and is not a partner")
     }
 }
 
@@ -392,7 +392,7 @@ mod tests {
         read(&mut table, SimTime(2));
         assert!(table.close_stalled(SimTime(2) + STALL_MAX).is_empty());
         let closed = table.close_stalled(SimTime(3) + STALL_MAX);
-        assert_eq!(closed, [(PEER, "left a message half")]);
+        assert_eq!(closed, [(PEER, "stopped in the middle of a message")]);
         assert_eq!(table.pending_events, [HostInput::StreamClosed { stream: StreamId(0) }]);
     }
 
@@ -408,7 +408,7 @@ mod tests {
             read(&mut table, now);
         }
         let closed = table.close_stalled(now);
-        assert_eq!(closed, [(PEER, "takes too long over a message")]);
+        assert_eq!(closed, [(PEER, "took too long to send a message")]);
     }
 
     #[test]
@@ -429,7 +429,7 @@ mod tests {
         }
         assert!(table.close_stalled(SimTime(5) + STALL_MAX).is_empty());
         let closed = table.close_stalled(SimTime(6) + STALL_MAX);
-        assert_eq!(closed, [(PEER, "takes nothing of what waits for it")]);
+        assert_eq!(closed, [(PEER, "stopped reading")]);
     }
 
     #[test]

@@ -50,15 +50,18 @@ pub(super) fn prepare(
     // A backup shows that the takeover is complete, even if the database has since been lost.
     if !is_unclaimed(store) || !existing_backups(options.backup.as_deref()).is_empty() {
         let store = store.display();
-        tracing::warn!("--take-over {old}: nothing is copied, since {store} has been in use");
+        tracing::warn!(
+            "--take-over {old}: the database was not copied because {store} has already been used"
+        );
         return Ok(());
     }
     check_options(options)?;
     let held = Cell::new(statics_in_copy(store, old)?);
     let accept = |copy: &DatabaseCopy| match held.get() {
         held @ 1.. if copy.statics == 0 => Err(ClientError::Failed(format!(
-            "it has {held} static records, and now none came: make this machine a partner of \
-             {old}, or remove the file if they were deleted there"
+            "the existing copy has {held} static records, but this pull returned none; make this \
+             computer a partner of {old}, or remove the file if the records were deleted on that \
+             server"
         ))),
         _ => Ok(()),
     };
@@ -71,7 +74,7 @@ pub(super) fn prepare(
             Ok(())
         }
         Err(error) if has_content(store) => {
-            tracing::warn!("the last copy stays: {error}");
+            tracing::warn!("keeping the previous copy: {error}");
             Ok(())
         }
         Err(error) => Err(ServeError::TakeOver(old, error)),
@@ -112,8 +115,9 @@ fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
     let loaded = loaded.map_err(|error| ServeError::Store(store.to_path_buf(), error))?;
     if !loaded.maxima.iter().any(|it| it.0 == Owner(old)) {
         let store = store.display();
-        let why = format!("--store {store} is a copy of another server, with nothing of {old}");
-        return Err(ServeError::Settings(vec![why + ": give the name of a new file"]));
+        let why =
+            format!("--store {store} is a copy of a different server and has no records of {old}");
+        return Err(ServeError::Settings(vec![why + "; specify a new file"]));
     }
     Ok(loaded.records.iter().filter(|it| it.is_static()).count() as u64)
 }
@@ -144,7 +148,7 @@ fn wait_for_address(
     while is_held_elsewhere(settings) {
         let listen = settings.listen;
         tracing::info!(
-            "waiting for {listen}: stop the old server, then give this machine its address"
+            "waiting for {listen}; stop the old server, then assign its address to this computer"
         );
         for _ in 0..polls_per_copy {
             std::thread::sleep(duration(ADDRESS_POLL_INTERVAL));

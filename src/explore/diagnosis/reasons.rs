@@ -103,7 +103,7 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     }
     let counted = |Repeated { mut clue, times, since, .. }| {
         if times > 1 {
-            clue.reason.description += &format!(" (the last of {times} since {since})");
+            clue.reason.description += &format!(" ({times} times since {since})");
         }
         clue
     };
@@ -170,8 +170,11 @@ fn weight_at(relevance: Relevance) -> usize {
 /// Describes an action as a phrase that follows the name of its actor.
 fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
     let Some(delivery) = &action.message else { return action.incident.description.clone() };
-    let to = delivery.to.map_or("out", |to| trace.name(to));
-    format!("sends {to} {}{}", action.incident.description, fate(action, delivery, trace))
+    let (message, fate) = (&action.incident.description, fate(action, delivery, trace));
+    match delivery.to {
+        Some(to) => format!("sends {} {message}{fate}", trace.name(to)),
+        None => format!("broadcasts {message}{fate}"),
+    }
 }
 
 /// Describes the loss or delay of a message as a relative clause; empty if it arrived on time.
@@ -182,9 +185,9 @@ fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) 
             format!(", which does not reach {} ({cause})", abbreviate_list(missed))
         }
         (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => {
-            ", which is lost on the way".into()
+            ", which is lost in transit".into()
         }
-        (Some((cause, _)), _) => format!(", which is lost ({cause})"),
+        (Some((cause, _)), _) => format!(", which is dropped ({cause})"),
         (None, _) => {
             lateness(action, delivery).map_or(String::new(), |took| format!(", which takes {took}"))
         }
@@ -203,7 +206,7 @@ fn describe_trigger<'a>(
     }
     if let Some(message) = trace.triggered_by(action) {
         let from = trace.name(message.incident.actor);
-        return Some(format!("; on `{}` from {from}", message.message.as_ref()?.label));
+        return Some(format!("; in response to `{}` from {from}", message.message.as_ref()?.label));
     }
     let host = action.incident.actor;
     let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|taken| taken.0 == host);
@@ -230,7 +233,7 @@ fn describe_trigger<'a>(
         None => String::new(),
     };
     let (label, fate) = (&delivery.label, fate(awaited, delivery, trace));
-    Some(format!("; its deadline expired after the {label}{way}{fate}"))
+    Some(format!("; timed out after the {label}{way}{fate}"))
 }
 
 /// Removes times, durations and counts from a sentence. Names and addresses are kept.

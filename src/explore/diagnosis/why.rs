@@ -59,8 +59,11 @@ impl Diagnosis<'_> {
         let mut clues = clues(&trace, &focus);
         let suspects = self.suspects(&trace, &focus, &mut warnings)?;
         if trace.from > SimTime::ZERO {
-            let only = "only faults and steps were looked at";
-            warnings.push(format!("the run is large: before {} {only}", trace.from));
+            let only = "only faults and steps were analyzed";
+            warnings.push(format!(
+                "the run is too large to trace in full: before {}, {only}",
+                trace.from
+            ));
         }
         // The short explanation ends with the root cause. Prefer a fault to a step, and then the
         // latest.
@@ -161,9 +164,9 @@ impl Diagnosis<'_> {
     fn waiting(&self, at: SimTime) -> Option<Reason> {
         let is_goal = matches!(self.failure.kind, ExpectationKind::Goal | ExpectationKind::Reach);
         let wanted = &self.expectation().filter(|_| is_goal)?.condition.description;
-        let mut description = format!("is waiting for this: {wanted}");
+        let mut description = format!("requires that {wanted}");
         if !self.failure.detail.contains(&self.violation.description) {
-            description += &format!("; but {}", self.violation.description);
+            description += &format!("; however, {}", self.violation.description);
         }
         Some(Reason { at, who: "the goal".into(), description })
     }
@@ -210,19 +213,19 @@ impl Diagnosis<'_> {
             let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
                 None => (guess, String::new()),
                 Some(None) if is_open => {
-                    (guess - 1, "; without it there is nothing to judge".into())
+                    (guess - 1, "; without this, the expectation is inconclusive".into())
                 }
                 Some(None) => {
                     let bonus = if is_fault { 3 } else { 1 };
-                    (needed + bonus, "; without it this does not fail".into())
+                    (needed + bonus, "; without this, the failure does not occur".into())
                 }
                 Some(Some(other)) if !is_soon(other) => {
-                    (needed, format!("; without it this fails only at {}", other.at))
+                    (needed, format!("; without this, the failure is delayed until {}", other.at))
                 }
                 Some(Some(other)) if !is_alike(other) => {
-                    (TOUCHING + 1, "; without it this fails in another way".into())
+                    (TOUCHING + 1, "; without this, a different failure occurs".into())
                 }
-                Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
+                Some(Some(_)) => (guess - 1, "; the failure also occurs without this".into()),
             };
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
@@ -230,15 +233,18 @@ impl Diagnosis<'_> {
             clues.push(Clue { reason, index, role_shape: String::new(), weight });
         }
         if self.violation.at == SimTime::ZERO {
-            warnings.push("it is so from the start, before any host has done anything".into());
+            warnings
+                .push("the failure is present from the start, before any host has acted".into());
         } else if !has_faults {
-            warnings.push("no fault had begun when it broke".into());
+            warnings.push("no fault had started when the failure occurred".into());
         } else if fails_without_faults {
-            warnings.push("it fails in the same way without any fault".into());
+            warnings.push("the same failure occurs without any faults".into());
         }
         if all.len() > trials {
             let n = all.len();
-            warnings.push(format!("faults and steps before it: {n}; taken out on trial: {trials}"));
+            warnings.push(format!(
+                "tested the removal of {trials} of the {n} faults and steps before the failure"
+            ));
         }
         Ok(clues)
     }
@@ -257,7 +263,9 @@ impl Diagnosis<'_> {
         let is_implied = !is_chosen && does.contains(&span.hit);
         let hit = if is_implied { String::new() } else { format!(" ({})", span.hit) };
         let length = match span.until - span.from {
-            _ if span.until >= self.result.sim_time.as_secs_f64() => ", to the end".into(),
+            _ if span.until >= self.result.sim_time.as_secs_f64() => {
+                ", until the end of the run".into()
+            }
             0.0 => String::new(),
             length => format!(", for {}", duration(length)),
         };

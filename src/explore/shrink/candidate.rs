@@ -8,7 +8,7 @@ use winstorm_scenario::{DrawnActions, Plan};
 
 /// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
 /// random packet loss of a link or subnet.
-pub(super) const BACKGROUND_LOSS_LABEL: &str = "the usual loss on";
+pub(super) const BACKGROUND_LOSS_LABEL: &str = "background loss on";
 
 /// A scenario together with a run of it that shows the failure.
 #[derive(Clone)]

@@ -29,8 +29,8 @@ fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
 
 fn without_some(first: &str, count: usize) -> String {
     match count {
-        1 => format!("without {first}"),
-        _ => format!("without {first} and {} more", count - 1),
+        1 => format!("remove {first}"),
+        _ => format!("remove {first} and {} more", count - 1),
     }
 }
 
@@ -105,7 +105,7 @@ pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
         let is_named = !references_to(&best.scenario, gone).is_empty();
         let Some((substitute, _)) = substitute.filter(|_| is_named) else { continue };
         let (gone, substitute) = (gone.clone(), substitute.clone());
-        all.push(Candidate::new(format!("{substitute} in place of {gone}"), move |scenario| {
+        all.push(Candidate::new(format!("replace {gone} with {substitute}"), move |scenario| {
             for path in references_to(scenario, &gone) {
                 scenario.at_mut(&path).form = NodeForm::Text(substitute.clone());
             }
@@ -123,7 +123,7 @@ fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
 /// Returns a candidate that simplifies name templates with a single host, such as `client-{7}` to
 /// `client-7`. A template is left unchanged if its entry refers to the host's number as `{n}`.
 pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
-    vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &SortedSet::new()))]
+    vec![Candidate::new("simplify host names", |it| remove_hosts(it, &SortedSet::new()))]
 }
 
 fn names_in(template: &str) -> Vec<String> {
@@ -195,13 +195,16 @@ pub(super) fn fewer_subnets(best: &Counterexample) -> Vec<Candidate> {
     let candidate = |path: NodePath| {
         let from = subnets[path[1]].key.clone();
         let to = subnets.iter().find(|other| other.key != from)?.key.clone();
-        Some(Candidate::new(format!("without subnet {from}, its hosts on {to}"), move |it| {
-            let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.children);
-            let there =
-                hosts.filter_map(|it| it.get_mut("on")).filter(|it| it.text() == Some(&from));
-            there.for_each(|on| on.form = NodeForm::Text(to.clone()));
-            it.cut(&[&path]);
-        }))
+        Some(Candidate::new(
+            format!("remove subnet {from} and move its hosts to {to}"),
+            move |it| {
+                let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.children);
+                let there =
+                    hosts.filter_map(|it| it.get_mut("on")).filter(|it| it.text() == Some(&from));
+                there.for_each(|on| on.form = NodeForm::Text(to.clone()));
+                it.cut(&[&path]);
+            },
+        ))
     };
     entries_of(&best.scenario, "subnet").into_iter().rev().filter_map(candidate).collect()
 }

@@ -54,7 +54,7 @@ pub(super) fn faults_as_drawn(best: &Counterexample) -> Vec<Candidate> {
             }
         }
         let heal = best.scenario.get(SWARM).and_then(|swarm| time_at(swarm, "heal_at"));
-        Candidate::new("faults as they happened", move |scenario| {
+        Candidate::new("replace random faults with fixed faults", move |scenario| {
             scenario.set("fault", NodeForm::List).children.clone_from(&entries);
             scenario.unset(if entries.is_empty() { &[SWARM, "fault"] } else { &[SWARM] });
             // In a swarm, `heal` is a fixed time, whichever faults occur.
@@ -100,10 +100,13 @@ pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     let candidates = workloads.filter_map(|(index, workload)| {
         let path = vec![list?, index];
         let actions = best.drawn.actions_of(WorkloadRef(index as u32))?.to_vec();
-        Some(Candidate::new(format!("workload {} as it happened", workload.name), move |it| {
-            it.cut(&[&path]);
-            add_actions(it, &actions);
-        }))
+        Some(Candidate::new(
+            format!("replace workload {} with fixed steps", workload.name),
+            move |it| {
+                it.cut(&[&path]);
+                add_actions(it, &actions);
+            },
+        ))
     });
     candidates.collect()
 }
@@ -142,7 +145,7 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
         best.plan.workloads.iter().enumerate().filter(|(_, it)| it.workload.work.is_none());
     let list = best.scenario.index_of("workload");
     let storms = Vec::from_iter(storms.filter_map(|(index, _)| Some([list?, index])));
-    vec![Candidate::new("boots as they happened", move |scenario| {
+    vec![Candidate::new("replace random boot times with fixed times", move |scenario| {
         let mut steps = Vec::new();
         for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
             let names = hosts_of(entry);
@@ -172,7 +175,7 @@ pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
             let label = format!("{BACKGROUND_LOSS_LABEL} {on}");
             let keys = format!("loss = {{ on = {on:?}, odds = '{CERTAIN}' }}, label = {label:?}");
             let action = WorkloadAction { at, list: "fault", keys };
-            all.push(Candidate::new(format!("{on} loses everything from {at} on"), move |it| {
+            all.push(Candidate::new(format!("drop all packets on {on} from {at}"), move |it| {
                 let is_suspect = it.at(&path).is_suspect;
                 it.cut(&[&path]);
                 add_action(it, &action).is_suspect = is_suspect;
@@ -224,7 +227,7 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
 /// The variant replaces ranges with fixed values and shifts times. `number` seeds the random
 /// choices.
 pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
-    Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
+    Candidate::new(format!("reduce randomness, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");
         scenario.clone_from(&of.scenario);
         if number > PLAIN_VARIANTS && stream.below(2) == 0 {

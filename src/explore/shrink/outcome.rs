@@ -18,21 +18,22 @@ pub enum ShrinkError {
     /// The scenario fails because an expected event never occurs, and no change is known that would
     /// make the event occur. Even an empty scenario would fail in this way.
     #[error(
-        "`{0}` cannot be shrunk: it fails because something does not happen, with other seeds and \
-         without faults too, and so it would in an empty scenario"
+        "`{0}` cannot be shrunk: an expected event never occurs, even with other seeds or without \
+         faults, so an empty scenario would fail in the same way"
     )]
     NothingHappens(String),
     /// Every candidate was rejected.
     #[error(
-        "`{0}` cannot be shrunk any further: no smaller scenario that was tried fails the same way"
+        "`{0}` cannot be shrunk any further: none of the smaller scenarios tried fails in the \
+         same way"
     )]
     Smallest(String),
     /// The budget ran out before a smaller scenario was found.
-    #[error("the budget was spent before anything smaller was found: give a larger --budget")]
+    #[error("the budget ran out before a smaller scenario was found; increase --budget")]
     NoTime,
     /// The rewritten scenario does not fail: the file has changed since the run, or winstorm has a
     /// bug.
-    #[error("the scenario does not fail again when it is written anew: {0}")]
+    #[error("the failure does not reproduce after the scenario is rewritten: {0}")]
     NotRepeated(String),
 }
 
@@ -140,8 +141,10 @@ impl ShrunkScenario {
     /// Describes the seeds with which the scenario fails, as a phrase that follows "fails".
     pub fn describe_seeds(&self) -> String {
         match self.seeds {
-            (_, 0) => "with its own seed; no other was tried".to_string(),
-            (failed, tried) => format!("with its own seed and {failed} of {tried} others"),
+            (_, 0) => "with its own seed (no other seeds were tried)".to_string(),
+            (failed, tried) => {
+                format!("with its own seed and with {failed} of {tried} other seeds")
+            }
         }
     }
 }

@@ -78,7 +78,7 @@ impl Shrinker<'_> {
         match run_panel(&self.trial, &self.best, needed) {
             Ok(failing) => self.best.failing_seeds = failing,
             Err(_) if needed == 0 => {}
-            Err(_) => _ = self.switch_to(before, "back to what is known to fail with more seeds"),
+            Err(_) => _ = self.switch_to(before, "revert to a scenario that fails with more seeds"),
         }
     }
 
@@ -144,7 +144,7 @@ impl Shrinker<'_> {
         };
         let mut kept = None;
         in_order(self.threads, places.len() as u64, work, |job, outcome| {
-            let panicked = |text| Err(Rejection::Another(format!("a panic: {text}")));
+            let panicked = |text| Err(Rejection::Another(format!("panic: {text}")));
             let (place, outcome) = (places[job as usize], outcome.unwrap_or_else(panicked));
             if kept.is_some() || matches!(outcome, Err(Rejection::Unchanged | Rejection::Stopped)) {
                 return;

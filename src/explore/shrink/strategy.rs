@@ -134,14 +134,17 @@ fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
         write_out(search, coarse, SOME_TRIES);
     }
     if faults(&search.best) > FEW_FAULTS && !search.trial.is_over() {
-        let first = search.switch_to(drawn, "once more from the beginning, with other seeds");
+        let first = search.switch_to(drawn, "restart from the original with other seeds");
         search.trial.stop_at = (search.trial.spent)().midpoint(SMALL_UNTIL);
         search.reduce(coarse, 1);
         search.reduce(TIME, MANY_TRIES);
         search.trial.stop_at = SMALL_UNTIL;
         write_out(search, coarse, 1);
         if faults(&first) <= faults(&search.best) {
-            search.switch_to(first, "back to the first way, which is no longer");
+            search.switch_to(
+                first,
+                "revert to the first attempt, which has no more faults than the second",
+            );
         }
         write_out(search, coarse, SOME_TRIES);
     }
@@ -228,31 +231,36 @@ fn warnings(
 ) -> Vec<String> {
     let mut all = Vec::new();
     if is_cut_short {
-        all.push("the budget did not let everything be tried: a larger one may get further".into());
+        all.push("the budget ran out; a larger --budget may give a smaller scenario".into());
     }
     if best.fingerprint != first.fingerprint {
         let original = &first.fingerprint;
-        let why = "its phase came from faults that are not needed";
-        all.push(format!("the original was {original}: {why}"));
+        let why = "the fault phase differs because unnecessary faults were removed";
+        all.push(format!("the original failure was {original}; {why}"));
     }
     if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
         all.push(format!(
-            "the original fails with every seed from 1 to {OTHER_SEEDS}: this is no bad luck"
+            "the original fails with every seed from 1 to {OTHER_SEEDS}, so the failure does not \
+             depend on the seed"
         ));
     }
     if trial.controls.is_empty() && best.property != PropertyKind::Invariant {
         all.push(
-            "nothing is known that makes it pass: see that it still fails for your reason".into(),
+            "no known change makes this scenario pass; check that it still fails for the original \
+             reason"
+                .into(),
         );
     }
     let ranges = random_values(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
     let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));
     let drawn = Vec::from_iter(workloads.chain(ranges));
     if !drawn.is_empty() {
-        all.push(format!("still drawn: {}", drawn.join(", ")));
+        all.push(format!("still random: {}", drawn.join(", ")));
     } else if (1..PANEL).contains(&best.failing_seeds) {
         all.push(
-            "the seed still matters: protocols and disks draw what no scenario can state".into(),
+            "the failure still depends on the seed: protocols and disks make random choices that \
+             a scenario cannot specify"
+                .into(),
         );
     }
     all

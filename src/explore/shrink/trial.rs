@@ -40,19 +40,19 @@ pub(super) enum ControlRun {
 /// the one that comes last.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(super) enum Rejection {
-    #[error("the same as before")]
+    #[error("unchanged")]
     Unchanged,
-    #[error("no sound scenario: {0}")]
+    #[error("invalid scenario: {0}")]
     Invalid(String),
     #[error("does not fail")]
     Passes,
-    #[error("another failure: {0}")]
+    #[error("different failure: {0}")]
     Another(String),
     #[error("fails with too few seeds")]
     TooFewSeeds,
-    #[error("a trivial failure: it does not pass {0}")]
+    #[error("trivial failure: it does not pass {0}")]
     Trivial(String),
-    #[error("not tried to its end")]
+    #[error("stopped before completion")]
     Stopped,
 }
 

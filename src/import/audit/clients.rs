@@ -86,7 +86,7 @@ impl<'a> WinsAudit<'a> {
     /// Formats a queried name for output, replacing a person's name with a number. Every queried
     /// name must be printed through this method.
     pub(super) fn display_name(&self, name: NetbiosName) -> String {
-        let person = self.persons.get(&name).map(|number| format!("(person {number})<03>"));
+        let person = self.persons.get(&name).map(|number| format!("(user {number})<03>"));
         person.unwrap_or_else(|| name.to_string_in(self.code_page))
     }
 
@@ -193,8 +193,8 @@ impl Dependence {
         match self {
             Dependence::Depends => ("depends", "Depend on WINS"),
             Dependence::Unclear => ("unclear", "May depend on WINS"),
-            Dependence::Configured => ("configured", "Have a WINS server, no need of it seen"),
-            Dependence::NoWins => ("no-wins", "Not seen to use WINS"),
+            Dependence::Configured => ("configured", "Configured for WINS, but no dependence seen"),
+            Dependence::NoWins => ("no-wins", "No WINS use seen"),
         }
     }
 }

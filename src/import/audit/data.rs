@@ -153,9 +153,9 @@ fn outcome(way: &SeenAnswers) -> Option<String> {
         _ if way.is_found() => {
             Some(Vec::from_iter(way.addresses.iter().map(Ipv4Addr::to_string)).join(" "))
         }
-        _ if way.denied => Some("no such name".into()),
+        _ if way.denied => Some("name not found".into()),
         0 => None,
-        _ => Some("no answer seen".into()),
+        _ => Some("no response seen".into()),
     }
 }
 

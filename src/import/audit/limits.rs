@@ -14,7 +14,7 @@ impl WinsAudit<'_> {
     pub(super) fn notes(&self) -> Vec<String> {
         let (seen, mut notes) = (self.seen, self.seen.notes.clone());
         if !self.has_evidence() {
-            notes.push(format!("capture at the WINS servers, with the filter `{FILTER}`"));
+            notes.push(format!("capture traffic on the WINS servers with the filter `{FILTER}`"));
             return notes;
         }
         let granted = seen.servers.values().filter_map(|server| server.renewal_interval).max();
@@ -22,33 +22,34 @@ impl WinsAudit<'_> {
         if seen.span < enough {
             let [span, enough] = [seen.span, enough].map(|time| duration(time.as_secs_f64()));
             notes.push(format!(
-                "{span} is short: every client shows only in half a renewal interval ({enough}), \
-                 some programs at a month's end"
+                "the capture covers only {span}; it takes half a renewal interval ({enough}) to \
+                 see every client, and some programs run only at month end"
             ));
         }
         let users = seen.hosts.values().filter(|host| !host.wins_servers.is_empty()).count();
         if users <= 1 {
-            notes.push("only a capture at the WINS servers shows all who use them".into());
+            notes
+                .push("only a capture taken on the WINS servers shows all of their clients".into());
         }
         let skipped_dns = |it: &SeenQuestion| it.dns.asked == 0 && !it.is_for_dns;
         let mut needs = self.clients.iter().flat_map(|client| client.needs());
         if users > 0 && seen.files.iter().all(|file| file.dns_packets == 0) {
-            let note = "no DNS was captured: it may have names that only WINS was seen to answer; \
-                        add a capture of port 53";
+            let note = "no DNS traffic was captured, so DNS may also have names that only WINS was seen \
+                 to resolve; add a capture of port 53";
             notes.push(note.into());
         } else if needs.any(|it| is_host_name(&it.name) && skipped_dns(it.seen)) {
-            let note = "\"DNS not asked\" is weak evidence: DNS may have answered before the \
-                        capture began";
+            let note = "\"DNS not queried\" is weak evidence: DNS may have responded before the capture \
+                 began";
             notes.push(note.into());
         }
         let mut broadcasts = seen.questions.values().filter(|it| it.broadcast.asked > 0);
         if broadcasts.any(|it| it.noise.is_none() && !it.is_found()) {
             let note =
-                "answers to broadcasts go to the asker alone: a switch hides them from others";
+                "responses to broadcasts are unicast, so a switch may hide them from the capture";
             notes.push(note.into());
         }
         if !self.persons.is_empty() {
-            notes.push("names of persons (suffix 03) are left out; --persons shows them".into());
+            notes.push("user names (suffix 03) are hidden; use --persons to show them".into());
         }
         notes
     }

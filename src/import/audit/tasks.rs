@@ -41,8 +41,8 @@ impl WinsAudit<'_> {
     pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
         let look_up = self.for_clients(
             "dns-asks-wins",
-            "DNS asks WINS: a zone has a WINS lookup record, so any client of DNS may live on \
-             WINS. Put the names it finds there into the zone, then remove the record.",
+            "A DNS zone has a WINS lookup record, so any DNS client may depend on WINS. Add the \
+             names that DNS resolves through WINS to the zone, then remove the record.",
             |client| client.asks_for_dns(),
         );
         look_up.into_iter().chain(self.for_names()).chain(self.last_tasks().into_iter().flatten())
@@ -89,31 +89,34 @@ impl WinsAudit<'_> {
         let dns = &question.seen.dns;
         match (task, in_dns) {
             (NameTask::PutInDns, Some(full)) => {
-                let advice = "give these clients that suffix, and see that they ask DNS";
-                ("suffix", format!("{name} ({at}) is in DNS as {full}: {advice}."))
+                let advice =
+                    "add that DNS suffix to these clients, and make sure that they query DNS";
+                ("suffix", format!("{name} ({at}) is in DNS as {full}; {advice}."))
             }
             (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => {
-                let advice = "rename it, and put the new name there";
-                ("rename", format!("{name} ({at}) is no host name for DNS: {advice}."))
+                let advice = "rename the computer, and add the new name to DNS";
+                ("rename", format!("{name} ({at}) is not a valid DNS host name; {advice}."))
             }
             (NameTask::PutInDns, None) if dns.asked == 0 && !question.seen.is_for_dns => {
-                let advice = "unless it is there, and see that these clients ask DNS";
-                ("put-in-dns", format!("Put {name} ({at}) into DNS {advice}."))
+                let advice = "if it is missing, and make sure that these clients query DNS";
+                ("put-in-dns", format!("Add {name} ({at}) to DNS {advice}."))
             }
-            (NameTask::PutInDns, None) => ("put-in-dns", format!("Put {name} ({at}) into DNS.")),
+            (NameTask::PutInDns, None) => ("put-in-dns", format!("Add {name} ({at}) to DNS.")),
             (NameTask::Netbios, _) => {
                 let (name, advice) =
                     (self.display_name(question.name), remedy_for(question.name.suffix()));
-                ("netbios-only", format!("{name} ({at}) has no equal in DNS: {advice}."))
+                ("netbios-only", format!("{name} ({at}) has no DNS equivalent: {advice}."))
             }
             (NameTask::Differs, _) => {
-                let (other, advice) =
-                    (abbreviate_list(&dns.addresses), "mend the one that is stale");
-                ("differs", format!("{name} is {at} in WINS and {other} in DNS: {advice}."))
+                let (other, advice) = (abbreviate_list(&dns.addresses), "correct the stale record");
+                ("differs", format!("{name} is {at} in WINS but {other} in DNS; {advice}."))
             }
             (NameTask::AnsweredNoise, _) => {
-                let fact = format!("{name} counts as noise, but WINS answers it with {at}");
-                ("answered-noise", fact + ": if that is meant, set it by DHCP or policy.")
+                let fact = format!("{name} is classified as noise, but WINS resolves it to {at}");
+                (
+                    "answered-noise",
+                    fact + "; if this is intended, configure it through DHCP or Group Policy.",
+                )
             }
         }
     }
@@ -127,31 +130,33 @@ impl WinsAudit<'_> {
             self.for_clients(
                 "silent-server",
                 &format!(
-                    "No answer of {silent} was seen: clients wait for it in vain, or the capture \
-                     has one direction only."
+                    "No response from {silent} was seen. Either clients time out waiting for it, \
+                     or the capture contains only one direction of traffic."
                 ),
                 |client| client.host.wins_servers.iter().any(|server| is_silent(*server)),
             ),
             self.for_clients(
                 "dead-names",
-                "Find what asks for names that WINS does not know: with a stopped server each \
-                 lookup waits 4.5 s more.",
+                "Find the programs that query names unknown to WINS. Once the server is stopped, \
+                 each of these lookups takes 4.5 s longer.",
                 |client| client.questions.iter().any(is_dead),
             ),
             self.for_clients(
                 "p-node",
-                "Change node type P (DHCP option 46, or NodeType): without WINS it finds not even \
-                 its neighbours by NetBIOS.",
+                "Change the node type from P-node (DHCP option 46, or NodeType). Without WINS, a \
+                 P-node cannot resolve NetBIOS names even on its own subnet.",
                 |client| client.node_type().as_deref() == Some("P"),
             ),
             self.for_clients(
                 "option-44",
-                "Take option 44 out of DHCP, and wait a lease before a server stops.",
+                "Remove option 44 from DHCP, and wait for one lease duration before you stop a \
+                 server.",
                 |client| !client.servers_by_dhcp().is_empty(),
             ),
             self.for_clients(
                 "by-hand",
-                "Remove the WINS addresses that were set by hand: DHCP did not give them.",
+                "Remove the manually configured WINS server addresses, which did not come from \
+                 DHCP.",
                 |client| {
                     let is_by_hand = |server| !client.servers_by_dhcp().contains(server);
                     client.host.lease.is_some() && client.host.wins_servers.iter().any(is_by_hand)
@@ -159,8 +164,8 @@ impl WinsAudit<'_> {
             ),
             self.for_clients(
                 "remove-address",
-                "Remove the WINS addresses before a server stops: by hand or in DHCP, the capture \
-                 shows no lease.",
+                "Remove the WINS server addresses before you stop a server. The capture shows no \
+                 lease, so check both the manual settings and DHCP.",
                 |client| client.host.lease.is_none() && !client.host.wins_servers.is_empty(),
             ),
         ]
@@ -206,13 +211,14 @@ pub(crate) fn fits_dns(name: &[u8]) -> bool {
 fn remedy_for(suffix: Suffix) -> &'static str {
     match suffix {
         Suffix::DOMAIN_CONTROLLERS => {
-            "it finds domain controllers; use the domain's DNS name, or before Windows 2000 LMHOSTS"
+            "it locates domain controllers; use the domain's DNS name, or LMHOSTS before Windows \
+             2000"
         }
         Suffix::DOMAIN_MASTER => {
-            "it finds the PDC, for passwords, trusts and browsing across routers; LMHOSTS can \
-             stand in"
+            "it locates the PDC for password changes, trusts and browsing across routers; use \
+             LMHOSTS instead"
         }
-        Suffix::MESSENGER => "messages are sent to it; find the sender",
-        _ => "a program speaks NetBIOS; find it, then replace it or give it LMHOSTS",
+        Suffix::MESSENGER => "it receives Messenger service messages; find the sender",
+        _ => "a program uses NetBIOS; find the program, then replace it or add an LMHOSTS entry",
     }
 }

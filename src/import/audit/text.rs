@@ -48,7 +48,7 @@ impl AuditText<'_> {
 
     fn more(&mut self, indent: &str, left_out: usize) {
         if left_out > 0 {
-            self.line(indent, &format!("and {} more: --all shows them", grouped(left_out as u64)));
+            self.line(indent, &format!("and {} more (use --all)", grouped(left_out as u64)));
         }
     }
 
@@ -58,15 +58,19 @@ impl AuditText<'_> {
             Dependence::ALL.map(|it| audit.clients_with(it).count() as u64);
         let all = pluralize(audit.clients.len() as u64, "client");
         let mut answer = match depend {
-            _ if !audit.has_evidence() => "Nothing can be said of who depends on WINS".into(),
+            _ if !audit.has_evidence() => {
+                "The capture has too little data to show which clients depend on WINS".into()
+            }
             0 if unclear > 0 => {
-                format!("The capture cannot tell whether any of {all} depends on WINS")
+                format!("The capture does not show whether any of {all} depends on WINS")
             }
             0 => format!("No dependence on WINS seen in {all}"),
             1 => format!("1 of {all} depends on WINS"),
             _ => format!("{} of {all} depend on WINS", grouped(depend)),
         };
-        for (count, what) in [(unclear, "unclear"), (configured, "only configured for it")] {
+        for (count, what) in
+            [(unclear, "unclear"), (configured, "configured for WINS with no dependence seen")]
+        {
             if count > 0 && audit.has_evidence() {
                 answer += &format!("; {} {what}", grouped(count));
             }
@@ -76,9 +80,9 @@ impl AuditText<'_> {
         let packets = pluralize(seen.files.iter().map(|file| file.packets).sum(), "packet");
         let of_names = grouped(seen.files.iter().map(|file| file.name_packets).sum());
         let span = duration(seen.span.as_secs_f64());
-        let mut read = format!("{names}: {packets} in {span}, {of_names} of port 137");
+        let mut read = format!("{names}: {packets} in {span}, {of_names} on port 137");
         let twice: u64 = seen.files.iter().map(|file| file.duplicates).sum();
-        read.extend((twice > 0).then(|| format!("; {} recorded twice", grouped(twice))));
+        read.extend((twice > 0).then(|| format!("; {} captured twice", grouped(twice))));
         self.line("  read  ", &read);
         audit.notes().iter().for_each(|note| self.line("  note  ", note));
     }
@@ -87,7 +91,7 @@ impl AuditText<'_> {
         let (audit, mut of_kind, mut left_out) = (self.audit, SortedMap::new(), 0);
         for (number, task) in (1..).zip(audit.tasks()) {
             if number == 1 {
-                self.heading("To do, in this order");
+                self.heading("Recommended actions, in order");
             }
             let count = of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1);
             if *count > self.shown_max {
@@ -111,7 +115,7 @@ impl AuditText<'_> {
             let mut text = counted(&[
                 (audit.clients_of(address), "client"),
                 (server.requests, "request"),
-                (server.answers, "answer"),
+                (server.answers, "response"),
             ]);
             for ((_, source), it) in seen.partners.iter().filter(|(ends, _)| ends.0 == address) {
                 text += &format!("; pulls from {source} ({})", pluralize(it.records, "record"));
@@ -135,12 +139,12 @@ impl AuditText<'_> {
 
     fn client(&mut self, client: &AuditedClient<'_>) {
         let host = client.host;
-        let system = host.system().map(|it| format!("{} (by {})", it.text, it.sign));
-        let mut about = vec![system.unwrap_or("system not visible".into())];
+        let system = host.system().map(|it| format!("{} (detected by {})", it.text, it.sign));
+        let mut about = vec![system.unwrap_or("unknown operating system".into())];
         about.extend(client.asks_for_dns().then(|| "DNS server".into()));
         about.extend(client.node_type().map(|letter| format!("{letter}-node")));
         for (what, servers) in
-            [("uses WINS", &host.wins_servers[..]), ("DHCP gives WINS", client.servers_by_dhcp())]
+            [("uses WINS", &host.wins_servers[..]), ("DHCP assigns WINS", client.servers_by_dhcp())]
         {
             let servers = Vec::from_iter(servers.iter().map(Ipv4Addr::to_string));
             about.extend((!servers.is_empty()).then(|| format!("{what} {}", servers.join(", "))));
@@ -153,9 +157,9 @@ impl AuditText<'_> {
         about.push(pluralize(host.broadcasts, "broadcast"));
         if client.needed_by > 0 {
             let clients = pluralize(client.needed_by as u64, "client");
-            about.push(format!("found through WINS alone by {clients}"));
+            about.push(format!("resolved only through WINS by {clients}"));
         } else if host.registrations + host.refreshes > 0 {
-            about.push("nobody seen to need its records".into());
+            about.push("no client was seen to need its records".into());
         }
         self.line("  ", &self.audit.display_host(client.address));
         self.line("      ", &about.join("; "));
@@ -188,7 +192,7 @@ impl AuditText<'_> {
         }
         for (rule, count) in noise {
             let (name, why) = rule.describe();
-            let counts = counted(&[(count.questions, "question"), (count.packets, "packet")]);
+            let counts = counted(&[(count.questions, "lookup"), (count.packets, "packet")]);
             self.line(&format!("  {name:16}"), &format!("{counts}: {why}"));
         }
     }
@@ -205,10 +209,10 @@ fn evidence(question: &EvaluatedQuestion<'_>) -> String {
     if question.verdict == NameVerdict::OnlyWins {
         let dns = &question.seen.dns;
         parts.push(String::from(match dns.asked {
-            _ if question.seen.is_for_dns => "for a client of DNS",
-            _ if dns.denied => "DNS: no such name",
-            0 => "DNS not asked",
-            _ => "no answer of DNS",
+            _ if question.seen.is_for_dns => "on behalf of a DNS client",
+            _ if dns.denied => "DNS: name not found",
+            0 => "DNS not queried",
+            _ => "no response from DNS",
         }));
     }
     let verdict = question.verdict.labels().1;

@@ -67,17 +67,21 @@ impl NameVerdict {
     /// the text report.
     pub(crate) fn labels(self) -> (&'static str, &'static str) {
         match self {
-            NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
-            NameVerdict::OnlyWins => ("only-wins", "only WINS answered"),
-            NameVerdict::ThroughProxy => ("wins-through-proxy", "a proxy has it from WINS"),
-            NameVerdict::NetbiosOnly => ("netbios-only", "only WINS can answer this suffix"),
+            NameVerdict::ThroughDns => ("wins-through-dns", "DNS resolved it through WINS"),
+            NameVerdict::OnlyWins => ("only-wins", "only WINS resolved it"),
+            NameVerdict::ThroughProxy => ("wins-through-proxy", "a proxy resolved it through WINS"),
+            NameVerdict::NetbiosOnly => ("netbios-only", "only WINS can resolve this suffix"),
             NameVerdict::Differs => ("differs", "WINS and DNS differ"),
-            NameVerdict::NoAnswerSeen => ("no-answer-seen", "WINS was asked, no answer seen"),
-            NameVerdict::SubnetOnly => ("subnet-only", "found without WINS, on this subnet only"),
-            NameVerdict::Dead => ("dead", "WINS does not know it, no other answer seen"),
-            NameVerdict::InDns => ("in-dns", "DNS has it"),
+            NameVerdict::NoAnswerSeen => {
+                ("no-answer-seen", "WINS was queried, but no response was seen")
+            }
+            NameVerdict::SubnetOnly => {
+                ("subnet-only", "resolved without WINS, but only on this subnet")
+            }
+            NameVerdict::Dead => ("dead", "not in WINS, and no other response was seen"),
+            NameVerdict::InDns => ("in-dns", "found in DNS"),
             NameVerdict::BroadcastOnly => {
-                ("broadcast-only", "asked by broadcast only, no answer seen")
+                ("broadcast-only", "queried only by broadcast, and no response was seen")
             }
             NameVerdict::Noise(_) => ("noise", "noise"),
         }

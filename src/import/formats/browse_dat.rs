@@ -16,9 +16,9 @@ pub(super) fn is_typical(line: &str) -> bool {
 
 pub(super) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &[], |line, export| {
-        let (name, bits, workgroup) = split(line.text).ok_or("no entry of browse.dat")?;
+        let (name, bits, workgroup) = split(line.text).ok_or("not a browse.dat entry")?;
         if ServerType(bits).contains(ServerType::DOMAIN_ENUM) {
-            return Err(LineIssue::left_out("a workgroup, not a machine"));
+            return Err(LineIssue::left_out("the entry is a workgroup, not a computer"));
         }
         export.clients.push(ClientFact {
             at: export.cite(line),

@@ -40,7 +40,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     });
     mark_workgroups(&mut export.records);
     export.warn_on_file(LineIssue::warning(
-        "the console lists only what its last search found: records may be missing",
+        "the console exports only the results of its last search, so records may be missing",
     ));
 }
 
@@ -56,11 +56,12 @@ fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
 }
 
 fn row(line: ExportLine, export: &mut Export) -> LineResult<RecordFact> {
-    let (name, suffix, cells) = split(line.text).ok_or("no suffix such as [20h] follows a name")?;
+    let (name, suffix, cells) =
+        split(line.text).ok_or("expected a suffix such as [20h] after the name")?;
     let mut record =
         RecordFact::new(export.cite(line), fields::name(export.code_page, name, suffix)?);
     let is_addresses = |cell: &&str| cell.is_empty() || fields::addresses_in(cell).next().is_some();
-    let first = 1 + cells[1..].iter().position(is_addresses).ok_or("it has no address")?;
+    let first = 1 + cells[1..].iter().position(is_addresses).ok_or("the record has no address")?;
     let count = cells[first..].iter().take_while(|cell| is_addresses(cell)).count();
     let (listed, rest) = cells[first..].split_at(count);
     let [state, rest @ ..] = rest else { return Err("fields are missing".into()) };
@@ -70,7 +71,7 @@ fn row(line: ExportLine, export: &mut Export) -> LineResult<RecordFact> {
     record.is_static = rest.first().is_some_and(|cell| cell.eq_ignore_ascii_case("x"));
     record.owner = owner.and_then(|at| address(rest[at]).ok());
     record.version = owner.and_then(|at| fields::number_in(rest.get(at + 1)?, 16).ok());
-    let unknown = LineIssue::guessed("the word for its state is not known: taken as active");
+    let unknown = LineIssue::guessed("unknown record state; assumed to be active");
     let state = export.ok_or_warn(line, fields::state_by_word(state).ok_or(unknown));
     record.state = state.unwrap_or(RecordState::Active);
     Ok(record)
@@ -95,7 +96,7 @@ fn kind(record: &RecordFact, word: &str) -> NameKind {
 fn join(record: &mut RecordFact, row: RecordFact) -> LineResult {
     for address in row.addresses.into_iter().filter(|&address| is_host_address(address)) {
         if record.addresses.len() >= MEMBERS_MAX {
-            return Err("more addresses than a record holds".into());
+            return Err("too many addresses for one record".into());
         } else if !record.addresses.contains(&address) {
             record.addresses.push(address);
         }

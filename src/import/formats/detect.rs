@@ -23,33 +23,33 @@ const ESE_SIGNATURE: &[u8] = b"\xEF\xCD\xAB\x89";
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum FormatError {
     /// The file contains only whitespace and comments.
-    #[error("it is empty, or has only comments")]
+    #[error("the file is empty or contains only comments")]
     Empty,
     /// The file is a Jet database, such as `wins.mdb` or `dhcp.mdb`.
     #[error(
-        "it is a Jet database, such as wins.mdb, whose tables are not documented: start the WINS \
-         service and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for \
-         dhcp.mdb run `netsh dhcp server dump > dhcp.txt`"
+        "the file is a Jet database, such as wins.mdb, whose format is undocumented; start the \
+         WINS service and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for \
+         dhcp.mdb, run `netsh dhcp server dump > dhcp.txt`"
     )]
     Database,
     /// The file is a TDB database without WINS names or partners.
     #[error(
-        "it is a database of Samba in which no WINS records or partners were found: take \
-         wins.ldb, wins_config.ldb or wins.dat, or what `ldbsearch -H FILE` prints"
+        "the file is a Samba database without WINS records or partners; import wins.ldb, \
+         wins_config.ldb, wins.dat or the output of `ldbsearch -H FILE`"
     )]
     OtherTdb,
     /// The file is a zip or gzip archive.
-    #[error("it is packed: unpack it, or save a spreadsheet as CSV")]
+    #[error("the file is compressed; extract it, or save the spreadsheet as CSV")]
     Packed,
     /// The file has more lines than any real export.
-    #[error("it has more than {LINES_MAX} lines: split it")]
+    #[error("the file has more than {LINES_MAX} lines; split it into smaller files")]
     TooLong,
     /// The file matches no known format.
     #[error(
-        "its format is not known; winstorm reads captures, WINSDMP lists, lists of the WINS \
-         console, `netsh wins` and `netsh dhcp` dumps and outputs, Export-DhcpServer, dhcpd.conf, \
+        "unknown file format; winstorm reads packet captures, WINSDMP lists, WINS console \
+         exports, `netsh wins` and `netsh dhcp` dumps and output, Export-DhcpServer, dhcpd.conf, \
          dnsmasq.conf, LMHOSTS, zone files, `ipconfig /all`, wins.dat, wins.ldb, smb.conf and \
-         browse.dat: docs/formats.md says how to get each"
+         browse.dat; see docs/formats.md for how to obtain each"
     )]
     Unknown,
 }
@@ -81,11 +81,11 @@ const FORMATS: [TextFormat; 13] = [
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
     ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),
-    ("list of the WINS console", Writer::Window, console::is_typical, console::read),
+    ("WINS console export", Writer::Window, console::is_typical, console::read),
     ("WINSDMP list", Writer::Command, winsdmp::is_typical, winsdmp::read),
     ("browse.dat", Writer::Command, browse_dat::is_typical, browse_dat::read),
     ("wins.dat", Writer::Hand, wins_dat::is_typical, wins_dat::read),
-    ("LDIF of Samba", Writer::Command, ldb::is_typical, ldb::read),
+    ("Samba LDIF", Writer::Command, ldb::is_typical, ldb::read),
     ("Export-DhcpServer file", Writer::Hand, dhcp_xml::is_typical, dhcp_xml::read),
 ];
 
@@ -109,8 +109,8 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     } else if export.base_name() == "lmhosts.sam" {
         export.format = "LMHOSTS example";
         export.warn_on_file(LineIssue::warning(
-            "ignored: this is Microsoft's example; Windows reads the file `lmhosts`, without an \
-             ending",
+            "ignored: this is Microsoft's sample file; Windows reads the file `lmhosts`, without \
+             an extension",
         ));
     } else {
         read_text(bytes, &mut export)?;
@@ -129,9 +129,9 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     if !is_wide && std::str::from_utf8(bytes).is_err() {
         export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer, export.code_page) {
             text = reg_file_text(bytes).into();
-            "it is not Unicode: read as Windows-1252"
+            "the file is not Unicode and was read as Windows-1252"
         } else {
-            "it is not Unicode: read in the OEM code page (--code-page)"
+            "the file is not Unicode and was read in the OEM code page (--code-page)"
         }));
     }
     export.format = format;
@@ -140,7 +140,10 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     reader(text, export);
     let is_open = writer != Writer::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
     if is_open && let Some(last) = lines(text).last() {
-        export.warn(last, LineIssue::warning("the file ends within this line: it may be cut"));
+        export.warn(
+            last,
+            LineIssue::warning("the file ends in the middle of this line and may be truncated"),
+        );
     }
     Ok(())
 }

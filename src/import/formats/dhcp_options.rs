@@ -31,16 +31,16 @@ const SCOPES_MAX: usize = 10_000;
 
 /// The warning for a relevant option that applies only to a class of clients.
 pub(super) const CLASS_OPTION_IGNORED: LineIssue =
-    LineIssue::warning("left out: it holds for a class of clients, and who is in it is not known");
+    LineIssue::warning("skipped: the option applies to a client class whose members are unknown");
 /// The warning for a superscope or a shared network.
 pub(super) const SHARED_NETWORK_SPLIT: LineIssue =
-    LineIssue::warning("subnets that share a wire are simulated apart");
+    LineIssue::warning("subnets that share a physical network are simulated as separate networks");
 
 impl OptionFacts {
     /// Sets the DHCP option `code` from its textual `values`. `vendor` is the option's vendor
     /// class, or empty for a standard option.
     pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
-        let first = || values.first().copied().ok_or("its value is missing");
+        let first = || values.first().copied().ok_or("the option has no value");
         let hosts = || -> LineResult<Vec<Ipv4Addr>> {
             Ok(fields::addresses(values)?.into_iter().filter(|&it| is_host_address(it)).collect())
         };
@@ -55,11 +55,11 @@ impl OptionFacts {
             WINS_SERVERS => self.wins = Some(hosts()?),
             NODE_TYPE => {
                 let node_type = NodeType::from_number(number(first()?)?);
-                self.node_type = Some(node_type.ok_or("a node type is 1, 2, 4 or 8")?);
+                self.node_type = Some(node_type.ok_or("the node type must be 1, 2, 4 or 8")?);
             }
             NETBIOS_SCOPE => {
                 let scope = ScopeId::new(first().unwrap_or_default().to_uppercase().as_bytes());
-                self.netbios_scope = Some(scope.map_err(|_| "this is no NetBIOS scope")?);
+                self.netbios_scope = Some(scope.map_err(|_| "invalid NetBIOS scope")?);
             }
             LEASE if fields::is_among(first()?, "-1 4294967295 infinite") => {
                 self.lease = Some(SimDuration::MAX);
@@ -71,7 +71,9 @@ impl OptionFacts {
                 self.netbios = Some(false);
             }
             SEARCH_LIST => {
-                return Err(LineIssue::warning("a search list by DHCP is not simulated"));
+                return Err(LineIssue::warning(
+                    "DNS search lists assigned by DHCP are not simulated",
+                ));
             }
             _ => return Err(LineIssue::IRRELEVANT),
         }
@@ -105,7 +107,7 @@ impl DhcpServerFact {
     pub(super) fn add_scope(&mut self, at: Citation, subnet: Prefix) -> LineResult<&mut ScopeFact> {
         let place = self.scopes.len();
         if place == SCOPES_MAX {
-            return Err("more scopes than any server has".into());
+            return Err("too many scopes".into());
         }
         self.scopes.push(ScopeFact::new(at, subnet));
         Ok(&mut self.scopes[place])
@@ -114,7 +116,7 @@ impl DhcpServerFact {
     /// Returns the most recently added scope that contains `address`.
     pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> LineResult<&mut ScopeFact> {
         let scope = self.scopes.iter_mut().rfind(|scope| scope.subnet.contains(address));
-        scope.ok_or("the file has no scope of this address".into())
+        scope.ok_or("no scope in the file contains this address".into())
     }
 
     /// Adds a reservation, and returns its options.

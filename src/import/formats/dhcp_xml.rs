@@ -32,7 +32,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let repaired = export.ok_or_warn(ExportLine::default(), close_open_tags(text));
     let Some((whole, is_cut)) = repaired else { return };
     if is_cut {
-        export.warn_on_file(LineIssue::warning("it is cut: its end is missing"));
+        export.warn_on_file(LineIssue::warning("the file is truncated"));
     }
     match Document::parse(&whole) {
         Ok(document) => {
@@ -47,7 +47,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
             let text =
                 text.lines().nth(number.saturating_sub(1) as usize).unwrap_or_default().trim();
             let line = ExportLine { number, text, is_indented: false };
-            export.warn(line, "the XML is damaged here: nothing of the file was read".into());
+            export.warn(line, "the XML is malformed here, so the whole file was skipped".into());
         }
     }
 }
@@ -75,7 +75,7 @@ fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
             open.extend(tag.split_whitespace().next());
         }
         if open.len() > NESTING_MAX {
-            return Err("its elements are nested more deeply than in any export".into());
+            return Err("the XML elements are nested too deeply".into());
         }
     }
     let lacking: String = kept.1.iter().rev().map(|name| format!("</{name}>")).collect();
@@ -139,7 +139,7 @@ impl DhcpXml<'_> {
                 let range = scope.range(field(node, "StartRange"), field(node, "EndRange"))?;
                 scope.excluded.push(range);
             }
-            "Lease" => return Err(LineIssue::left_out("leases are given anew in the simulation")),
+            "Lease" => return Err(LineIssue::left_out("the simulation assigns its own leases")),
             name if fields::is_among(name, LISTS) => self.children(node, options),
             name if fields::is_among(name, FIELDS) => {}
             _ => return Err(LineIssue::IRRELEVANT),

@@ -79,7 +79,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     };
     let mut whole = Block::default();
     while let Some(line) = conf.fill(&mut whole, 0) {
-        conf.export.warn(line, "this brace closes nothing".into());
+        conf.export.warn(line, "unmatched closing brace".into());
     }
     for (line, first, last) in conf.ranges {
         let outcome = address(&first).and_then(|within| {
@@ -127,7 +127,7 @@ impl<'a> DhcpdConf<'a> {
                 Some('{') => self.block(line, &words, block, depth + 1),
                 _ if words.is_empty() => Ok(()),
                 Some(';') => self.statement(line, &words, block),
-                _ => Err("no semicolon ends it".into()),
+                _ => Err("missing semicolon".into()),
             };
             self.export.ok_or_warn(line, outcome);
             if end == Some('}') {
@@ -171,11 +171,13 @@ impl<'a> DhcpdConf<'a> {
             _ if is_among(&kind, "key zone failover on subnet6") => {
                 return self.skip(LineIssue::IRRELEVANT);
             }
-            _ => return self.skip("no known block of dhcpd.conf: nothing in it was read".into()),
+            _ => return self.skip("unknown dhcpd.conf block; its contents were skipped".into()),
         }
         if self.fill(&mut block, depth).is_none() {
-            self.export
-                .warn(line, LineIssue::warning("the block is not closed: the file may be cut"));
+            self.export.warn(
+                line,
+                LineIssue::warning("the block is not closed; the file may be truncated"),
+            );
         }
         if is_among(&kind, "subnet host shared-network group") {
             return self.inherit_options(head, &block.options, scopes, reservations);
@@ -185,7 +187,9 @@ impl<'a> DhcpdConf<'a> {
             return Err(CLASS_OPTION_IGNORED);
         }
         outer.options = block.options.or(&outer.options);
-        Err(LineIssue::guessed("its options are taken to hold for all clients around it"))
+        Err(LineIssue::guessed(
+            "the options of this block are assumed to apply to all clients of the enclosing block",
+        ))
     }
 
     /// Applies a block's options to the scopes and reservations declared inside the block. `scopes`
@@ -223,7 +227,7 @@ impl<'a> DhcpdConf<'a> {
             }
             ("option", [name, values @ ..]) => {
                 let code = match self.codes.get(&name.to_lowercase()) {
-                    None if name.starts_with("netbios-n") => return Err("no known option".into()),
+                    None if name.starts_with("netbios-n") => return Err("unknown option".into()),
                     code => *code.ok_or(LineIssue::IRRELEVANT)?,
                 };
                 let vendor = match name.split_once('.') {
@@ -238,7 +242,7 @@ impl<'a> DhcpdConf<'a> {
                 [first, last] | [first @ last] => {
                     self.ranges.push((line, first.to_string(), last.to_string()));
                 }
-                _ => return Err("a range has one address or two".into()),
+                _ => return Err("a range must have one or two addresses".into()),
             },
             ("fixed-address", reserved) => {
                 for reserved in fields::addresses(reserved)? {
@@ -253,7 +257,7 @@ impl<'a> DhcpdConf<'a> {
             _ if first.split('-').take(1).any(|part| is_among(part, OTHERS)) => {
                 return Err(LineIssue::IRRELEVANT);
             }
-            _ => return Err("no known statement of dhcpd.conf".into()),
+            _ => return Err("unknown dhcpd.conf statement".into()),
         }
         Ok(())
     }

@@ -88,11 +88,12 @@ impl<'a> DnsmasqConf<'a> {
                 return Err(LineIssue::INCLUDE);
             }
             _ if is_among(key, "address host-record cname addn-hosts") => {
-                let why = "the DNS side of dnsmasq is not read: import a zone file";
+                let why =
+                    "the DNS settings of dnsmasq are not imported; import a zone file instead";
                 return Err(LineIssue::warning(why));
             }
             _ if key.is_empty() || key.contains(is_foreign) => {
-                return Err("no setting of dnsmasq".into());
+                return Err("not a dnsmasq setting".into());
             }
             _ => return Err(LineIssue::IRRELEVANT),
         }
@@ -102,7 +103,9 @@ impl<'a> DnsmasqConf<'a> {
     /// Parses a `dhcp-range` value: `[tags,]first,last or mode[,mask[,broadcast]][,lease]`.
     fn range(&mut self, at: Citation, parts: &[&'a str]) -> LineResult {
         let (tags, rest) = parts.split_at(parts.iter().take_while(|p| address(p).is_err()).count());
-        let [first, last, rest @ ..] = rest else { return Err("a range has two addresses".into()) };
+        let [first, last, rest @ ..] = rest else {
+            return Err("a range must have two addresses".into());
+        };
         if *last == "proxy" {
             return Err(LineIssue::IRRELEVANT);
         }
@@ -131,15 +134,16 @@ impl<'a> DnsmasqConf<'a> {
         }
         let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&"1h");
         scope.options.set("", code::LEASE, &[lease])?;
-        mask.map(drop)
-            .ok_or(LineIssue::guessed("no mask is given: 24 bits, or as few as the range needs"))
+        mask.map(drop).ok_or(LineIssue::guessed(
+            "no subnet mask is given; assumed /24, or a shorter prefix if the range needs it",
+        ))
     }
 
     /// Parses a `dhcp-host` value: hardware addresses, tags, an address, a name and a lease time,
     /// in any order.
     fn host(&mut self, at: Citation, parts: &[&'a str]) -> LineResult {
         let reserved = parts.iter().find_map(|part| address(part).ok());
-        let reserved = reserved.ok_or(LineIssue::left_out("a host without a fixed address"))?;
+        let reserved = reserved.ok_or(LineIssue::left_out("the host has no fixed address"))?;
         for &set in parts.iter().filter(|part| starts_with_any(part, &["set:", "net:"])) {
             self.reservations.entry(tag(set)).or_default().insert(self.server.reservations.len());
         }
@@ -152,7 +156,7 @@ impl<'a> DnsmasqConf<'a> {
     /// Parses a `dhcp-option` value: `[tags,][vendor:class,]number or option:name[,values]`.
     fn option(&mut self, parts: &[&str]) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
-        let place = parts.iter().position(is_option).ok_or("it names no option")?;
+        let place = parts.iter().position(is_option).ok_or("no option is specified")?;
         let named =
             OPTIONS.iter().find(|(name, _)| is_among(parts[place], name)).map(|known| known.1);
         let code = named.or(parts[place].parse().ok()).ok_or(LineIssue::IRRELEVANT)?;
@@ -198,12 +202,13 @@ impl<'a> DnsmasqConf<'a> {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),
             (_, Some(scope)) => {
                 let own = Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
-                let why = "it means dnsmasq's own machine: taken as the first address of the \
-                           first subnet";
+                let why = "this refers to the dnsmasq server, which is assumed to have the first \
+                     address of the first subnet";
                 (own.to_string(), Err(LineIssue::guessed(why)))
             }
             _ => {
-                let why = "it means dnsmasq's own machine, which no `listen-address` names";
+                let why =
+                    "this refers to the dnsmasq server, but no `listen-address` gives its address";
                 (THIS_MACHINE.to_string(), Err(LineIssue::warning(why)))
             }
         }

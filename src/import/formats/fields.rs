@@ -58,13 +58,13 @@ pub(super) fn number<T: TryFrom<u64>>(word: &str) -> LineResult<T> {
 }
 
 pub(super) fn number_in<T: TryFrom<u64>>(word: &str, radix: u32) -> LineResult<T> {
-    let number = u64::from_str_radix(word.trim(), radix).map_err(|_| "a number was expected")?;
-    T::try_from(number).map_err(|_| "a number is too large".into())
+    let number = u64::from_str_radix(word.trim(), radix).map_err(|_| "expected a number")?;
+    T::try_from(number).map_err(|_| "the number is too large".into())
 }
 
 /// Parses a two-bit code, such as a record type, state or node type.
 pub(super) fn two_bits(word: &str) -> LineResult<u8> {
-    number(word).ok().filter(|code| *code < 4).ok_or("a code from 0 to 3 was expected".into())
+    number(word).ok().filter(|code| *code < 4).ok_or("expected a code from 0 to 3".into())
 }
 
 /// Parses a version ID from its high and low 32-bit halves.
@@ -82,7 +82,7 @@ pub(super) fn duration(word: &str) -> LineResult<SimDuration> {
         let (digits, size) = unit.unwrap_or((part, 1));
         sum = Some(number::<u32>(digits)?.saturating_mul(size).saturating_add(sum.unwrap_or(0)));
     }
-    Ok(SimDuration::from_secs(sum.ok_or("a time was expected")?.into()))
+    Ok(SimDuration::from_secs(sum.ok_or("expected a duration")?.into()))
 }
 
 /// Converts seconds since 1970 to a time. Returns `None` for the values that mean "never"
@@ -94,7 +94,7 @@ pub(super) fn stamp(seconds: i64) -> Option<WallTime> {
 }
 
 pub(super) fn address(word: &str) -> LineResult<Ipv4Addr> {
-    word.trim().parse().map_err(|_| "an IPv4 address was expected".into())
+    word.trim().parse().map_err(|_| "expected an IPv4 address".into())
 }
 
 pub(super) fn addresses<T: AsRef<str>>(words: &[T]) -> LineResult<Vec<Ipv4Addr>> {
@@ -113,7 +113,7 @@ pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> LineResult<Prefix> {
         Err(_) => number(mask).ok(),
     };
     let subnet = bits.and_then(|bits| Prefix::new(within, bits));
-    subnet.ok_or("a mask of 8 to 30 bits was expected".into())
+    subnet.ok_or("expected a subnet mask of 8 to 30 bits".into())
 }
 
 /// Builds a NetBIOS name from `text` without changing its case or checking its characters. Names
@@ -134,7 +134,7 @@ pub(super) fn name_in_capitals(
 
 pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> LineResult<NetbiosName> {
     if !(1..=15).contains(&bytes.len()) {
-        return Err("a name has 1 to 15 characters".into());
+        return Err("a name must have 1 to 15 characters".into());
     }
     // Listings show this name's control characters as dots or hyphens, or omit them.
     if suffix == NetbiosName::MSBROWSE.suffix() && bytes.windows(12).any(|w| w == b"__MSBROWSE__") {
@@ -147,12 +147,15 @@ pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> LineResult<NetbiosName> 
 
 fn oem(page: CodePage, text: &str) -> LineResult<Vec<u8>> {
     let bytes: Option<Vec<u8>> = text.chars().map(|c| page.encode(c)).collect();
-    bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
+    bytes.ok_or(
+        "a character is not in the OEM code page; select the correct code page with --code-page"
+            .into(),
+    )
 }
 
 /// Builds a NetBIOS scope from `text` without changing its case.
 pub(super) fn scope(page: CodePage, text: &str) -> LineResult<ScopeId> {
-    ScopeId::new(&oem(page, text)?).map_err(|_| "this is no NetBIOS scope".into())
+    ScopeId::new(&oem(page, text)?).map_err(|_| "invalid NetBIOS scope".into())
 }
 
 /// Splits `text` at a bracketed suffix such as `[20h]` into the text before, the suffix and the
@@ -166,7 +169,7 @@ pub(super) fn at_bracket(text: &str) -> Option<(&str, Suffix, &str)> {
 }
 
 pub(super) fn state_by_code(word: &str) -> LineResult<RecordState> {
-    RecordState::from_code(number(word)?).ok_or("a state from 0 to 2 was expected".into())
+    RecordState::from_code(number(word)?).ok_or("expected a state from 0 to 2".into())
 }
 
 /// Parses a record state from its English name or a likely translation. The translations are not
@@ -187,5 +190,5 @@ pub(super) fn dns_name(text: &str) -> LineResult<String> {
     let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_letter);
     let is_name = name.len() <= 253 && name.split('.').all(is_label);
-    is_name.then_some(name).ok_or("a DNS name of letters, digits and hyphens was expected".into())
+    is_name.then_some(name).ok_or("expected a DNS name of letters, digits and hyphens".into())
 }

@@ -94,9 +94,9 @@ impl IpconfigParser {
                 *self = Self { profile: title.map(|known| known.1), ..Self::default() };
                 return Ok(());
             }
-            None => return Err("no line of ipconfig".into()),
+            None => return Err("not a line of ipconfig output".into()),
         };
-        let label = self.label.ok_or("the label is not known in this language")?;
+        let label = self.label.ok_or("unknown label; this language may not be supported")?;
         if label == Label::HostName || export.clients.is_empty() {
             let (at, profile) = (export.cite(line), self.profile);
             export.clients.push(ClientFact { at, profile, ..Default::default() });
@@ -107,7 +107,7 @@ impl IpconfigParser {
 
     fn value(&mut self, label: Label, value: &str, machine: &mut ClientFact) -> LineResult {
         let host = addresses_in(value).find(|&host| is_host_address(host) && !host.is_link_local());
-        let host = host.ok_or(LineIssue::left_out("no IPv4 address of a host"));
+        let host = host.ok_or(LineIssue::left_out("not an IPv4 host address"));
         let options = &mut machine.options;
         match label {
             Label::HostName => machine.name = MachineRef::of(value).and_then(MachineRef::name),
@@ -162,5 +162,5 @@ fn node_type(value: &str) -> LineResult<NodeType> {
         (NodeType::M, &["mix", "gemischt"]),
     ];
     let known = words.iter().find(|known| contains_any(value, known.1));
-    known.map(|known| known.0).ok_or(LineIssue::guessed("no known node type: the default is taken"))
+    known.map(|known| known.0).ok_or(LineIssue::guessed("unknown node type; the default is used"))
 }

@@ -78,12 +78,12 @@ pub(super) fn read(text: &str, export: &mut Export) {
 
 fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> LineResult {
     let split = line.split_once(':').filter(|(name, _)| !name.contains(' '));
-    let (name, value) = split.ok_or("no attribute of LDIF")?;
+    let (name, value) = split.ok_or("not an LDIF attribute")?;
     let value = match value.strip_prefix(':').map(|coded| coded.trim().as_bytes()) {
-        Some(coded) => data_encoding::BASE64.decode(coded).map_err(|_| "this is no base64")?,
+        Some(coded) => data_encoding::BASE64.decode(coded).map_err(|_| "invalid base64")?,
         None => value.trim_start().into(),
     };
-    entry.ok_or("it stands before the first `dn:`")?.values_of(name).push(value);
+    entry.ok_or("the attribute appears before the first `dn:`")?.values_of(name).push(value);
     Ok(())
 }
 
@@ -104,8 +104,8 @@ pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Li
 }
 
 fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
-    let suffix = Suffix(entry.get("type", number)?.ok_or("it has no `type`")?);
-    let name = fields::raw_name(entry.bytes("name").ok_or("it has no `name`")?, suffix)?;
+    let suffix = Suffix(entry.get("type", number)?.ok_or("the entry has no `type`")?);
+    let name = fields::raw_name(entry.bytes("name").ok_or("the entry has no `name`")?, suffix)?;
     let members = entry.texts("address").filter_map(|member| member.split(';').next());
     let expires = entry.texts("expiretime").next();
     let expires = expires.and_then(|at| NaiveDateTime::parse_from_str(at, "%Y%m%d%H%M%S%.fZ").ok());
@@ -125,10 +125,13 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
 }
 
 fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
-    let other = MachineRef::Address(entry.get("address", address)?.ok_or("it has no `address`")?);
+    let other =
+        MachineRef::Address(entry.get("address", address)?.ok_or("the entry has no `address`")?);
     let ways = entry.get("type", number::<u8>)?.unwrap_or(PULL | PUSH);
     if ways & (PULL | PUSH) == 0 {
-        return Err(LineIssue::left_out("a partner that is neither pulled from nor notified"));
+        return Err(LineIssue::left_out(
+            "the partner is neither a pull partner nor a push partner",
+        ));
     }
     let interval = entry.get("pullinterval", fields::duration)?.filter(|time| !time.is_zero());
     let changes = entry.get("pushchangecount", number::<u64>)?.filter(|&count| count > 0);

@@ -53,7 +53,7 @@ pub(super) fn find_or_insert<T>(
     if let Some(place) = servers.iter().position(is_wanted) {
         return Ok(place);
     } else if servers.len() == SERVERS_MAX {
-        return Err("more servers than any network has".into());
+        return Err("too many servers".into());
     }
     servers.push(new());
     Ok(servers.len() - 1)
@@ -62,11 +62,10 @@ pub(super) fn find_or_insert<T>(
 impl LineIssue {
     /// The issue reported for a setting that does not affect name resolution. Most settings in a
     /// configuration file are of this kind.
-    pub(crate) const IRRELEVANT: LineIssue =
-        LineIssue::left_out("no bearing on how names are found");
+    pub(crate) const IRRELEVANT: LineIssue = LineIssue::left_out("not relevant to name resolution");
     /// The issue for a line that includes another file.
     pub(super) const INCLUDE: LineIssue =
-        LineIssue::warning("the file that it names is not followed: import that too");
+        LineIssue::warning("included files are not read; import the included file as well");
 
     pub(super) const fn guessed(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::Guessed, why)
@@ -134,7 +133,7 @@ impl Export {
         record.addresses.retain(|&address| is_host_address(address));
         let is_held = record.kind.has_single_holder() && record.state == RecordState::Active;
         if is_held && record.addresses.is_empty() {
-            return Err("a record without the address of a host".into());
+            return Err("the record has no valid host address".into());
         }
         if record.kind == NameKind::Unique && record.addresses.len() > 1 {
             record.kind = NameKind::Multihomed;

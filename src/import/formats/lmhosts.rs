@@ -28,8 +28,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
         match lint_line(line.text, true, export.code_page) {
             None => Ok(()),
             Some(_) => Err(LineIssue::warning(
-                "Windows does not read this as it is meant: keywords need capitals, and a suffix \
-                 needs exactly 15 characters before it (Q150800)",
+                "Windows misreads this line: keywords must be uppercase, and a suffix must follow \
+                 exactly 15 characters (Q150800)",
             )),
         }
     });
@@ -49,17 +49,21 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult 
         let mut kept: Vec<&str> = words.by_ref().take(2).collect();
         kept.extend(words.skip_while(|word| !word.starts_with('#')));
         read = parsed(&kept.join(" "), export.code_page);
-        export.warn(line, LineIssue::warning("only the first word is the name"));
+        export.warn(line, LineIssue::warning("only the first word is used as the name"));
     }
     let mut mapping = match read {
         None | Some(Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate)) => return Ok(()),
         Some(Ok(LmhostsLine::Include(_))) => return Err(LineIssue::INCLUDE),
         Some(Ok(LmhostsLine::Mapping(mapping))) => mapping,
-        Some(Err(LmhostsSkip::Address { .. })) => return Err("it begins with no address".into()),
+        Some(Err(LmhostsSkip::Address { .. })) => {
+            return Err("the line does not begin with an IP address".into());
+        }
         Some(Err(_)) => {
-            return Err("a name has up to 15 characters, or in double quotes exactly 15 and a \
-                        suffix; keywords or a comment may follow"
-                .into());
+            return Err(
+                "expected a name of up to 15 characters, or exactly 15 characters and a suffix in \
+                 double quotes, optionally followed by keywords or a comment"
+                    .into(),
+            );
         }
     };
     if mapping.address.is_loopback() {
@@ -69,8 +73,8 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult 
     if mapping.exact && of_windows && !is_quoted {
         (mapping.exact, mapping.name) = (false, mapping.name.with_suffix(Suffix::SERVER));
         mapping.keywords = Default::default();
-        let why =
-            "by its keywords the file is one of Windows, where `#` after a name begins a comment";
+        let why = "the keywords indicate a Windows file, so `#` after a name is read as the start of a \
+             comment";
         export.warn(line, LineIssue::guessed(why));
     }
     export.lmhosts.push((export.cite(line), mapping));

@@ -88,7 +88,7 @@ impl NetshContext {
         if !is_record && (is_frame || !text.contains(char::is_alphanumeric)) {
             return Ok(());
         } else if finds_no_service(&lower) {
-            let why = "no WINS here: the service did not run where netsh asked";
+            let why = "the WINS service was not running on the computer that netsh queried";
             return Err(LineIssue::warning(why));
         }
         let words = fields::words(text);
@@ -149,7 +149,7 @@ impl NetshContext {
                 return Err(LineIssue::IRRELEVANT);
             }
             [verb, object, arguments @ ..] => (verb, object, arguments),
-            [_] => return Err("the command is not complete".into()),
+            [_] => return Err("incomplete command".into()),
         };
         let (command, server) = (format!("{verb} {object}").to_lowercase(), self.server.as_ref());
         self.is_dhcp |= is_among(object, "scope optionvalue");

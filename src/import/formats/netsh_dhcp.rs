@@ -28,7 +28,7 @@ pub(super) fn command(
     export: &mut Export,
 ) -> LineResult {
     let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
-    let named = scope.ok_or("it names no scope");
+    let named = scope.ok_or("no scope is specified");
     match (command, arguments) {
         ("add scope", [network, mask, rest @ ..]) => {
             let name = rest.first().filter(|name| !name.is_empty()).map(|name| name.to_string());
@@ -60,7 +60,7 @@ pub(super) fn command(
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
             return Err(LineIssue::IRRELEVANT);
         }
-        _ => return Err("no known command of `netsh dhcp`, or not its arguments".into()),
+        _ => return Err("unknown `netsh dhcp` command or invalid arguments".into()),
     }
     Ok(())
 }
@@ -85,7 +85,7 @@ fn option(arguments: &[&str], options: &mut OptionFacts) -> LineResult {
             _ => others.push(argument),
         }
     }
-    let [code, _, values @ ..] = &others[..] else { return Err("its value is missing".into()) };
+    let [code, _, values @ ..] = &others[..] else { return Err("the option has no value".into()) };
     match user {
         "" => options.set(vendor, number(code)?, values),
         _ => OptionFacts::of_class(vendor, number(code)?, values),
@@ -139,7 +139,7 @@ impl OptionOutputParser {
         scope: Option<Ipv4Addr>,
         export: &mut Export,
     ) -> LineResult {
-        let code = self.code.ok_or("no OptionId stands before it")?;
+        let code = self.code.ok_or("the value is not preceded by an OptionId")?;
         let values: Vec<&str> = self.values.iter().map(String::as_str).collect();
         if self.is_of_users {
             return OptionFacts::of_class(&self.vendor, code, &values);
@@ -148,7 +148,8 @@ impl OptionOutputParser {
         if let Some(new) = scope.filter(|&scope| server.scope_of(scope).is_err()) {
             let bits = (32 - u32::from(new).trailing_zeros()).max(24);
             server.add_scope(at, fields::subnet(new, &bits.to_string())?)?;
-            let why = "the scope's mask is not shown: 24 bits, or as many as its address needs";
+            let why = "the subnet mask of the scope is not shown; assumed /24, or a longer prefix if \
+                 the address needs it";
             export.warn(line, LineIssue::guessed(why));
         }
         options_of(export.dhcp_server(line, machine)?, scope)?.set(&self.vendor, code, &values)

@@ -87,9 +87,9 @@ impl WinsOutputParser {
                 Ok(())
             }
             _ if is_title || lower.contains(" = ") => {
-                Err(LineIssue::left_out("a title or a counter"))
+                Err(LineIssue::left_out("a heading or a counter"))
             }
-            _ => Err("neither a command of netsh nor a known line of its output".into()),
+            _ => Err("not a netsh command or a known line of netsh output".into()),
         }
     }
 
@@ -171,7 +171,7 @@ fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> L
             false => record.addresses.push(address),
         }
     } else if contains_any(label, &["expir", "no. of", "number of"]) || value.contains(':') {
-        return Err(LineIssue::left_out("a date in regional form, or a counter"));
+        return Err(LineIssue::left_out("a date in a regional format, or a counter"));
     } else if label.starts_with("scope") {
         record.scope = fields::scope(page, &value.to_uppercase())?;
     } else if let (Ok(bits), None) = (fields::two_bits(value), record.node_type) {
@@ -184,7 +184,7 @@ fn field(page: CodePage, label: &str, value: &str, record: &mut RecordFact) -> L
         record.is_static = value.starts_with('s');
     } else {
         let kind = kinds.iter().find(|(_, words)| contains_any(value, words));
-        record.kind = kind.ok_or("no known field of a record")?.0;
+        record.kind = kind.ok_or("unknown record field")?.0;
     }
     Ok(())
 }

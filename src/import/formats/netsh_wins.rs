@@ -103,13 +103,15 @@ impl WinsScript {
             "set periodicdbchecking" | "set autopartnerconfig" | "set pgmode"
                 if is_off("state") || is_off("mode") =>
             {
-                return Err(LineIssue::left_out("switched off, as it is by default"));
+                return Err(LineIssue::left_out("disabled, which is the default"));
             }
             "set autopartnerconfig" => {
-                return Err(LineIssue::warning("partners found by multicast are not in the file"));
+                return Err(LineIssue::warning(
+                    "partners discovered by multicast are not listed in the file",
+                ));
             }
             "set pgmode" | "add pgserver" => {
-                let why = "a list of the only accepted owners is not simulated";
+                let why = "lists of accepted owners (persona grata) are not simulated";
                 return Err(LineIssue::warning(why));
             }
             "add pngserver" => {
@@ -144,8 +146,7 @@ impl WinsScript {
 /// Matches each argument of `command`, whether named or positional, with its tag.
 fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> LineResult<ByTag<'a>> {
     let known = TAGS.iter().find(|(known, _)| *known == command);
-    let tags =
-        known.ok_or("no command of `netsh wins` that is known to set something")?.1.split(' ');
+    let tags = known.ok_or("unknown `netsh wins` configuration command")?.1.split(' ');
     // Scopes and second partner names are rare, so assume that they are the first arguments to be
     // omitted.
     let has_all = arguments.len() == tags.clone().count();
@@ -159,9 +160,9 @@ fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> LineResult<ByTag<'a>> {
             None if argument.contains('{') => (tags.clone().next_back(), argument),
             None => (in_order.next(), argument),
         };
-        found.insert(tag.ok_or("an argument is not known")?, value);
+        found.insert(tag.ok_or("unknown argument")?, value);
     }
-    if found.is_empty() { Err("an argument is missing".into()) } else { Ok(found) }
+    if found.is_empty() { Err("missing argument".into()) } else { Ok(found) }
 }
 
 /// Converts the arguments that `meanings` covers to scenario settings.
@@ -176,7 +177,7 @@ fn by_key(meanings: &[TagMeaning], command: &str, tags: &ByTag) -> LineResult<By
 }
 
 fn needed<'a>(tags: &ByTag<'a>, tag: &str) -> LineResult<&'a str> {
-    tags.get(tag).copied().ok_or("an argument is missing".into())
+    tags.get(tag).copied().ok_or("missing argument".into())
 }
 
 /// Splits a list such as `{a,b}`, ignoring the backslashes that batch files insert.
@@ -197,7 +198,9 @@ fn flag(word: &str) -> LineResult<Option<SettingValue>> {
 }
 
 fn version(word: &str) -> LineResult<Option<SettingValue>> {
-    let [high, low] = list(word)[..] else { return Err("a version is {high,low}".into()) };
+    let [high, low] = list(word)[..] else {
+        return Err("expected a version in the form {high,low}".into());
+    };
     Ok(Some(fields::version(high, low, 16)?).filter(|&id| id > 0).map(SettingValue::Number))
 }
 
@@ -212,9 +215,9 @@ fn partner(
         ("set pullpartnerconfig", _) | (_, Some("0")) => (true, false),
         ("set pushpartnerconfig", _) | (_, Some("1")) => (false, true),
         (_, Some("2") | None) => (true, true),
-        _ => return Err("a type from 0 to 2 was expected".into()),
+        _ => return Err("expected a type from 0 to 2".into()),
     };
-    let other = MachineRef::of(needed(tags, "server")?).ok_or("it names no other server")?;
+    let other = MachineRef::of(needed(tags, "server")?).ok_or("no partner server is specified")?;
     let entry = server.partner(at, other, ways)?;
     let way = if ways.0 { &mut entry.pull } else { &mut entry.push };
     way.get_or_insert_default().extend(settings);
@@ -233,7 +236,7 @@ fn add_name(
         "2" => (NameKind::Group, &[Suffix::BROWSER_ELECTIONS]),
         "3" => (NameKind::InternetGroup, &[Suffix::SERVER]),
         "4" => (NameKind::InternetGroup, &[Suffix::DOMAIN_CONTROLLERS]),
-        _ => return Err("a group from 0 to 4 was expected".into()),
+        _ => return Err("expected a group type from 0 to 4".into()),
     };
     let given = tags.get("endchar").map(|word| word.trim_start_matches("0x").trim_end_matches('h'));
     let given = given.map(|digits| fields::number_in(digits, 16).map(Suffix)).transpose()?;
@@ -251,8 +254,11 @@ fn add_name(
     }
     export.database_of = export.database_of.take().or(machine.cloned());
     if kind != NameKind::Unique {
-        let why = "groups are read as 1 multihomed, 2 group, 3 internet group, 4 domain name";
+        let why = "group types are read as 1 = multihomed, 2 = group, 3 = internet group, 4 = domain \
+             name";
         export.warn(line, LineIssue::guessed(why));
     }
-    rectype.map(drop).ok_or(LineIssue::guessed("without `rectype` the name is taken as static"))
+    rectype
+        .map(drop)
+        .ok_or(LineIssue::guessed("`rectype` is missing, so the record is assumed to be static"))
 }

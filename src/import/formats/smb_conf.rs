@@ -68,7 +68,7 @@ fn key_of(text: &str) -> String {
 fn flag(value: &str) -> LineResult<bool> {
     let is_on = is_among(value, "yes true on 1");
     let is_valid = is_on || is_among(value, "no false off 0");
-    is_valid.then_some(is_on).ok_or("yes or no was expected".into())
+    is_valid.then_some(is_on).ok_or("expected `yes` or `no`".into())
 }
 
 impl SmbConf {
@@ -79,7 +79,8 @@ impl SmbConf {
         } else if starts_with_any(text, &FRAME) {
             return Ok(());
         }
-        let (key, value) = text.split_once('=').ok_or("neither `key = value` nor a section")?;
+        let (key, value) =
+            text.split_once('=').ok_or("expected `key = value` or a section header")?;
         let value = value.trim().trim_matches('"');
         if self.is_in_share || value.is_empty() {
             return Err(LineIssue::IRRELEVANT);
@@ -91,13 +92,15 @@ impl SmbConf {
         let list: Vec<&str> =
             value.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
         let (machine, unsimulated) =
-            (&mut self.machine, LineIssue::warning("this is not simulated"));
+            (&mut self.machine, LineIssue::warning("this setting is not simulated"));
         match key {
             "dnsproxy" | "winshook" | "minwinsttl" | "maxwinsttl" if !self.has_support => {
-                return Err(LineIssue::left_out("only a WINS server minds it"));
+                return Err(LineIssue::left_out("this setting applies only to a WINS server"));
             }
             "netbiosname" if value.contains('%') => {
-                return Err("a variable: use `testparm -sv`".into());
+                return Err(
+                    "variables are not expanded; import the output of `testparm -sv`".into()
+                );
             }
             "netbiosname" => machine.name = Some(value.to_uppercase()),
             "workgroup" => machine.workgroup = Some(value.to_uppercase()),
@@ -111,7 +114,9 @@ impl SmbConf {
                     list.iter().filter_map(|one| one.rsplit(':').next()).collect();
                 machine.options.wins = Some(fields::addresses(&untagged)?);
                 if untagged != list {
-                    return Err(LineIssue::warning("tags are dropped: the servers are one list"));
+                    return Err(LineIssue::warning(
+                        "tags are ignored, and the servers are treated as one list",
+                    ));
                 }
             }
             "maxwinsttl" => {
@@ -129,26 +134,30 @@ impl SmbConf {
                 if place("host hosts").is_none() {
                     machine.options.dns = Some(Vec::new());
                     return Err(LineIssue::warning(
-                        "without `host` Samba does not ask DNS: here it has no DNS server, unless \
-                         by a lease",
+                        "without `host`, Samba does not query DNS, so this host gets a DNS server \
+                         only from a DHCP lease",
                     ));
                 }
             }
             "interfaces" => interfaces(&list, machine)?,
             "dnsproxy" if flag(value)? => {
-                let why = "a server that asks DNS for unknown names is not simulated";
+                let why = "forwarding unknown names to DNS is not simulated";
                 return Err(LineIssue::warning(why));
             }
             "winshook" => {
-                return Err(LineIssue::warning("whatever this program feeds depends on WINS too"));
+                return Err(LineIssue::warning(
+                    "any system that this program updates also depends on WINS",
+                ));
             }
             "remoteannounce" | "remotebrowsesync" | "minwinsttl" | "netbiosaliases" => {
                 return Err(unsimulated);
             }
             "include" | "configfile" => {
-                return Err(LineIssue::warning("not followed: import what `testparm -s` prints"));
+                return Err(LineIssue::warning(
+                    "included files are not read; import the output of `testparm -s`",
+                ));
             }
-            _ if key.starts_with("wins") && !key.contains(':') => return Err("no known key".into()),
+            _ if key.starts_with("wins") && !key.contains(':') => return Err("unknown key".into()),
             _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
@@ -166,5 +175,7 @@ fn interfaces(list: &[&str], machine: &mut ClientFact) -> LineResult {
         }
     }
     let first = machine.addresses.first();
-    first.map(drop).ok_or(LineIssue::left_out("it has no address of the machine"))
+    first
+        .map(drop)
+        .ok_or(LineIssue::left_out("the setting does not contain the computer's IP address"))
 }

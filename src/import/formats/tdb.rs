@@ -32,7 +32,7 @@ const NMBD_BUILT_IN: u8 = 5;
 
 /// Reads a TDB file into `export`. Returns `None` if the file is not a WINS database.
 pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
-    export.format = "database of Samba";
+    export.format = "Samba database";
     let (pairs, is_whole) = read_pairs(bytes)?;
     let mut is_of_wins = false;
     for (key, value) in pairs {
@@ -45,12 +45,14 @@ pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
                 read_nmbd_record(line, key[NMBD_KEY_LEN - 1], value, export)
             }
             None if text == "WINSDB_VERSION" => Ok(()),
-            None => Err("a damaged entry".into()),
+            None => Err("corrupt entry".into()),
         };
         export.ok_or_warn(line, outcome);
     }
     if !is_whole {
-        export.warn_on_file(LineIssue::warning("it is cut or damaged: entries are missing"));
+        export.warn_on_file(LineIssue::warning(
+            "the file is truncated or corrupt, so entries are missing",
+        ));
     }
     (is_of_wins || !is_whole || !export.records.is_empty() || !export.servers.is_empty())
         .then_some(())
@@ -109,16 +111,16 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
 /// The layout is: flags (16 bits), source (8 bits), expiry time, refresh time, version (64 bits),
 /// owner, WINS flags including the state, and the addresses.
 fn read_nmbd_record(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> LineResult {
-    let cut = |_| LineIssue::from("a damaged entry");
+    let cut = |_| LineIssue::from("corrupt entry");
     let name = fields::name(export.code_page, line.text, Suffix(suffix))?;
     let mut record = RecordFact::new(export.cite(line), name);
     let mut bytes = LittleEndian::new(value);
     let [flags, _, source] = bytes.array().map_err(cut)?;
     if source == NMBD_BUILT_IN {
-        return Err(LineIssue::left_out("a name that every nmbd has"));
+        return Err(LineIssue::left_out("a built-in nmbd name"));
     }
     let [expiry, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
-    record.state = RecordState::from_code((bits? >> 2 & 3) as u8).ok_or("a damaged entry")?;
+    record.state = RecordState::from_code((bits? >> 2 & 3) as u8).ok_or("corrupt entry")?;
     record.addresses = (0..count?).map(|_| bytes.ipv4().map_err(cut)).collect::<LineResult<_>>()?;
     wins_dat::add(record, flags, expiry?.into(), export)
 }

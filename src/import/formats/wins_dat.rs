@@ -35,8 +35,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
         false => read_record(line, written, export),
     });
     export.warn_on_file(LineIssue::warning(
-        "wins.dat has no scopes, and shows released names like live ones: some machines may be \
-         gone",
+        "wins.dat has no scopes and lists released names as active, so some computers may no \
+         longer exist",
     ));
 }
 
@@ -48,7 +48,7 @@ fn split(line: &str) -> Option<(&str, Vec<&str>)> {
 }
 
 fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResult {
-    let (name, rest) = split(line.text).ok_or("no record of wins.dat")?;
+    let (name, rest) = split(line.text).ok_or("not a wins.dat record")?;
     let [expiry, addresses @ .., flags] = &rest[..] else {
         return Err("fields are missing".into());
     };
@@ -56,12 +56,16 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
         number_in(flags.trim_end_matches(['R', 'S']), 16).map_err(|_| "flags are missing")?;
     let (name, suffix) = name.rsplit_once('#').unwrap_or((name, "00"));
     if name.trim_end().chars().count() > 15 {
-        return Err(LineIssue::warning("dropped, as nmbd does: more than 15 characters"));
+        return Err(LineIssue::warning(
+            "skipped, as in nmbd: the name has more than 15 characters",
+        ));
     }
     let name = fields::name_in_capitals(export.code_page, name, Suffix(number_in(suffix, 16)?))?;
     let (expiry, addresses) = (number(expiry)?, fields::addresses(addresses)?);
     if expiry != 0 && expiry < written {
-        return Err(LineIssue::warning("dropped, as nmbd does: it expired long before the others"));
+        return Err(LineIssue::warning(
+            "skipped, as in nmbd: the record expired long before the other records",
+        ));
     }
     let record = RecordFact { addresses, ..RecordFact::new(export.cite(line), name) };
     add(record, flags, expiry, export)

@@ -60,7 +60,7 @@ fn infer_radixes(text: &str, export: &mut Export) -> Radixes {
 }
 
 fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineResult {
-    let (owner, name, rest) = split(line.text).ok_or("no record of WINSDMP")?;
+    let (owner, name, rest) = split(line.text).ok_or("not a WINSDMP record")?;
     let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
     else {
         return Err("fields are missing".into());
@@ -72,7 +72,7 @@ fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineR
         addresses = addresses.into_iter().skip(1).step_by(2).collect();
         export.warn(line, LineIssue::guessed("addresses are read as pairs of owner and member"));
     } else if addresses.len() < count || addresses.len() > count.max(1) {
-        return Err("it has not as many addresses as it says".into());
+        return Err("the number of addresses does not match the address count".into());
     }
     let name = fields::name(export.code_page, name, Suffix(number_in(suffix, radixes.suffixes)?))?;
     let has_scope = number::<u32>(length)? > UNSCOPED_LENGTH;
@@ -83,11 +83,13 @@ fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineR
         addresses,
         owner: Some(address(owner)?),
         version: Some(fields::version(high, low, radixes.versions)?),
-        expires: fields::stamp(stamp.parse().map_err(|_| "a time stamp was expected")?),
+        expires: fields::stamp(stamp.parse().map_err(|_| "expected a timestamp")?),
         ..RecordFact::new(export.cite(line), name)
     })?;
     if has_scope {
-        return Err(LineIssue::warning("by its length the name has a scope, which is not shown"));
+        return Err(LineIssue::warning(
+            "the name length indicates a NetBIOS scope, which the file does not show",
+        ));
     }
     Ok(())
 }

@@ -51,7 +51,10 @@ pub(super) fn read(text: &str, export: &mut Export) {
             entry.extend([" ", more]);
         }
         if is_open {
-            export.warn(line, LineIssue::warning("the bracket is not closed: the file may be cut"));
+            export.warn(
+                line,
+                LineIssue::warning("the parenthesis is not closed; the file may be truncated"),
+            );
         }
         let entry = entry.replace(['(', ')'], " ").to_lowercase();
         let outcome = file.read_entry(line, &entry.split_whitespace().collect::<Vec<_>>(), export);
@@ -104,7 +107,7 @@ impl ZoneParser {
                     Some(if *name == "." { String::new() } else { dns_name(&self.qualify(name))? });
                 return Ok(());
             }
-            ["$ttl", _] => return Err(LineIssue::left_out("times to live are not imported")),
+            ["$ttl", _] => return Err(LineIssue::left_out("TTLs are not imported")),
             ["$include", ..] => return Err(LineIssue::INCLUDE),
             [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
             _ => (None, words),
@@ -112,14 +115,15 @@ impl ZoneParser {
         let is_age = |word: &str| word.starts_with("[ag");
         let before = rest.iter().take_while(|w| **w == "in" || is_age(w) || duration(w).is_ok());
         let [kind, data @ ..] = &rest[before.count()..] else {
-            return Err("it has no type".into());
+            return Err("the record has no type".into());
         };
         let is_soa = *kind == "soa";
         if self.origin.is_none() {
             let own = owner.filter(|_| is_soa).and_then(|owner| owner.strip_suffix('.'));
             self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
                 let why =
-                    "the zone's name is from the name of the file or its server, or else made up";
+                    "the zone name is derived from the name of the file or its server, or else a \
+                     placeholder is used";
                 export.warn(line, LineIssue::guessed(why));
                 guess_zone_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
             }));
@@ -148,19 +152,21 @@ impl ZoneParser {
     ) -> LineResult {
         let is_top = owner == zone.name;
         let within = owner.strip_suffix(&zone.name).and_then(|within| within.strip_suffix('.'));
-        let within = within.ok_or(LineIssue::left_out("no name below the zone")).and_then(dns_name);
+        let within = within
+            .ok_or(LineIssue::left_out("the name is not below the zone's origin"))
+            .and_then(dns_name);
         match (kind, data) {
             ("winsr" | "wins-r" | "type65282", _) => {
                 return Err(LineIssue::warning(
-                    "reverse lookups ask the host itself by NetBIOS, not WINS (Q154553): not \
-                     simulated",
+                    "WINS-R is not simulated; reverse lookups query the host itself over NetBIOS, \
+                     not WINS (Q154553)",
                 ));
             }
             ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
                 zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
             }
             _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
-                let why = "only A, CNAME, WINS and the SRV of controllers count";
+                let why = "only A, CNAME, WINS and domain controller SRV records are imported";
                 return Err(LineIssue::left_out(why));
             }
             _ if owner.starts_with('*') => {
@@ -173,7 +179,7 @@ impl ZoneParser {
                 }
             }
             ("ns", [_]) => {
-                return Err(LineIssue::left_out("a delegation: that zone has its own file"));
+                return Err(LineIssue::left_out("a delegation; the child zone has its own file"));
             }
             ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
             ("cname", [target]) => {
@@ -181,16 +187,15 @@ impl ZoneParser {
             }
             ("wins" | "type65281", _) if is_top => {
                 let record = parse_wins_record(at, data);
-                zone.wins = Some(record.ok_or("a WINS record without usable servers")?);
+                zone.wins = Some(record.ok_or("the WINS record has no usable servers")?);
                 return Err(LineIssue::warning(
-                    "this zone asks WINS for names that it lacks: clients of DNS depend on WINS \
-                     too",
+                    "this zone looks up missing names in WINS, so DNS clients also depend on WINS",
                 ));
             }
             ("wins", _) => {
-                return Err(LineIssue::warning("a WINS record acts only at a zone's top"));
+                return Err(LineIssue::warning("a WINS record takes effect only at the zone root"));
             }
-            _ => return Err("no known record of a zone file".into()),
+            _ => return Err("unknown zone file record".into()),
         }
         Ok(())
     }

@@ -63,7 +63,7 @@ impl ImportedNetwork {
         for address in Vec::from_iter(places) {
             let host = self.machine(address);
             (host.purpose, host.by_dhcp) = (Some("client"), Some(true));
-            host.guessed.insert("on", "it stands for the unknown clients there");
+            host.guessed.insert("on", "represents the unknown clients on this subnet");
         }
         if self.machines.len() == servers.len() {
             self.add_placeholder_host("client");
@@ -154,8 +154,8 @@ impl ImportedNetwork {
         own.wins = manual_servers(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
         if is_guessed && own.wins.is_some() && !is_server {
             let why = match is_placeholder {
-                true => "the first there is",
-                false => "it has the records; is there a second?",
+                true => "the first known WINS server",
+                false => "this server owns the host's records; add any secondary server",
             };
             host.guessed.insert("nbt.servers", why);
         }
@@ -180,11 +180,11 @@ impl ImportedNetwork {
         let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
         if own.domain.is_none() && lease.domain.is_none() && host.search.is_empty() {
             own.domain = Some(zone.clone());
-            host.guessed.insert("dns", "the domain");
+            host.guessed.insert("dns", "the DNS domain");
         }
         if own.dns.is_none() && lease.dns.is_none() {
             own.dns = Some(vec![server]);
-            host.guessed.insert("dns", "it may have none");
+            host.guessed.insert("dns", "the host may have no DNS server");
         }
     }
 
@@ -204,12 +204,13 @@ impl ImportedNetwork {
         };
         let (profile, why) = match host.profile {
             Some(known) if !serves || can_serve(known) => return,
-            Some(_) => {
-                (MODERN_SERVER_PROFILES[0], "its own system is not simulated with these services")
-            }
+            Some(_) => (
+                MODERN_SERVER_PROFILES[0],
+                "the actual operating system is not simulated with these services",
+            ),
             None if serves || host.controlled_domain().is_some() => (MODERN_SERVER_PROFILES[0], ""),
             None if host.has_suffix(Suffix::MESSENGER) => {
-                ("xp", "suffix 03 means Samba, or Windows before Vista")
+                ("xp", "suffix 03 indicates Samba, or Windows before Vista")
             }
             None => ("w10", ""),
         };

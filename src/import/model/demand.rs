@@ -55,10 +55,10 @@ impl ImportedNetwork {
         if self.demands.is_empty() || lacks_wins {
             self.guess_demand(|_, _| true);
             let what = match self.demands.is_empty() {
-                true => "nobody asks for anything: no source has names to ask for",
-                false => "who asks for what: all clients for a few likely names",
+                true => "no lookups are simulated because no source contains names to look up",
+                false => "lookups: all clients look up a few likely names",
             };
-            self.findings.guesses.insert(0, format!("{what}. Add a capture with lookups"));
+            self.findings.guesses.insert(0, format!("{what}. Add a capture that contains lookups"));
         } else if self.has_database {
             // A capture shows neither the clients of other servers nor clients that were idle while
             // it ran.

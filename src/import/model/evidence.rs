@@ -29,8 +29,12 @@ impl ImportedNetwork {
                 |it: &OptionFacts| it.netbios == Some(false) || it.node_type == Some(NodeType::B);
             let own = machine.settings_at.clone().map(|at| (machine.options.clone(), at));
             for (_, by) in scope.into_iter().chain(own).filter(|it| forbids(&it.0)) {
-                let observed = (&"asks WINS" as _, &lookup.at);
-                self.findings.add_conflict(client, observed, (&"is told not to", &by));
+                let observed = (&"queries WINS" as _, &lookup.at);
+                self.findings.add_conflict(
+                    client,
+                    observed,
+                    (&"is configured not to query WINS", &by),
+                );
             }
             if lookup.is_unanswered && !self.has_database && self.holder_of(name).is_none() {
                 let names = vec![(name, name.suffix() == Suffix::DOMAIN_CONTROLLERS)];
@@ -45,7 +49,7 @@ impl ImportedNetwork {
             let names = abbreviate_list(assumed.iter().map(|it| it.to_string_in(self.code_page)));
             self.findings
                 .caveats
-                .push(format!("no answer was captured for {names}: taken to exist"));
+                .push(format!("no response was captured for {names}; assumed to exist"));
         }
     }
 
@@ -75,7 +79,7 @@ impl ImportedNetwork {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
             let what = format_args!("{} in DNS, for {client}", name.text_in(self.code_page));
-            self.findings.add_conflict(what, (&"no such name", at), (&comma_list(&data), &by));
+            self.findings.add_conflict(what, (&"name not found", at), (&comma_list(&data), &by));
             return true;
         }
         lookup.skips_dns && !lookup.is_for_dns
@@ -109,7 +113,7 @@ impl ImportedNetwork {
             for (by, data) in records.filter(|it| it.1.iter().all(is_other)) {
                 let (name, data) = (label.to_uppercase(), comma_list(data));
                 stale.push(format!(
-                    "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are \
+                    "{name} is {address} in NetBIOS ({at}), but {data} in DNS ({by}); both are \
                      kept"
                 ));
             }
@@ -145,16 +149,18 @@ impl ImportedNetwork {
             _ if !self.machines.contains_key(&client)
                 || self.server_of(client).is_none() && lookup.asks_wins =>
             {
-                Some("the asker has no WINS server")
+                Some("the client has no WINS server")
             }
             _ if !lookup.skips_dns && !lookup.dns_denied && self.dns_answer(lookup).is_some() => {
-                Some("DNS has it")
+                Some("DNS also has the name")
             }
             Some(holder) if self.servers.contains_key(&holder) => {
-                Some("the WINS host may answer for itself")
+                Some("the WINS server may respond for its own name")
             }
-            Some(holder) if subnet(holder) == subnet(client) => Some("a broadcast may find it"),
-            None if is_host_name(&lookup.name) => Some("nobody has it"),
+            Some(holder) if subnet(holder) == subnet(client) => {
+                Some("a broadcast may resolve the name")
+            }
+            None if is_host_name(&lookup.name) => Some("no host owns the name"),
             _ => None,
         }
     }
@@ -180,29 +186,34 @@ impl ImportedNetwork {
         let is_doubted =
             exports.iter().flat_map(|it| &it.warnings).any(|it| it.why == NEVER_ANSWERED);
         let all = [
-            counted(guessed, "machine").map(|it| match has_capture {
-                true => format!("who asks for what is guessed for {it} that no capture shows"),
-                false => {
-                    "who asks for what is guessed: import a capture taken at a WINS server".into()
-                }
+            counted(guessed, "computer").map(|it| match has_capture {
+                true => format!("lookups are guessed for {it} not seen in any capture"),
+                false => "lookups are guessed; import a capture taken on a WINS server".into(),
             }),
             unevaluated.map(|it| {
-                format!("not in DNS, and not judged since nobody asks for them here: {it}")
+                format!(
+                    "not in DNS, but not checked because no simulated client looks them up: {it}"
+                )
             }),
-            is_doubted.then(|| "a WINS server that never answered is taken to run".into()),
+            is_doubted
+                .then(|| "a WINS server that never responded is assumed to be running".into()),
             self.address_of(PLACEHOLDER_SERVER)
-                .map(|_| format!("{PLACEHOLDER_SERVER} stands for all that WINS may know")),
-            self.dns_servers.is_empty().then(|| "no source shows DNS, so hosts have none".into()),
-            (!self.dns_servers.is_empty() && !has_zone_file)
-                .then(|| "DNS knows only what it was seen to answer: import a zone file".into()),
-            counted(versions, "machine").map(|it| format!("the version is guessed for {it}")),
-            counted(masks, "subnet").map(|it| format!("the mask is guessed for {it}")),
+                .map(|_| format!("{PLACEHOLDER_SERVER} represents all unknown names in WINS")),
+            self.dns_servers
+                .is_empty()
+                .then(|| "no source contains DNS data, so the hosts have no DNS server".into()),
+            (!self.dns_servers.is_empty() && !has_zone_file).then(|| {
+                "DNS contains only the names that it was seen to resolve; import a zone file".into()
+            }),
+            counted(versions, "computer")
+                .map(|it| format!("the operating system version is guessed for {it}")),
+            counted(masks, "subnet").map(|it| format!("the subnet mask is guessed for {it}")),
             counted(self.findings.conflicts.len(), "contradiction")
-                .map(|it| format!("{it} between sources: see the end of the file")),
+                .map(|it| format!("{it} between sources; see the end of the scenario file")),
         ];
         let hidden = hidden.into_iter().map(|(why, names)| {
             let names = abbreviate_list(names.iter().map(|it| it.to_string_in(self.code_page)));
-            format!("only WINS was seen to answer for {names}, but here {why}")
+            format!("only WINS was seen to resolve {names}, but in the simulation {why}")
         });
         self.findings.caveats.extend(hidden.chain(all.into_iter().flatten()));
     }

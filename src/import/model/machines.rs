@@ -88,7 +88,9 @@ impl ImportedNetwork {
                 && self.claim_name(member, record.key(), true, &record.at)
                 && !record.addresses.contains(&member)
             {
-                self.machine(member).guessed.insert("group_names", "WINS lists no members");
+                self.machine(member)
+                    .guessed
+                    .insert("group_names", "WINS does not list the group's members");
             }
         }
     }
@@ -190,8 +192,9 @@ impl ImportedNetwork {
                     origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
                 {
                     self.findings.conflicts.insert(format!(
-                        "{address} is {} by {at}, but {} by {by}; one host has both names here. \
-                         If two subnets have the same addresses, import each site alone",
+                        "{address} is {} in {at}, but {} in {by}; the scenario gives one host \
+                         both names. If two subnets use the same addresses, import each site \
+                         separately",
                         computer.text_in(self.code_page),
                         name.text_in(self.code_page)
                     ));

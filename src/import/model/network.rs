@@ -153,7 +153,7 @@ impl Findings {
         (other, other_at): (&dyn Display, &Citation),
     ) {
         self.conflicts
-            .insert(format!("{what}: {taken} by {taken_at} (taken), but {other} by {other_at}"));
+            .insert(format!("{what}: {taken} in {taken_at} (used), but {other} in {other_at}"));
     }
 
     pub(crate) fn add_difference(&mut self, (name, scope): &ScopedName, why: &'static str) {
@@ -198,7 +198,7 @@ impl ImportedNetwork {
             self.placeholder_count += 1;
             if !self.is_taken(address) {
                 self.machine(address).purpose = Some(purpose);
-                self.machine(address).guessed.insert("address", "no source gives it");
+                self.machine(address).guessed.insert("address", "not found in any source");
                 return address;
             }
         }

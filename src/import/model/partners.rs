@@ -54,7 +54,9 @@ impl ImportedNetwork {
                 let list = if pulls { &mut theirs.pull_from } else { &mut theirs.push_to };
                 if theirs.partners_at.is_none() && !list.contains_key(&own) {
                     list.entry(own).or_default();
-                    self.machine(other).guessed.insert("partners", "as the other side has it");
+                    self.machine(other)
+                        .guessed
+                        .insert("partners", "mirrors the partner's configuration");
                 }
             }
         }
@@ -68,7 +70,7 @@ impl ImportedNetwork {
             let reached = self.replication_sources(own);
             for owner in self.servers[&own].owners.clone().into_iter().flatten() {
                 if !reached.contains_key(&owner) && self.servers.contains_key(&owner) {
-                    self.guess_pull(own, owner, "one has records of the other");
+                    self.guess_pull(own, owner, "one server has records owned by the other");
                 }
             }
         }
@@ -77,7 +79,7 @@ impl ImportedNetwork {
         for &own in all.iter().filter(|&&it| it != hub) {
             let it = &self.servers[&own];
             if it.owners.is_none() && it.partners_at.is_none() && it.pull_from.is_empty() {
-                self.guess_pull(own, hub, "servers of one network usually replicate");
+                self.guess_pull(own, hub, "WINS servers in one network usually replicate");
             }
         }
     }
@@ -100,8 +102,8 @@ impl ImportedNetwork {
                     {
                         let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
                         self.findings.guesses.push(format!(
-                            "{address} notifies {other} after {limit} changes, the limit, not \
-                             {count}"
+                            "{address} notifies {other} after {limit} changes (the limit) instead \
+                             of {count}"
                         ));
                         *count = limit;
                     }

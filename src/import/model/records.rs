@@ -34,7 +34,7 @@ impl RecordFact {
         match (self.state, self.kind) {
             (RecordState::Active, NameKind::Group) => "a group".into(),
             (RecordState::Active, _) => comma_list(SortedSet::from_iter(&self.addresses)),
-            _ => "given up".into(),
+            _ => "released".into(),
         }
     }
 }
@@ -99,11 +99,13 @@ impl ImportedNetwork {
         let what = if self.has_database {
             let user = self.add_placeholder_host("lmhosts");
             self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| *line));
-            "a made-up client has it"
+            "it is assigned to a placeholder client"
         } else {
-            "its lines are static mappings in WINS"
+            "its entries are treated as static mappings in WINS"
         };
-        self.findings.guesses.push(format!("{} does not say whose it is: {what}", export.file));
+        self.findings
+            .guesses
+            .push(format!("{} does not identify its computer, so {what}", export.file));
     }
 
     /// Compares the names that the hosts will register with the imported records, and reports the
@@ -115,38 +117,41 @@ impl ImportedNetwork {
             let owner = record.owner.map(|it| self.primary_address(it));
             let why = match registered.remove(key) {
                 Some(_) if !record.is_active() => {
-                    "released or tombstones, but their machines were seen: active here"
+                    "active in the scenario (released or tombstoned, but their computers were \
+                     seen)"
                 }
-                None if !record.is_active() => "released or tombstones: left out",
+                None if !record.is_active() => "omitted (released or tombstoned)",
                 _ if record.name.suffix() == Suffix::LOCAL_MASTER => {
-                    "names of master browsers: left out"
+                    "omitted (master browser names)"
                 }
                 Some(Registration { servers, addresses }) if !record.is_static => {
                     if record.kind != NameKind::Group
                         && addresses != record.addresses.iter().copied().collect()
                     {
-                        "with other addresses: a host has one in a subnet, and its first in groups"
+                        "different addresses (a host has one address per subnet, and uses its \
+                         first address in groups)"
                     } else if !record.is_group()
                         && addresses.len() > 1
                         && addresses.iter().any(|it| self.servers.contains_key(it))
                     {
-                        "of WINS servers with several adapters: perhaps with one address only"
+                        "possibly only one address (multihomed WINS servers)"
                     } else if !record.is_group() && owner.is_some_and(|it| !servers.contains(&it)) {
-                        "with another owner: their machines turn to another server first"
+                        "different owner (their computers register with another server first)"
                     } else {
                         continue;
                     }
                 }
                 _ if !self.add_static_mapping(record, owner) => {
-                    "no scenario can hold them: left out"
+                    "omitted (cannot be represented in a scenario)"
                 }
                 _ if record.is_static => continue,
-                _ => "no host can register them: static here",
+                _ => "static in the scenario (no host can register them)",
             };
             self.findings.add_difference(key, why);
         }
         for key in registered.keys().filter(|_| self.has_database) {
-            let why = "in no database, but other sources show them: registered here";
+            let why =
+                "registered in the scenario (not in any database, but found in other sources)";
             self.findings.add_difference(key, why);
         }
         self.records = records;

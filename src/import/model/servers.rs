@@ -35,7 +35,10 @@ impl ImportedNetwork {
         for address in named {
             if !self.servers.contains_key(&self.primary_address(address)) {
                 self.server(address);
-                self.machine(address).guessed.insert("wins", "others name it; does it still run?");
+                self.machine(address).guessed.insert(
+                    "wins",
+                    "other hosts refer to this server; check that it is still running",
+                );
             }
         }
         if self.servers.is_empty() && !self.records.is_empty() {
@@ -69,9 +72,9 @@ impl ImportedNetwork {
             self.servers.remove(&address);
             self.servers.values_mut().for_each(|it| _ = it.push_to.remove(&address));
             self.machine(address).purpose = Some("reader");
-            self.findings
-                .guesses
-                .push(format!("the partner {address} only reads: it is no WINS server"));
+            self.findings.guesses.push(format!(
+                "the partner {address} only pulls records and is not treated as a WINS server"
+            ));
         }
     }
 
@@ -160,7 +163,7 @@ impl ImportedNetwork {
                 || has_name && fact.name.is_some())
         };
         let likely = candidates.iter().copied().find(may_be).filter(|_| known.is_none());
-        let guess = likely.map(|it| format!("{} is about the server {it}", fact.at.file));
+        let guess = likely.map(|it| format!("{} describes the server {it}", fact.at.file));
         self.findings.guesses.extend(guess);
         let address = self.locate(known.or(likely).map(MachineRef::Address).as_ref(), "wins");
         fact.name.iter().for_each(|name| self.set_computer_name(address, name));
@@ -203,7 +206,8 @@ impl ImportedNetwork {
             for (key, (at, value)) in open {
                 server.settings.remove(key);
                 self.findings.guesses.push(format!(
-                    "{at}: {key} = {value} is beyond the limits of Windows: the default is used"
+                    "{at}: {key} = {value} is outside the range that Windows allows, so the \
+                     default is used"
                 ));
             }
         }

@@ -10,8 +10,8 @@ use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
 const DEFAULT_PREFIX_LEN: u8 = 24;
-const OVERLAPPING_SITES_HINT: &str =
-    "two subnets with the same addresses? A scenario has each address once: import each site alone";
+const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, import each site separately, because addresses in a \
+     scenario must be unique";
 
 impl ImportedNetwork {
     pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
@@ -115,12 +115,12 @@ impl ImportedNetwork {
             known.options.router.zip(scope.options.router).is_some_and(|(a, b)| a != b);
         if is_shared || has_other_router {
             self.findings.conflicts.insert(format!(
-                "{subnet} is given out by {} and by {}: {OVERLAPPING_SITES_HINT}",
+                "{subnet} is leased by both {} and {}; {OVERLAPPING_SITES_HINT}",
                 known.at, scope.at
             ));
         } else if !scope.ranges.is_empty() {
             self.findings.guesses.push(format!(
-                "{} and {} split one subnet, {subnet}: one server has both ranges here",
+                "{} and {} split the subnet {subnet}; the scenario gives both ranges to one server",
                 known.at, scope.at
             ));
         }
@@ -184,8 +184,8 @@ impl ImportedNetwork {
             self.subnets.remove(&old.network());
             self.findings.conflicts.extend(at.map(|at| {
                 format!(
-                    "{old} by {at} leaves no place for the machine at {address}: {prefix} is \
-                     taken, without DHCP"
+                    "{old} in {at} has no room for the computer at {address}; {prefix} is used \
+                     instead, without DHCP"
                 )
             }));
         }

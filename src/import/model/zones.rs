@@ -59,7 +59,9 @@ impl ImportedNetwork {
                 false => !name.ends_with(&format!(".{}", fact.name)),
             };
             if !(is_dns_name(&full) && is_within && data.iter().all(is_data)) {
-                let guess = format!("{at}: nobody needs {full}, which a scenario cannot hold");
+                let guess = format!(
+                    "{at}: {full} cannot be represented in a scenario and is assumed to be unused"
+                );
                 self.findings.guesses.push(guess);
                 continue;
             }
@@ -140,10 +142,16 @@ impl ImportedNetwork {
         asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
         self.findings.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
             _ if self.dns_servers.is_empty() => {
-                "nobody has DNS, for no source shows it: the worst case. Add a zone file"
+                "no source contains DNS data, so no host uses DNS (the worst case). Add a zone \
+                 file"
             }
-            false => "DNS knows only what it was seen to answer: the worst case. Add a zone file",
-            true => "DNS knows what the sources show; no host adds itself",
+            false => {
+                "DNS contains only the names that it was seen to resolve (the worst case). Add a \
+                 zone file"
+            }
+            true => {
+                "DNS contains only the records in the sources; hosts do not register dynamically"
+            }
         }));
     }
 
@@ -156,7 +164,7 @@ impl ImportedNetwork {
             && let Some((name, zone)) = self.zones.iter_mut().next()
         {
             zone.wins = Some(WinsLookupFact::new(Citation::default(), servers));
-            self.findings.guesses.push(format!("{server} asks WINS for the zone {name}"));
+            self.findings.guesses.push(format!("{server} uses WINS lookup for the zone {name}"));
         }
     }
 }

@@ -41,7 +41,7 @@ impl ImportedNetwork {
             list("Guessed", true, [guesses.clone(), by_reason(warnings(Guessed))].concat()),
             list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
             FindingList { count, ..list("Records that differ", false, differing.collect()) },
-            list("Left out", false, by_reason(warnings(LeftOut))),
+            list("Skipped", false, by_reason(warnings(LeftOut))),
         ];
         all.retain(|it| it.count > 0);
         all
@@ -59,13 +59,14 @@ impl ImportedNetwork {
         for name in held {
             let why = match zones.get(&*self.dns_label(&name)) {
                 _ if !fits_microsoft_dns(name.base()) => {
-                    "a host name has letters, digits and hyphens, and not digits alone"
+                    "a DNS host name may contain only letters, digits and hyphens, and cannot be \
+                     all digits"
                 }
                 _ if !fits_dns(name.base()) => {
-                    "the plans move it, but not every DNS server takes underscores"
+                    "the plans add this name to DNS, but some DNS servers reject underscores"
                 }
                 Some(zones) if zones.len() > 1 => {
-                    &format!("it is in several zones, {}", comma_list(zones))
+                    &format!("the name exists in several zones: {}", comma_list(zones))
                 }
                 _ => continue,
             };
@@ -73,7 +74,10 @@ impl ImportedNetwork {
         }
         let asked = self.demands.iter().flat_map(|it| &it.names).filter(|it| !is_host_name(it));
         all.extend(asked.map(|name| {
-            format!("{name}: it is asked for, and DNS stands in for <00> and <20> only")
+            format!(
+                "{name}: clients look up this name, but DNS can resolve only the suffixes <00> \
+                 and <20>"
+            )
         }));
         all.into_iter().collect()
     }

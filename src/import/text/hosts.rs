@@ -244,11 +244,11 @@ impl ImportedHost {
             old_profile.map(|it| format!("{it}, older than Windows 2000")),
             self.computer
                 .filter(|it| !fits_dns(it.base()))
-                .map(|_| "not a valid host name in DNS".into()),
+                .map(|_| "not a valid DNS host name".into()),
             is_p_node.then(|| "P-node: never broadcasts".into()),
             (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),
             self.is_proxy.then(|| "WINS proxy".into()),
-            (!self.extra_addresses.is_empty()).then(|| "several adapters".into()),
+            (!self.extra_addresses.is_empty()).then(|| "multihomed".into()),
             (!more.is_empty()).then(|| format!("also registers {more}")),
         ];
         all.into_iter().flatten().collect()

@@ -49,17 +49,18 @@ impl ImportedScenario {
         let files = winstorm_base::unique_in_order(exports.iter().map(|it| &it.file));
         let mut page = TomlWriter::new(code_page);
         let counts = [
-            (network.machines.len(), "machine"),
+            (network.machines.len(), "computer"),
             (network.subnets.len(), "subnet"),
             (network.records.len(), "WINS record"),
         ];
         let counts = comma_list(counts.map(|(n, what)| pluralize(n as u64, what)));
-        page.comment(&format!("{counts}; from {}.", abbreviate_list(files)));
+        page.comment(&format!("Imported {counts} from {}.", abbreviate_list(files)));
         network.write_overview(&entries, &mut page);
         page.comment("");
         let titles = comma_list(lists.iter().map(|it| format!("{} ({})", it.title, it.count)));
         page.comment(&format!(
-            "Lines that no source proves say \"guessed\". At the end of the file: {titles}."
+            "Values that no source confirms are marked \"guessed\". See the end of the file for: \
+             {titles}."
         ));
         let summary = summary(&page, &lists);
         network.write_preamble(times, &domains, &mut page);
@@ -95,7 +96,7 @@ fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
 
 impl ImportedNetwork {
     fn write_preamble(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlWriter) {
-        page.string("\ntitle", "what breaks when WINS goes");
+        page.string("\ntitle", "impact of retiring WINS");
         page.duration("duration", times.end);
         page.duration("impact.since", times.change);
         page.list("impact.caveats", self.findings.caveats.iter().map(toml_string));
@@ -108,11 +109,13 @@ impl ImportedNetwork {
         page.line("\n[subnet]");
         for subnet in self.subnets.values() {
             page.string(&subnet.id, subnet.prefix);
-            page.mark_guessed(subnet.at.is_none().then_some("the mask"));
+            page.mark_guessed(subnet.at.is_none().then_some("the subnet mask"));
         }
         if self.subnets.len() > 1 {
             page.line("\n[router.core]");
-            page.mark_guessed(Some("one router joins all, without slow lines or firewalls"));
+            page.mark_guessed(Some(
+                "one router connects all subnets, with no slow links or firewalls",
+            ));
             page.list("on", self.subnets.values().map(|it| toml_string(&it.id)));
             page.list("dhcp_relay", self.dhcp_servers().iter().map(|it| self.reference(it)));
             for (subnet, ..) in self.scopes() {
@@ -125,8 +128,8 @@ impl ImportedNetwork {
         for section in entries.chunk_by(|a, b| a.section == b.section) {
             page.heading(match section[0].section {
                 HostSection::Servers => "Servers",
-                HostSection::Unusual => "Odd machines",
-                HostSection::Others => "Other machines, site by site",
+                HostSection::Unusual => "Unusual computers",
+                HostSection::Others => "Other computers, by site",
             });
             for entry in section {
                 self.write_entry(entry, page);

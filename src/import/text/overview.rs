@@ -22,7 +22,7 @@ impl ImportedNetwork {
         let dhcp = self.dhcp_servers();
         let servers = servers.map(|it| self.server_row(it.template.hosts[0], &dhcp));
         table(page, "Servers", servers.collect());
-        table(page, "Odd machines", self.odd_rows(entries));
+        table(page, "Unusual computers", self.odd_rows(entries));
     }
 
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
@@ -31,14 +31,14 @@ impl ImportedNetwork {
             let is_manual = entry.section != HostSection::Servers
                 && self.machines[&entry.template.hosts[0]].has_manual_wins_servers();
             let manual = (is_manual && self.scopes().next().is_some())
-                .then_some("WINS is set by hand, not by DHCP");
+                .then_some("WINS is configured manually, not by DHCP");
             for why in entry.oddities.iter().map(String::as_str).chain(manual) {
                 odd.entry(why).or_default().push(entry.template.text.clone());
             }
         }
         let statics = self.servers.values().flat_map(|it| &it.statics).filter(|it| it.is_static);
         for name in SortedSet::from_iter(statics.map(|it| it.name.text_in(self.code_page))) {
-            odd.entry("static in WINS").or_default().push(name);
+            odd.entry("static mapping in WINS").or_default().push(name);
         }
         // List additional registered names last, because there are many and each takes a row.
         let odd = sorted_by_key(odd, |(why, _)| why.contains('<'));
@@ -55,7 +55,7 @@ impl ImportedNetwork {
         let servers = SortedSet::from_iter(servers.flatten());
         let mut description = pluralize(machines().count() as u64, "machine");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
-        description.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
+        description.extend((leased > 0).then(|| format!(", {leased} using DHCP")));
         description.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
         [subnet.id.clone(), subnet.prefix.to_string(), description]
     }
@@ -65,7 +65,7 @@ impl ImportedNetwork {
         let asks_wins = self.zones.values().any(|it| it.wins.is_some());
         let roles = [
             wins.map(|it| match it.pull_from.len() {
-                _ if it.is_silent => "WINS, never answered".into(),
+                _ if it.is_silent => "WINS (never responded)".into(),
                 0 => "WINS".into(),
                 _ => format!("WINS, pulls from {}", self.ids(it.pull_from.keys().copied())),
             }),
@@ -74,11 +74,11 @@ impl ImportedNetwork {
             dhcp.contains(&address).then(|| "DHCP".into()),
             self.dns_servers
                 .contains(&address)
-                .then(|| if asks_wins { "DNS, which asks WINS" } else { "DNS" }.into()),
+                .then(|| if asks_wins { "DNS with WINS lookup" } else { "DNS" }.into()),
             machine.controlled_domain().map(|domain| {
                 let master = domain.with_suffix(Suffix::DOMAIN_MASTER);
                 let rank = if machine.names.contains_key(&master) { "primary " } else { "" };
-                format!("{rank}controller of {}", domain.text_in(self.code_page))
+                format!("{rank}domain controller of {}", domain.text_in(self.code_page))
             }),
         ];
         let address = machine.guess("address").map_or(address.to_string(), |_| "unknown".into());

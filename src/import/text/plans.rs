@@ -59,7 +59,7 @@ impl ImportedNetwork {
     pub(super) fn write_demands(&self, times: PlanTimes, page: &mut TomlWriter) {
         for (n, demand) in (1..).zip(&self.demands) {
             if n == 1 {
-                page.heading("Who asks for what");
+                page.heading("Lookup workloads");
             }
             page.line("");
             let seconds = |it: SimDuration| SimDuration::from_secs(it.secs().max(1));
@@ -67,12 +67,14 @@ impl ImportedNetwork {
             page.comment(
                 &match observed.map(|ends| ends.map(|it| seconds(it).to_exact_string())) {
                     Some([least, most]) if least == most => {
-                        format!("seen: each name once in {least}")
+                        format!("observed: each name is looked up every {least}")
                     }
-                    Some([least, most]) => format!("seen: each name once in {least} to {most}"),
-                    None => {
-                        "guessed, all of it: put in the names that people and programs need".into()
+                    Some([least, most]) => {
+                        format!("observed: each name is looked up every {least} to {most}")
                     }
+                    None => "guessed: replace this workload with the names that your users and \
+                         programs need"
+                        .into(),
                 },
             );
             let origin = if observed.is_some() { "seen" } else { "guessed" };
@@ -89,7 +91,8 @@ impl ImportedNetwork {
             page.duration("from", times.workload_start);
             if let Some(by) = demand.application {
                 page.string("by", by);
-                let why = "they did not ask DNS, or it denied what it has here";
+                let why = "these clients did not query DNS, or DNS did not find a name that it has in \
+                     this scenario";
                 page.mark_guessed(observed.map(|_| why));
             }
         }
@@ -101,20 +104,21 @@ impl ImportedNetwork {
 
     pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlWriter) {
         page.heading("Plans");
-        plan(page, "as-it-is", "Nothing changes.", &[]);
+        plan(page, "as-it-is", "Make no changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
         if live.is_empty() {
             let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
             let clients = self.host_texts(hosts.filter(|it| !self.servers.contains_key(it)));
             let off = clients.map(|it| step(change, format_args!("netbios_off = {it}")));
-            let about = "No WINS server is left to retire: NetBIOS itself goes.";
+            let about = "Disable NetBIOS, because there is no WINS server left to retire.";
             return plan(page, "netbios-off", about, &[&Vec::from_iter(off)]);
         }
-        let about = "WINS stops everywhere at once; clients still ask it.";
+        let about =
+            "Stop all WINS servers at once, while clients are still configured to use them.";
         plan(page, "switch-off", about, &[&self.stop(change, &live)]);
         for server in live.iter().take(SINGLE_SERVER_PLANS_MAX).filter(|_| live.len() > 1) {
             let name = format!("without-{}", self.machines[server].id);
-            plan(page, &name, "One server less.", &[&self.stop(change, &[*server])]);
+            plan(page, &name, "Stop one WINS server.", &[&self.stop(change, &[*server])]);
         }
         self.write_prepared_plans(change, &live, page);
         self.write_plans_that_keep_wins(change, &live, page);
@@ -128,17 +132,18 @@ impl ImportedNetwork {
         let (by_dhcp, into_dns) = (self.option_44_steps(change, "[]"), self.dns_steps(change));
         let later = self.stop(change + HOUR, live);
         if !by_dhcp.is_empty() {
-            let about = "DHCP stops naming WINS; when all have renewed, the servers stop.";
+            let about = "Remove WINS from DHCP, then stop the servers after all clients have renewed \
+                 their leases.";
             plan(page, "option-44-first", about, &[&by_dhcp, &later]);
             self.write_short_leases(page);
         }
         if !into_dns.is_empty() {
-            let about = "What is asked for goes into DNS; then the servers stop.";
+            let about = "Add the names that clients look up to DNS, then stop the servers.";
             plan(page, "dns-first", about, &[&into_dns, &later]);
         }
         let at = change + REPLACEMENT_TIME;
         let (by_dhcp, by_hand) = (self.option_44_steps(at, "[]"), self.manual_steps(at, "[]"));
-        let about = "WINS is taken out wherever it is named; then it stops.";
+        let about = "Remove WINS from every configuration, then stop the servers.";
         plan(page, "step-by-step", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
         self.write_short_leases(page);
     }
@@ -156,7 +161,8 @@ impl ImportedNetwork {
             let (into_dns, by_dhcp) = (self.dns_steps(change), self.option_44_steps(change, &kept));
             let (by_hand, later) =
                 (self.manual_steps(change, &kept), self.stop(change + HOUR, others));
-            let about = "One server stays for those who need it, and all are told so.";
+            let about =
+                "Keep one WINS server for the clients that need it, and point all clients to it.";
             plan(page, "one-stays", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
             self.write_short_leases(page);
         }
@@ -165,8 +171,8 @@ impl ImportedNetwork {
             [(at, "stop_wins"), (at + REPLACEMENT_TIME, "start_wins")]
                 .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
         });
-        let about = "Other servers take over addresses and databases (`winstorm serve wins`): to \
-                     clients, a restart.";
+        let about = "Replace the servers with `winstorm serve wins`, keeping their addresses and \
+             databases. Clients see only a restart.";
         plan(page, "replacement", about, &[&Vec::from_iter(exchanges)]);
     }
 
@@ -185,7 +191,10 @@ impl ImportedNetwork {
         let mut counts: SortedMap<Ipv4Addr, u32> = SortedMap::new();
         for (_, server, _) in self.scopes() {
             if counts.is_empty() {
-                page.comment("Leases are shortened beforehand; else wait for half of the longest.");
+                page.comment(
+                    "Leases are shortened in advance. Otherwise, wait for half of the longest \
+                     lease duration.",
+                );
             }
             let n = counts.entry(server).and_modify(|n| *n += 1).or_insert(1);
             let path = format!("host.{}.dhcp_server.scopes.{n}.lease", self.machines[&server].id);

@@ -26,7 +26,7 @@ impl ImportedNetwork {
         page.mark_guessed(machine.guess("wins"));
         if server.is_silent {
             page.duration("starts_after", FOREVER);
-            page.mark_guessed(Some("it is dead, for it was asked and never answered"));
+            page.mark_guessed(Some("the server is down, because it never responded to queries"));
         }
         let is_plain = |other: &Ipv4Addr| {
             let both = [&server.pull_from, &server.push_to];
@@ -47,7 +47,7 @@ impl ImportedNetwork {
             }
         }
         if server.settings.is_empty() {
-            page.comment("guessed: the usual timers");
+            page.comment("guessed: default timers");
         }
         page.list("statics", statics(&server.statics, self.code_page));
     }
@@ -67,7 +67,7 @@ impl ImportedNetwork {
     pub(super) fn write_scopes(&self, page: &mut TomlWriter) {
         for (n, (subnet, server, scope)) in self.scopes().enumerate() {
             if n == 0 {
-                page.heading("DHCP; `reserve` keeps each machine at the address that it has today");
+                page.heading("DHCP (`reserve` keeps each computer at its current address)");
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
             self.write_scope(subnet, scope, page);
@@ -108,7 +108,7 @@ impl ImportedNetwork {
         for other in others {
             page.line(format_args!("\n[{}]", path(other)));
             page.set("forwarders", self.references([home]));
-            page.mark_guessed(Some("all servers know the same"));
+            page.mark_guessed(Some("all DNS servers have the same data"));
         }
         page.line(format_args!("\n[{}]", path(home)));
         write_records("global_names", &self.global_names, page);
@@ -116,7 +116,8 @@ impl ImportedNetwork {
             page.line(format_args!("\n[[{}.zones]]", path(home)));
             page.string("name", name);
             page.line(
-                "dynamic_update = false  # true, if hosts that are missing below do register",
+                "dynamic_update = false  # set to true if the hosts not listed below register \
+                 themselves",
             );
             if let Some(wins) = &zone.wins {
                 page.set("wins", self.references(&wins.servers));

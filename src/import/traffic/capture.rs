@@ -39,16 +39,16 @@ pub enum CaptureReadError {
     #[error("the file is empty")]
     Empty,
     /// The file is compressed.
-    #[error("the file is compressed: unpack it first")]
+    #[error("the file is compressed; extract it first")]
     Compressed,
     /// The file is neither pcap nor pcapng.
     #[error(
-        "this is neither pcap nor pcapng; `editcap -F pcapng` converts Network Monitor's and \
-         other captures, `pktmon etl2pcap` or `etl2pcapng` an .etl file"
+        "the file is not in pcap or pcapng format; convert Network Monitor and other captures \
+         with `editcap -F pcapng`, and .etl files with `pktmon etl2pcap` or `etl2pcapng`"
     )]
     Foreign,
     /// The file is truncated or damaged before its first packet.
-    #[error("the capture's header is cut off or damaged")]
+    #[error("the capture's header is truncated or corrupt")]
     Header,
 }
 

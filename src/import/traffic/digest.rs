@@ -29,7 +29,7 @@ const UDP_PORTS: [u16; 6] =
 /// No network is silent for longer, so a larger gap means that a clock was set or that capture
 /// files were merged.
 const JUMP_MIN: SimDuration = SimDuration::from_days(7);
-const STRETCHES: TableBound = TableBound("stretches of time", 100_000);
+const STRETCHES: TableBound = TableBound("time intervals", 100_000);
 
 /// Accumulates the traffic of any number of files, one after the other.
 #[derive(Default, Debug)]
@@ -120,13 +120,14 @@ impl TrafficDigest {
             reached = reached.max(last);
         }
         if self.replication.has_lost {
-            let note = "parts of replication (TCP 42) are missing or damaged: so may records be";
+            let note = "some replication traffic (TCP port 42) is missing or corrupt, so records may be \
+                 missing";
             seen.notes.push(note.into());
         }
         seen.notes.extend(self.tables.full.0.iter().map(|TableBound(what, most)| {
             let most = grouped(*most as u64);
             format!(
-                "the table of {what} is full at {most}: further ones are left out; filter the \
+                "the limit of {most} {what} was reached, and the rest were skipped; filter the \
                  capture by subnet"
             )
         }));
@@ -155,31 +156,44 @@ impl CurrentFile {
         let mut notes = Vec::new();
         let mut unread = |count, why: &str| {
             if count > 0 {
-                notes.push(format!("{} not read: {why}", pluralize(count, "packet")));
+                notes.push(format!("{} skipped: {why}", pluralize(count, "packet")));
             }
         };
-        unread(self.cut, "cut short; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
+        unread(self.cut, "truncated; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
         let first = self.first_damaged.unwrap_or(0);
-        unread(self.damaged, &format!("malformed; the first is number {first}"));
+        unread(self.damaged, &format!("malformed, starting with packet {first}"));
         for (reason, &count) in &end.skipped {
             let why = match reason {
-                FrameSkipReason::Link(kind) => &format!("link type {kind}; capture on Ethernet"),
-                FrameSkipReason::Headless => "headers cut short or damaged",
+                FrameSkipReason::Link(kind) => {
+                    &format!("unsupported link type {kind}; capture on Ethernet")
+                }
+                FrameSkipReason::Headless => "truncated or corrupt headers",
                 FrameSkipReason::Fragment => "IP fragments",
-                FrameSkipReason::OtherDns => "DNS over IPv6 or TCP, which may know more names",
+                FrameSkipReason::OtherDns => {
+                    "DNS over IPv6 or TCP, which may have resolved more names"
+                }
             };
             unread(count, why);
         }
         if end.is_broken {
             let packets = pluralize(end.packets, "packet");
-            notes.push(format!("cut off or damaged after {packets}; what stands before counts"));
+            notes.push(format!(
+                "the capture is truncated or corrupt after {packets}; the earlier packets were \
+                 read"
+            ));
         }
         if self.jumps > 0 {
             let jumps = pluralize(self.jumps, "jump");
-            notes.push(format!("{jumps} of the clock by more than a week, not counted as time"));
+            notes.push(format!(
+                "{jumps} of more than a week in the timestamps did not count toward the duration"
+            ));
         }
         if self.file.name_packets == 0 {
-            notes.push("no packet of UDP port 137 was read: it does not show who asks WINS".into());
+            notes.push(
+                "the capture has no packets on UDP port 137, so it does not show which clients \
+                 query WINS"
+                    .into(),
+            );
         }
         notes
     }
@@ -201,7 +215,8 @@ fn shared_note(seen: &SeenTraffic) -> Option<String> {
     });
     let shared = Some(abbreviate_list(shared)).filter(|list| !list.is_empty())?;
     Some(format!(
-        "two machines with one address count as one: {shared}; a lease changed hands, or two \
-         subnets have the same addresses: then take their captures one by one"
+        "two computers with the same address are treated as one: {shared}; either a lease was \
+         reassigned, or two subnets use the same addresses and their captures must be read \
+         separately"
     ))
 }

@@ -39,21 +39,22 @@ impl NoiseRule {
     /// Returns the rule's name and its rationale.
     pub fn describe(self) -> (&'static str, &'static str) {
         match self {
-            NoiseRule::Wpad => ("wpad", "Windows searches for a web proxy by itself"),
-            NoiseRule::Isatap => ("isatap", "Windows searches for an IPv6 tunnel by itself"),
-            NoiseRule::Localhost => ("localhost", "Samba's tools ask for their own machine"),
-            NoiseRule::Tsclient => ("tsclient", "drives shared into a remote desktop"),
-            NoiseRule::Ras => ("ras", "remote access asks for a name that nobody has"),
-            NoiseRule::RandomLetters => ("random-letters", "a web browser tests whether DNS lies"),
-            NoiseRule::Dotted => ("dotted", "a DNS name that DNS did not answer"),
+            NoiseRule::Wpad => ("wpad", "automatic web proxy discovery by Windows"),
+            NoiseRule::Isatap => ("isatap", "automatic IPv6 tunnel discovery by Windows"),
+            NoiseRule::Localhost => ("localhost", "Samba tools look up the local computer"),
+            NoiseRule::Tsclient => ("tsclient", "drives redirected to a Remote Desktop session"),
+            NoiseRule::Ras => ("ras", "Remote Access looks up a name that does not exist"),
+            NoiseRule::RandomLetters => ("random-letters", "a web browser tests for DNS hijacking"),
+            NoiseRule::Dotted => ("dotted", "a DNS name that DNS did not resolve"),
             NoiseRule::WorkgroupAsDomain => {
-                ("workgroup-1c", "1C of a group of which no domain controller was seen")
+                ("workgroup-1c", "a <1C> query for a group with no observed domain controller")
             }
-            NoiseRule::ComputerAsDomain => {
-                ("computer-1c", "1C of a computer: a log-on with a local account")
-            }
-            NoiseRule::Browsing => ("browsing", "the search for master browsers and workgroups"),
-            NoiseRule::OwnName => ("own-name", "a host asks for itself"),
+            NoiseRule::ComputerAsDomain => (
+                "computer-1c",
+                "a <1C> query for a computer name, caused by a logon with a local account",
+            ),
+            NoiseRule::Browsing => ("browsing", "discovery of master browsers and workgroups"),
+            NoiseRule::OwnName => ("own-name", "a host looks up its own name"),
         }
     }
 }

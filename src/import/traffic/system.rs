@@ -35,7 +35,7 @@ impl SeenHost {
             ("announcement", self.announced.and_then(by_announcement)),
             ("LLMNR", vista.filter(|_| is_windows)),
             ("DHCP vendor class", self.dhcp_vendor.as_deref().and_then(by_vendor)),
-            ("lifetime of names", self.ttl.and_then(by_ttl)),
+            ("name TTL", self.ttl.and_then(by_ttl)),
             ("LLMNR", vista.filter(|_| self.broadcasts > 0)),
         ];
         signs.into_iter().find_map(|(sign, guess)| {

@@ -15,24 +15,23 @@ use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 pub(super) struct TableBound(pub &'static str, pub usize);
 
 const HOSTS: TableBound = TableBound("hosts", 30_000);
-const NAMES: TableBound = TableBound("names of hosts", 180_000);
+const NAMES: TableBound = TableBound("host names", 180_000);
 const SERVERS: TableBound = TableBound("WINS servers", 1_000);
-pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
+pub(super) const QUESTIONS: TableBound = TableBound("queries", 200_000);
 /// The table size at which unanswered queries are no longer added to the table of captured queries.
 ///
 /// The remaining space is reserved for answered queries, because those show which clients depend on
 /// WINS.
-pub(super) const OPEN_QUESTIONS: TableBound =
-    TableBound("questions that wait for an answer", 140_000);
-pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
-pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 30_000);
-pub(super) const PARTNERS: TableBound = TableBound("pairs of partners", 10_000);
+pub(super) const OPEN_QUESTIONS: TableBound = TableBound("pending queries", 140_000);
+pub(super) const DNS_QUESTIONS: TableBound = TableBound("DNS queries", 120_000);
+pub(super) const DNS_NAMES: TableBound = TableBound("DNS names", 30_000);
+pub(super) const PARTNERS: TableBound = TableBound("partner pairs", 10_000);
 /// The size limit of the table of replicated records. A record with many members or a long scope
 /// counts as several rows, so that the limit also bounds memory use.
 pub(super) const RECORDS: TableBound = TableBound("replicated records", 120_000);
 /// The size limit of each of a host's lists of servers or DNS suffixes. It equals the twelve WINS
 /// servers that Windows accepts.
-const LIST: TableBound = TableBound("servers or suffixes of one host", 12);
+const LIST: TableBound = TableBound("servers or suffixes per host", 12);
 /// The maximum number of addresses kept per answer, as many as WINS keeps for a name.
 const ADDRESSES_MAX: usize = 25;
 

@@ -17,9 +17,9 @@ use winstorm_sim::{Host, HostEventKind, ProgramState};
 /// The conditions on hosts and on the whole run.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("metric", Table(&METRIC), "A measure at the end of the run."),
-        "A number that was counted or timed all along, such as the longest time a change took to \
-         reach every server.",
+        key("metric", Table(&METRIC), "Checks a metric against limits at the end of the run."),
+        "A value that is counted or timed throughout the run, such as the longest time that a \
+         change took to reach every server.",
         |builder, table| {
             let measured = builder.metric(table)?;
             let description =
@@ -28,8 +28,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("event_logged", Table(&EVENT), "A host has logged an event."),
-        "What an administrator finds in the Event Viewer afterwards.",
+        key("event_logged", Table(&EVENT), "Checks that a host has logged an event."),
+        "An administrator looks for the event in Event Viewer.",
         |builder, table| {
             let id = u32::try_from(table.count("id")?).ok()?;
             check_event_id(builder, id, table.get("id")?);
@@ -40,7 +40,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let used = plugins.filter(|plugin| plugin.setup.is_none_or(|it| it.is_used_by(plan)));
             let events = catalogue::sorted_events(used.flat_map(|it| (it.reporting.events)()));
             let description =
-                format!("{} is logged on one of {on}", catalogue::describe_event(id, &events));
+                format!("{} is logged on any of {on}", catalogue::describe_event(id, &events));
             Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
         },
     ),
@@ -48,10 +48,11 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "invariants_hold",
             Either(&[Switch, List(&Text)]),
-            "No rule is broken: of all, or of these.",
+            "Checks that no invariant is violated: `true` checks all invariants, and an array \
+             checks the named ones.",
         ),
-        "Servers and clients keep their word whatever breaks around them; docs/rules.md has the \
-         rules.",
+        "Servers and clients keep their guarantees, whatever fails around them. See docs/rules.md \
+         for the invariants.",
         super::invariants::invariants_hold,
     ),
 ];
@@ -59,27 +60,28 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 /// The conditions on registries and services.
 pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
-        key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
-        "What regedit would show on those machines.",
+        key("registry_value", Table(&REGISTRY_VALUE), "Checks a registry key or value on hosts."),
+        "An administrator inspects the registry of these computers with regedit.",
         registry_value,
     ),
     table_keyword(
-        key("service_runs", Table(&SERVICE_RUNS), "A service runs on hosts."),
-        "What the list of services shows as \"Started\".",
+        key("service_runs", Table(&SERVICE_RUNS), "Checks that a service is running on hosts."),
+        "The Services console shows the service as \"Started\".",
         |builder, table| {
             let hosts = table.get("on").and_then(|n| builder.step_hosts(n))?;
             let service = table.get("service")?;
             let program = service.text()?.to_string();
             builder.require_program(&hosts.hosts, &program, service.span);
-            let description = format!("{program} runs on {}", builder.describer().target(&hosts));
+            let description =
+                format!("{program} is running on {}", builder.describer().target(&hosts));
             let wanted = program.clone();
             let concerns = |what: &HostEventKind| {
                 matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
             };
             let holds = move |host: &Host| runs(host, &wanted);
             let found = move |host: &Host, name: &str| match runs(host, &program) {
-                true => format!("{program} runs on {name}"),
-                false => format!("{program} does not run on {name}"),
+                true => format!("{program} is running on {name}"),
+                false => format!("{program} is not running on {name}"),
             };
             Some(host_condition(description, hosts, concerns, holds, found))
         },
@@ -87,19 +89,27 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
 ];
 
 static METRIC: Spec = spec(
-    "a measure",
+    "a metric condition",
     &[
-        required_key("name", Text, "Its dotted name: replication.lag."),
-        key("figure", Figure::KIND, "Default max."),
-        key("at_least", Limit, "Not below."),
-        key("at_most", Limit, "Not above."),
+        required_key("name", Text, "The name of the metric, such as `replication.lag`."),
+        key(
+            "figure",
+            Figure::KIND,
+            "The statistic that is compared with the limits. Default: `max`.",
+        ),
+        key("at_least", Limit, "The lowest value that passes. Default: no lower limit."),
+        key("at_most", Limit, "The highest value that passes. Default: no upper limit."),
     ],
 );
 static EVENT: Spec = spec(
     "a logged event",
     &[
-        required_key("id", Number(1, 65_535), "Its number: 4319."),
-        key("hosts", Hosts, "On one of these. Default: any host."),
+        required_key("id", Number(1, 65_535), "The event ID, such as 4319."),
+        key(
+            "hosts",
+            Hosts,
+            "The hosts of which at least one must log the event. Default: all hosts.",
+        ),
     ],
 );
 static REGISTRY_VALUE: Spec = spec(
@@ -107,16 +117,20 @@ static REGISTRY_VALUE: Spec = spec(
     &[
         required_key("on", Hosts, CONDITION_NODES_HELP),
         REGISTRY_KEY,
-        key("value", Text, "The value's name. Default: the key itself."),
-        data("data", "What it is. Default: anything."),
-        key("absent", Switch, "Whether it is not there. Default false."),
+        key(
+            "value",
+            Text,
+            "The name of the registry value to check. Default: the key itself is checked.",
+        ),
+        data("data", "The data that the value must have. Default: any data."),
+        key("absent", Switch, "Whether the key or value must not exist. Default: `false`."),
     ],
 );
 static SERVICE_RUNS: Spec = spec(
     "a running service",
     &[
         required_key("on", Hosts, CONDITION_NODES_HELP),
-        required_key("service", Text, "The service or program."),
+        required_key("service", Text, "The name of the service or program."),
     ],
 );
 
@@ -130,8 +144,12 @@ fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
     let above = all.partition_point(|known| u32::from(known.id) < id);
     let near = &all[above.saturating_sub(1)..(above + 1).min(all.len())];
     let near: Vec<String> = near.iter().map(|known| known.id.to_string()).collect();
-    let message = format!("no machine here ever logs event {id}");
-    builder.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
+    let message = format!("no host in this scenario can log event {id}");
+    builder.out.refuse(
+        node.span,
+        message,
+        format!("closest known event IDs: {}", near.join(" and ")),
+    );
 }
 
 /// The expected state of a registry value.
@@ -149,15 +167,15 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let bare = all.find(|host| !builder.plan.has_registry(**host));
     if let (Some(bare), Some(on)) = (bare, table.get("on")) {
         let message = format!("`{}` has no registry", builder.plan.name_of(*bare));
-        builder.out.refuse(on.span, message, "give the host a `registry` or a `service`");
+        builder.out.refuse(on.span, message, "add a `registry` or a `service` to the host");
     }
     let path = table.get("key").and_then(|n| builder.registry_key(n));
     let value = table.text("value").map(str::to_string);
     let absent = table.is_on("absent");
     let wanted = match table.get("data") {
         Some(node) if absent => {
-            let message = "what is not there has no data";
-            builder.out.refuse(node.span, message, "leave out `data` or `absent`");
+            let message = "`data` cannot be combined with `absent`";
+            builder.out.refuse(node.span, message, "remove `data` or `absent`");
             WantedData::Absent
         }
         Some(node) => WantedData::Equals(builder.registry_data(node)?),
@@ -170,11 +188,11 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         _ => value,
     };
     let (hosts, path) = (hosts?, path?);
-    let what = value.as_ref().map_or(path.to_string(), |v| format!("{} of {path}", value_name(v)));
+    let what = value.as_ref().map_or(path.to_string(), |v| format!("{} in {path}", value_name(v)));
     let on = builder.describer().target(&hosts);
     let description = match &wanted {
-        WantedData::Absent => format!("{what} is not there on {on}"),
-        WantedData::Present => format!("{what} is there on {on}"),
+        WantedData::Absent => format!("{what} does not exist on {on}"),
+        WantedData::Present => format!("{what} exists on {on}"),
         WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
     };
     let moves = hosts.selection != Selection::All;
@@ -213,10 +231,10 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
         return format!("{name} has no registry");
     };
     match (registry.exists(key), value.and_then(|value| registry.get(key, value))) {
-        (false, _) => format!("{name} has no such key"),
-        (true, Some(data)) => format!("on {name} it is {}", data_of(data)),
-        (true, None) if value.is_some() => format!("{name} has no such value"),
-        (true, None) => format!("{name} has the key"),
+        (false, _) => format!("the key does not exist on {name}"),
+        (true, Some(data)) => format!("the value on {name} is {}", data_of(data)),
+        (true, None) if value.is_some() => format!("the value does not exist on {name}"),
+        (true, None) => format!("the key exists on {name}"),
     }
 }
 
@@ -245,6 +263,6 @@ fn host_condition(
         let targets = hosts.resolve(&hosts.hosts, world);
         let example = first_mismatch(&targets, |host| fits(world.host(host.id())))?;
         let (host, name) = (world.host(example.id()), plan.name_of(example));
-        Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
+        Some(if host.is_up() { found(host, name) } else { format!("{name} is not running") })
     })
 }

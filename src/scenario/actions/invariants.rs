@@ -36,19 +36,20 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
     };
     let description = match &rules[..] {
         [] => {
-            builder.report_error(entry.node.span, "there is no rule to hold here");
+            builder
+                .report_error(entry.node.span, "there are no invariants to check in this scenario");
             return None;
         }
-        [only] => format!("{} (rule {})", only.description, only.name),
-        several => format!("these rules hold: {}", names_of(several)),
+        [only] => format!("{} (invariant {})", only.description, only.name),
+        several => format!("these invariants hold: {}", names_of(several)),
     };
     let (evaluated, reported) = (rules.clone(), rules.clone());
     let interval = IntervalCondition {
         evaluate: Box::new(move |view, within| match first_violation(&evaluated, view, within) {
             Some(Found { rule, at, what }) => {
-                (false, format!("{} broken at {at}: {what}", rule.name))
+                (false, format!("{} violated at {at}: {what}", rule.name))
             }
-            None => (true, format!("nothing broken from {} to {}", within.0, within.1)),
+            None => (true, format!("no violations from {} to {}", within.0, within.1)),
         }),
         inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(|holds| !holds),
@@ -72,11 +73,15 @@ fn invariant_named(
     if found.is_none() {
         let mut all = invariant_sets(&builder.plan).flat_map(|set| set.invariants);
         let message = match all.any(|rule| rule.name == name) {
-            true => format!("this scenario has nothing that the rule `{name}` is about"),
-            false => format!("unknown rule `{name}`"),
+            true => format!("the invariant `{name}` does not apply to this scenario"),
+            false => format!("unknown invariant `{name}`"),
         };
         let known = if applicable.is_empty() { "none".into() } else { names_of(applicable) };
-        builder.out.refuse(item.span, message, format!("rules of this scenario: {known}"));
+        builder.out.refuse(
+            item.span,
+            message,
+            format!("invariants that apply to this scenario: {known}"),
+        );
     }
     found
 }

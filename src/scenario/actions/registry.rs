@@ -13,16 +13,20 @@ use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, SecurityDescri
 /// The registry step keywords, most common first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("set_registry", Table(&SET), "Sets a registry value."),
-        "An administrator opens regedit and changes a value, or a setup program does.",
+        key("set_registry", Table(&SET), "Sets a registry value on hosts."),
+        "An administrator changes a value with regedit, or a setup program changes it.",
         |builder, table| {
             let place = hosts_and_key(builder, table);
             let name = table.text("value").unwrap_or_default().to_string();
             let node = table.get("data");
             let data = node.and_then(|node| builder.registry_data(node));
             if node.is_none() {
-                let message = "nothing is said about the data";
-                builder.out.refuse(table.span("key"), message, "add data = 1, or data = \"text\"");
+                let message = "missing key `data`";
+                builder.out.refuse(
+                    table.span("key"),
+                    message,
+                    "add `data = 1` or `data = \"text\"`, for example",
+                );
             }
             let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
@@ -30,7 +34,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                 let origin = RegistryOrigin::Step(node?, None);
                 builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             }
-            let what = format!("{} of {path} set to {}", value_name(&name), data_of(&data));
+            let what = format!("{} in {path} set to {}", value_name(&name), data_of(&data));
             let fact = Edits(hosts.clone(), Some((path.clone(), name.clone())));
             let change = move |registry: &mut Registry| registry.set(&path, &name, data.clone());
             Some(edit(builder, hosts, |on| format!("{what} on {on}"), change).with_fact(fact))
@@ -38,12 +42,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("delete_registry", Table(&DELETE), "Deletes a registry value or key."),
-        "Somebody tidies up with regedit, or a program is removed and takes its keys with it.",
+        "An administrator cleans up with regedit, or an uninstaller removes a program's keys.",
         |builder, table| {
             let (hosts, path) = hosts_and_key(builder, table)?;
             let name = table.text("value").map(str::to_string);
             let of =
-                name.as_ref().map_or(String::new(), |name| format!("{} of ", value_name(name)));
+                name.as_ref().map_or(String::new(), |name| format!("{} in ", value_name(name)));
             let description = format!("{of}{path} deleted");
             let change = move |registry: &mut Registry| match &name {
                 Some(name) => registry.delete_value(&path, name).map(|_| ()),
@@ -53,25 +57,29 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("protect_registry", Table(&PROTECT), "Gives a registry key a descriptor of its own."),
-        "Somebody hardens a server and takes away rights on a key; a service that needs it fails \
-         at its next start.",
+        key(
+            "protect_registry",
+            Table(&PROTECT),
+            "Replaces the security descriptor of a registry key.",
+        ),
+        "An administrator hardens a server by restricting access to a key. A service that needs \
+         the key fails the next time it starts.",
         |builder, table| {
             let (hosts, path) = hosts_and_key(builder, table)?;
             let accounts = table.items("accounts").iter().filter_map(|node| node.text());
             let accounts: Vec<String> = accounts.map(str::to_string).collect();
-            let (what, alone) = (format!("rights on {path}"), accounts.join(", "));
+            let (what, alone) = (format!("access to {path}"), accounts.join(", "));
             let change = move |registry: &mut Registry| {
                 let grants = accounts.iter().map(|account| (account.as_str(), Rights::FULL));
                 registry.set_security(&path, Some(SecurityDescriptor::from_grants(grants)))
             };
-            let description = |on: &str| format!("{what} on {on}: {alone} alone");
+            let description = |on: &str| format!("{what} on {on} restricted to {alone}");
             Some(edit(builder, hosts, description, change))
         },
     ),
     table_keyword(
-        key("import_reg", Table(&IMPORT), "Imports a `.reg` file."),
-        "Somebody double-clicks a .reg file: all its values are set at once.",
+        key("import_reg", Table(&IMPORT), "Imports a `.reg` file into the registry of hosts."),
+        "An administrator double-clicks a .reg file, which sets all of its values at once.",
         |builder, table| {
             let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
             let node = table.get("file")?;
@@ -81,7 +89,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             written.apply_where(&file.contents, |at| at.is_within(&services));
             let origin = RegistryOrigin::Step(node, Some(&file));
             builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
-            let what = if file.path.is_empty() { "a text" } else { &file.path }.to_string();
+            let what = if file.path.is_empty() { "inline text" } else { &file.path }.to_string();
             let change = move |registry: &mut Registry| {
                 registry.apply(&file.contents);
                 Ok(())
@@ -96,8 +104,16 @@ static SET: Spec = spec(
     &[
         required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
-        key("value", Text, "The value's name. Default: the key's default value."),
-        data("data", "The data: 7, \"text\", [\"a\", \"b\"], { hex = \"0a ff\" }."),
+        key(
+            "value",
+            Text,
+            "The name of the registry value to set. Default: the key's default value.",
+        ),
+        data(
+            "data",
+            "The data to write, such as `7`, `\"text\"`, `[\"a\", \"b\"]` or `{ hex = \"0a ff\" \
+             }`. Default: none; this key must be given.",
+        ),
     ],
 );
 
@@ -106,19 +122,25 @@ static DELETE: Spec = spec(
     &[
         required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
-        key("value", Text, "The value's name. Default: the key itself, with all below it."),
+        key(
+            "value",
+            Text,
+            "The name of the registry value to delete. Default: the key itself is deleted, with \
+             all of its subkeys and values.",
+        ),
     ],
 );
 
 static PROTECT: Spec = spec(
-    "a change of a key's rights",
+    "a registry permission change",
     &[
         required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
         required_key(
             "accounts",
             List(&Text),
-            "Who has all rights on it; nobody else has any. The service is \"Cluster Service\".",
+            "The accounts that get full control of the key; all other accounts lose access. The \
+             Cluster Service's account is \"Cluster Service\".",
         ),
     ],
 );
@@ -127,7 +149,11 @@ static IMPORT: Spec = spec(
     "a registry import",
     &[
         required_key("on", Hosts, NODES_HELP),
-        required_key("file", Text, "A `.reg` file, or a text of several lines."),
+        required_key(
+            "file",
+            Text,
+            "The path of a `.reg` file, or its contents as a multi-line string.",
+        ),
     ],
 );
 
@@ -161,14 +187,14 @@ fn edit(
             let change = |registry: &mut Registry| error = change(registry).err();
             context.world.edit_registry(host.id(), change, context.sched);
             if let Some(error) = error {
-                context.note(format!("not on {}: {error}", context.plan.name_of(host)));
+                context.note(format!("failed on {}: {error}", context.plan.name_of(host)));
             }
         }
     });
     builder.warn_no_effect_if(move |builder| {
         let name = builder.plan.name_of(bare?);
-        let message = format!("this step does nothing at `{name}`: it has no registry");
-        Some((message, "give the host a `registry` or a `service`"))
+        let message = format!("this step has no effect on `{name}`, which has no registry");
+        Some((message, "add a `registry` or a `service` to the host"))
     });
     step.with_fact(fact)
 }

@@ -14,14 +14,14 @@ use winstorm_sim::{HostState, World};
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
-        "Somebody carries a laptop to another building, or a client moves: the machine gets an \
-         address there, and whoever remembers the old one does not find it.",
+        "A user carries a laptop to another building, or an office moves. The computer gets a new \
+         IP address, and clients that cached the old address cannot reach it.",
         roam,
     ),
     keyword(
-        key("shut_down", Hosts, "Shuts hosts down cleanly."),
-        "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given \
-         up.",
+        key("shut_down", Hosts, "Shuts hosts down cleanly, so that they release their names."),
+        "A user chooses \"Shut down\". Services stop in order, and the computer releases its \
+         names.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description = format!("{} shut down cleanly", builder.describer().hosts(&hosts));
@@ -36,12 +36,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("boot", Hosts, "Switches hosts on."),
-        "Somebody presses the button. A machine that hangs is switched off first.",
+        key("boot", Hosts, "Powers on hosts that are off or hung."),
+        "A user presses the power button. A computer that is hung is powered off first.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
-            let description = format!("{} switched on", builder.describer().hosts(&hosts));
-            let why_not = |host, world: &World| is_on(host, world).then_some("is on already");
+            let description = format!("{} powered on", builder.describer().hosts(&hosts));
+            let why_not = |host, world: &World| is_on(host, world).then_some("is already on");
             let step =
                 Step::at_each(&hosts, description, why_not, |host, context| context.boot(host));
             Some(step.with_fact(Boots(hosts)))
@@ -52,9 +52,13 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 static ROAM: Spec = spec(
     "a move",
     &[
-        required_key("host", Hosts, "Which hosts."),
-        required_key("to", Ref("subnet"), "Where to."),
-        key("address", Address, "The address there, of one host. Default: the next free."),
+        required_key("host", Hosts, "The hosts to move to another subnet."),
+        required_key("to", Ref("subnet"), "The subnet to which the hosts move."),
+        key(
+            "address",
+            Address,
+            "The new IP address, if only one host moves. Default: the next free address.",
+        ),
     ],
 );
 
@@ -67,13 +71,16 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     if let Some(node) = given {
         let address = node.parse(values::address)?;
         if hosts.len() > 1 {
-            builder.report_error(node.span, "one address is not enough for several hosts");
+            builder.report_error(node.span, "`address` cannot be used when several hosts move");
         }
         if hosts.iter().any(|host| builder.plan.hosts[host.index()].address.is_unspecified()) {
-            builder.report_error(node.span, "the host finds its address there by itself");
+            builder.report_error(
+                node.span,
+                "`address` cannot be used for a host that obtains its address automatically",
+            );
         }
         if let Some(host) = hosts.first() {
-            let owner = format!("host `{}`, moved", builder.plan.hosts[host.index()].name);
+            let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
             builder.take_address(to, address, &owner, node.span);
         }
         addresses.push(address);
@@ -84,7 +91,7 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             addresses.push(Ipv4Addr::UNSPECIFIED);
             continue;
         }
-        let owner = format!("host `{}`, moved", builder.plan.hosts[host.index()].name);
+        let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
         let Some(address) = builder.require_free_address(to, &owner, to_node.span) else { break };
         addresses.push(address);
     }
@@ -99,7 +106,7 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             // If another host has taken the address in the meantime, this host stays where it is.
             if context.world.roam(host.id(), to, address, context.sched).is_err() {
                 let name = context.plan.name_of(*host);
-                context.note(format!("{name} stays where it is: {address} is taken"));
+                context.note(format!("{name} was not moved because {address} is in use"));
             }
         }
     });

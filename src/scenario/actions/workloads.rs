@@ -14,21 +14,21 @@ use winstorm_sim::{HostState, StopKind};
 /// The built-in workload keywords, most common first.
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
     table_keyword(
-        key("boot_storm", Table(&BOOT_STORM), "Many hosts are switched on at once."),
-        "Monday morning at nine, or the minute after a power failure: everybody starts, and every \
-         machine wants to register its names at the same server.",
+        key("boot_storm", Table(&BOOT_STORM), "Powers on many hosts within a short time."),
+        "On Monday morning, or just after a power failure, all computers start together and \
+         register their names with the same server.",
         boot_storm,
     ),
     table_keyword(
-        key("churn", Table(&CHURN), "Hosts are switched off and on."),
-        "People come and go: machines are shut down over lunch, laptops are closed, batteries run \
-         empty.",
+        key("churn", Table(&CHURN), "Repeatedly powers hosts off and on at random times."),
+        "Users come and go: they shut down computers over lunch, close laptops, or let batteries \
+         run out.",
         churn,
     ),
     table_keyword(
-        key("roaming", Table(&ROAMING), "Hosts move between subnets."),
-        "Laptops are carried from meeting to meeting, and get an address of each subnet they are \
-         in.",
+        key("roaming", Table(&ROAMING), "Repeatedly moves hosts between subnets at random times."),
+        "Users carry laptops from meeting to meeting, and each laptop gets a new IP address on \
+         every subnet.",
         roaming,
     ),
 ];
@@ -36,13 +36,19 @@ pub(super) static WORKLOADS: &[Keyword<Workload>] = &[
 static BOOT_STORM: Spec = spec(
     "a boot storm",
     &[
-        required_key("hosts", Hosts, "Which hosts."),
-        required_key("at", Time, "When the first may start."),
-        required_key("within", Duration, "In how much time all have started."),
+        required_key("hosts", Hosts, "The hosts that take part in the workload."),
+        required_key("at", Time, "The earliest time at which a host is powered on."),
+        required_key(
+            "within",
+            Duration,
+            "The period within which all of the hosts are powered on.",
+        ),
         key(
             "distribution",
             Keyword(&["uniform", "exponential", "burst-front"]),
-            "Default uniform.",
+            "How the boot times are distributed: `uniform` spreads them evenly, `exponential` \
+             makes early times more likely, and `burst-front` puts half of them in the first \
+             tenth of the period. Default: `uniform`.",
         ),
     ],
 );
@@ -50,23 +56,27 @@ static BOOT_STORM: Spec = spec(
 static CHURN: Spec = spec(
     "a churn workload",
     &[
-        required_key("hosts", Hosts, "Which hosts."),
-        required_key("every", Interval, "Mean time a host is on."),
-        required_key("off_for", Range, "How long it is off."),
-        key("clean", Switch, "Whether it shuts down cleanly. Default true."),
-        key("from", Time, "When it begins. Default 00:00."),
-        key("until", Time, "When it ends. Default: the end of the run."),
+        required_key("hosts", Hosts, "The hosts that take part in the workload."),
+        required_key("every", Interval, "The mean time for which a host stays on."),
+        required_key("off_for", Range, "How long a host stays off."),
+        key(
+            "clean",
+            Switch,
+            "Whether hosts shut down cleanly instead of losing power. Default: `true`.",
+        ),
+        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
+        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
     ],
 );
 
 static ROAMING: Spec = spec(
     "a roaming workload",
     &[
-        required_key("hosts", Hosts, "Which hosts."),
-        required_key("to", Refs("subnet"), "Where to."),
-        required_key("every", Interval, "Mean time in one place."),
-        key("from", Time, "When it begins. Default 00:00."),
-        key("until", Time, "When it ends. Default: the end of the run."),
+        required_key("hosts", Hosts, "The hosts that take part in the workload."),
+        required_key("to", Refs("subnet"), "The subnets between which the hosts move."),
+        required_key("every", Interval, "The mean time for which a host stays on one subnet."),
+        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
+        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
     ],
 );
 
@@ -95,21 +105,21 @@ fn boot_storm(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> 
     for &host in &hosts {
         let plan = &mut builder.plan.hosts[host.index()];
         if let Boot::ByWorkload(_) = plan.boot {
-            let message = format!("`{}` is in a boot storm already", plan.name);
+            let message = format!("`{}` is already part of a boot storm", plan.name);
             builder.report_error(table.span("hosts"), message);
             break;
         }
         plan.boot = Boot::ByWorkload(workload);
     }
     let (law, spread) = match table.text("distribution") {
-        Some("exponential") => (Arrivals::Exponential, "many at first, ever fewer later"),
+        Some("exponential") => (Arrivals::Exponential, "at a decreasing rate"),
         Some("burst-front") => (Arrivals::BurstFront, "half of them in the first tenth"),
         _ => (Arrivals::Uniform, "spread evenly"),
     };
     let (at, within) = (at?, within?);
     let who = builder.describer().hosts(&hosts);
     let (begins, all) = (amounts::clock(at), amounts::time(within));
-    let description = format!("{who} switched on at {begins} within {all}, {spread}");
+    let description = format!("{who} powered on within {all} of {begins}, {spread}");
     Some(Workload::new(description, hosts, move |stream| at + arrival(law, within, stream), None))
 }
 
@@ -137,7 +147,7 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         (builder.describer().hosts(&hosts), if clean { "shut down cleanly" } else { "lose power" });
     let (on, off) = (amounts::time(every), amounts::drawn(off_for));
     let when = amounts::span(from, until);
-    let description = format!("{who} {how} after {on} on average, off for {off}, {when}");
+    let description = format!("{who} {how} after {on} on average and stay off for {off}, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
     let work: Work = Box::new(move |host, context, stream| {
         let now = context.now();
@@ -178,13 +188,13 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let hosts = hosts?;
     let stuck = hosts.iter().find(|h| to == [builder.plan.hosts[h.index()].subnet]);
     if let (Some(host), Some(node)) = (stuck, table.get("to")) {
-        let message = format!("`{}` is there already", builder.plan.name_of(*host));
-        builder.out.refuse(node.span, message, "name another subnet too");
+        let message = format!("`{}` is already on this subnet", builder.plan.name_of(*host));
+        builder.out.refuse(node.span, message, "add another subnet to `to`");
     }
     let names = Vec::from_iter(to.iter().map(|it| &*builder.plan.subnets[it.index()].name));
     let (who, between) = (builder.describer().hosts(&hosts), names.join(", "));
     let (mean, when) = (amounts::time(every), amounts::span(from, until));
-    let description = format!("{who} move between {between} after {mean} on average, {when}");
+    let description = format!("{who} move between {between} every {mean} on average, {when}");
     let first = move |stream: &mut RngStream| from + stream.exponential(every);
     let work: Work = Box::new(move |host, context, stream| {
         if context.now() >= until {

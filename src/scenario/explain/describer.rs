@@ -88,19 +88,19 @@ impl Describer<'_> {
 /// The maximum number of hosts that `hosts_by_name` names individually.
 const NAMED_MAX: usize = 4;
 
-/// Describes `hosts` by name, or returns `nobody` for an empty list.
+/// Describes `hosts` by name, or returns `no hosts` for an empty list.
 ///
 /// If the list contains every host of a scenario entry, those hosts are shown as the entry's name
 /// template, such as `client-{1..200}`.
 pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
-    if hosts.is_empty() { "nobody".to_string() } else { Describer { plan }.hosts(hosts) }
+    if hosts.is_empty() { "no hosts".to_string() } else { Describer { plan }.hosts(hosts) }
 }
 
 /// Lists `hosts` by their individual names, truncating a long list.
 pub fn hosts_by_name(plan: &WorldPlan, hosts: &[HostRef]) -> String {
     let names = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(|&host| plan.name_of(host)));
     match hosts.len() {
-        0 => "nobody".to_string(),
+        0 => "no hosts".to_string(),
         n if n > NAMED_MAX => format!("{} and {} more", names.join(", "), n - NAMED_MAX),
         _ => names.join(" and "),
     }

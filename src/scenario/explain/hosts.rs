@@ -55,12 +55,12 @@ pub fn changes(whose: &str, changed: &[ParameterOverride]) -> Option<String> {
 
 fn boot(plan: &Plan, host: &HostPlan) -> String {
     match host.boot {
-        Boot::Between { low, high } if low == high => format!("on at {}", clock(low)),
-        Boot::Between { low, high } => format!("on at {}..{}", clock(low), clock(high)),
+        Boot::Between { low, high } if low == high => format!("powered on at {}", clock(low)),
+        Boot::Between { low, high } => format!("powered on at {}..{}", clock(low), clock(high)),
         Boot::ByWorkload(w) => {
-            format!("switched on by workload {}", plan.workloads[w.index()].name)
+            format!("powered on by workload {}", plan.workloads[w.index()].name)
         }
-        Boot::Off => "off until a step switches it on".to_string(),
+        Boot::Off => "off until a step powers it on".to_string(),
     }
 }
 
@@ -70,14 +70,15 @@ fn adapters(plan: &Plan, host: &HostPlan) -> Option<String> {
     let name = |i: &AdapterSpec| &plan.subnets[i.subnet.index()].name;
     let each = host.interfaces.iter().map(|i| format!("{} on {}", i.address, name(i)));
     let list: Vec<String> = each.collect();
-    (!list.is_empty()).then(|| format!("also {}", list.join(", ")))
+    (!list.is_empty()).then(|| format!("additional addresses: {}", list.join(", ")))
 }
 
 /// Lists the files imported into a group's registries before the first boot, if any.
 fn registry(group: &GroupPlan) -> Option<String> {
-    let name = |f: &RegistryFile| if f.path.is_empty() { "a text" } else { &f.path }.to_string();
+    let name =
+        |f: &RegistryFile| if f.path.is_empty() { "inline text" } else { &f.path }.to_string();
     let list: Vec<String> = group.registry.iter().map(name).collect();
-    (!list.is_empty()).then(|| format!("registry from {}", list.join(", ")))
+    (!list.is_empty()).then(|| format!("registry imported from {}", list.join(", ")))
 }
 
 /// Appends lines that describe a host group's clock, processor, disk and boot time. Settings that
@@ -88,10 +89,10 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         false => format!("{}..{}", text(low), text(high)),
     };
     if group.clock.offset_ns != (0, 0) {
-        lines.push(format!("clock ahead by {}", pair(group.clock.offset_ns, signed)));
+        lines.push(format!("clock offset {}", pair(group.clock.offset_ns, signed)));
     }
     if group.clock.drift_ppb != (0, 0) {
-        lines.push(format!("clock gains {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
+        lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
     }
     let GroupPlan { cpu, disk, .. } = group;
     if *cpu != GroupPlan::CPU {
@@ -99,7 +100,7 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
             [cpu.registration, cpu.release, cpu.query, cpu.replication].map(time);
         lines.push(format!(
             "processor: registration {registration}, release {release}, query {query}, \
-             replication {replication}; {} changes and {} queries may wait",
+             replication {replication}; queues hold {} changes and {} queries",
             cpu.name_changes_max, cpu.queries_max
         ));
     }
@@ -111,6 +112,6 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         ));
     }
     if group.boot_takes != GroupPlan::BOOT_TAKES {
-        lines.push(format!("starts up in {}", drawn(group.boot_takes)));
+        lines.push(format!("boots in {}", drawn(group.boot_takes)));
     }
 }

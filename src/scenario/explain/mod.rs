@@ -74,23 +74,31 @@ pub fn explain(plan: &Plan) -> String {
     let rows = (0..).map(BundleRef).zip(&plan.bundles);
     let rows =
         rows.map(|(at, b)| action_row(&b.label, &plan.parts_of(at).join("; "), &b.background));
-    section(&mut out, "what belongs together", rows);
+    section(&mut out, "bundles", rows);
     let probe = |p: &ProbePlan| format!("every {}: {}", time(p.every), p.probe.description);
     section(&mut out, "probes", plan.probes.iter().map(|p| vec![p.name.clone(), probe(p)]));
     section(&mut out, "expectations", plan.expects.iter().map(|one| expectation(plan, one)));
-    section(&mut out, "values a sweep tries", plan.vary.iter().map(varied));
+    section(&mut out, "values varied by a sweep", plan.vary.iter().map(varied));
     out
 }
 
 fn swarm(swarm: &SwarmPlan) -> Vec<Cells> {
-    let beyond = if swarm.withholds { "faults are withheld" } else { "only safety is judged" };
-    let family =
-        |it: &FaultFamily| vec![it.name.clone(), format!("in {} of the seeds", odds(it.odds))];
+    let beyond = if swarm.withholds {
+        "further faults are skipped"
+    } else {
+        "only safety properties are checked"
+    };
+    let family = |it: &FaultFamily| {
+        vec![it.name.clone(), format!("enabled in {} of the seeds", odds(it.odds))]
+    };
     let mut rows = Vec::from_iter(swarm.families.iter().map(family));
     for budget in &swarm.budgets {
-        rows.push(vec!["budget".into(), format!("{}; beyond it {beyond}", budget.description)]);
+        rows.push(vec![
+            "budget".into(),
+            format!("{}; beyond this budget, {beyond}", budget.description),
+        ]);
     }
-    rows.push(vec!["healing".into(), format!("from {} on", clock(swarm.heal_at))]);
+    rows.push(vec!["healing".into(), format!("starts at {}", clock(swarm.heal_at))]);
     rows
 }
 
@@ -103,7 +111,7 @@ fn varied(vary: &VaryPlan) -> Cells {
         vary.values.iter().map(value).collect::<Vec<_>>().join(", ")
     } else {
         let one = |v: &VaryValue| match v.changes.is_empty() {
-            true => format!("{}: as the file stands", v.name),
+            true => format!("{}: no changes", v.name),
             false => format!("{}: {}", v.name, v.changes.join("; ")),
         };
         vary.values.iter().map(one).collect::<Vec<_>>().join("\n")
@@ -120,9 +128,9 @@ fn failure(kb: &KbPlan) -> Vec<Cells> {
         ("article", articles),
         ("symptom", kb.symptom.clone()),
         ("affected", kb.affected.clone()),
-        ("cured", kb.cured.clone()),
-        ("a cure sets", kb.cure.join(", ")),
-        ("harm sets", kb.harm.join(", ")),
+        ("fix", kb.cured.clone()),
+        ("fix settings", kb.cure.join(", ")),
+        ("trigger settings", kb.harm.join(", ")),
     ];
     rows.into_iter().map(|(what, text)| vec![what.to_string(), text]).collect()
 }
@@ -173,7 +181,7 @@ fn router(plan: &Plan, router: &RouterPlan) -> Cells {
     let mut text = router.attached.iter().map(on).collect::<Vec<_>>().join(", ");
     text.extend(router.config.forward_broadcasts.then_some("; forwards broadcasts"));
     text.extend(router.config.directed_broadcasts.then_some("; delivers directed broadcasts"));
-    text.extend(router.implied.then_some("; implied by a link"));
+    text.extend(router.implied.then_some("; created implicitly by a link"));
     vec![router.name.clone(), text]
 }
 
@@ -188,19 +196,19 @@ fn medium(medium: &MediumConfig) -> String {
         parts.push(format!("jitter {}", time(medium.jitter)));
     }
     if !medium.loss.is_never() {
-        parts.push(format!("loses {}", odds(medium.loss)));
+        parts.push(format!("loss {}", odds(medium.loss)));
     }
     if !medium.duplicate.is_never() {
-        parts.push(format!("duplicates {}", odds(medium.duplicate)));
+        parts.push(format!("duplication {}", odds(medium.duplicate)));
     }
     if !medium.reorder.is_never() {
         let (share, delay) = (odds(medium.reorder), time(medium.reorder_extra));
-        parts.push(format!("holds {share} back by {delay}"));
+        parts.push(format!("{share} of packets reordered by {delay}"));
     }
     if let Some(bits) = medium.bandwidth_bits_per_s {
         let unit = BANDWIDTHS.into_iter().find(|(_, size, _)| bits % size == 0);
         let (number, unit) = unit.map_or((bits, ""), |(unit, size, _)| (bits / size, unit));
-        parts.push(format!("{number}{unit}, {} may wait", size(medium.queue_bytes_max)));
+        parts.push(format!("{number}{unit}, queue {}", size(medium.queue_bytes_max)));
     }
     parts.join(", ")
 }
@@ -232,17 +240,17 @@ fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
     let (kind, when) = match &expect.kind {
         ExpectKind::Never(period) => ("never", between(plan, period)),
         ExpectKind::Always(period) => ("always", between(plan, period)),
-        ExpectKind::Reach(period) => ("once", between(plan, period)),
+        ExpectKind::Reach(period) => ("reach", between(plan, period)),
         ExpectKind::Goal { after, within, stays } => {
             let mut text = format!("within {} after {}", time(*within), moment(plan, *after));
             if let Some(stays) = stays {
-                let _ = write!(text, ", and stays so for {}", time(*stays));
+                let _ = write!(text, ", and must hold for {}", time(*stays));
             }
             ("goal", text)
         }
     };
     let least = expect.lookups_min.map_or(String::new(), |least| {
-        format!(", and {} are made at least", plural(least as usize, "lookup"))
+        format!(", with at least {}", plural(least as usize, "lookup"))
     });
     vec![kind.to_string(), format!("{}\n{condition}{least}\n{when}", expect.name)]
 }
@@ -257,10 +265,10 @@ fn moment(plan: &Plan, moment: Moment) -> String {
         Moment::At(at) if at == SimTime::ZERO + plan.duration => "the end".to_string(),
         Moment::At(at) => clock(at),
         Moment::FaultBegins(f) => {
-            format!("the beginning of `{}`", plan.faults[f.index()].label)
+            format!("the start of `{}`", plan.faults[f.index()].label)
         }
         Moment::FaultHeals(f) => format!("the end of `{}`", plan.faults[f.index()].label),
-        Moment::LastHeal => "the last fault has healed".to_string(),
+        Moment::LastHeal => "the end of the last fault".to_string(),
         Moment::Step(s) => format!("the step `{}`", plan.steps[s.index()].label),
     }
 }

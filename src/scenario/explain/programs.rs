@@ -18,22 +18,23 @@ pub(super) fn services(describer: &Describer<'_>) -> Vec<Cells> {
 }
 
 fn behaviour(program: &ProgramSpec) -> String {
-    let start = if program.automatic { "starts with its host" } else { "starts when told" };
+    let start = if program.automatic { "starts automatically" } else { "starts on demand" };
     let (starts_in, stops_in) = (between(program.starts_in), between(program.stops_in));
-    let mut lines = vec![format!("{start}, in {starts_in}; stops in {stops_in}")];
+    let mut lines = vec![format!("{start}; takes {starts_in} to start and {stops_in} to stop")];
     if !program.start_fails.is_never() {
-        lines.push(format!("{} of its starts fail", odds(program.start_fails)));
+        lines.push(format!("fails to start {} of the time", odds(program.start_fails)));
     }
     if let Some(every) = program.crashes_every {
         lines.push(format!("crashes after {} on average", time(every)));
     }
     for (key, value, data) in &program.needs {
         let data = data.as_ref().map_or(String::new(), |data| format!(" = {}", data_of(data)));
-        lines.push(format!("needs {key}\\{value}{data}"));
+        lines.push(format!("requires {key}\\{value}{data}"));
     }
     let hive = program.hive.map_or(String::new(), |hive| hive.to_lowercase() + " ");
     for ProgramWrite { key, value, data, every } in &program.writes {
-        let (data, every) = (data.as_ref().map_or("one more".into(), data_of), between(*every));
+        let (data, every) =
+            (data.as_ref().map_or("an incrementing counter".into(), data_of), between(*every));
         lines.push(format!("writes {key}\\{value} = {data} to the {hive}registry every {every}"));
     }
     for file in &program.files {
@@ -41,8 +42,8 @@ fn behaviour(program: &ProgramSpec) -> String {
     }
     if !program.keeps_open.is_empty() {
         let keys: Vec<String> = program.keeps_open.iter().map(|k| k.to_string()).collect();
-        let leaks = if program.leaks_handles { ", also when stopped" } else { "" };
-        lines.push(format!("keeps open {}{leaks}", keys.join(", ")));
+        let leaks = if program.leaks_handles { ", even after it stops" } else { "" };
+        lines.push(format!("holds open handles to {}{leaks}", keys.join(", ")));
     }
     lines.join("\n")
 }
@@ -62,6 +63,6 @@ pub fn data_of(data: &Value) -> String {
             let hex: Vec<String> = bytes.iter().map(|b| format!("{b:02x}")).collect();
             format!("hex {}", hex.join(" "))
         }
-        Value::Other { kind, data } => format!("{} bytes of kind {kind}", data.len()),
+        Value::Other { kind, data } => format!("{} bytes of type {kind}", data.len()),
     }
 }

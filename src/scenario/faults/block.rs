@@ -7,19 +7,27 @@ use crate::parameters::Setting;
 use winstorm_sim::net::PacketFilter;
 
 pub(super) const BLOCK: Keyword<Fault> = table_keyword(
-    key("block", Table(&FILTER), "Packets to some ports, or broadcasts, do not arrive."),
-    "A firewall closes a port, or a machine with a wrong subnet mask does not take its \
-     neighbours' broadcasts for its own. `ping` works, so nobody suspects the network.",
+    key("block", Table(&FILTER), "Drops broadcasts, or packets sent to certain ports."),
+    "A firewall blocks a port, or a computer with the wrong subnet mask ignores its neighbors' \
+     broadcasts. Because `ping` still works, the network is rarely suspected.",
     block,
 );
 
 static FILTER: Spec = spec(
     "a packet filter",
     &[
-        required_key("to", Hosts, "Who does not get them: subnets or hosts."),
-        key("from", Hosts, "Whose packets: subnets or hosts. Default: everybody's."),
-        key("ports", List(&Number(1, 65_535)), "Destination ports, of UDP and TCP. Default: all."),
-        key("only_broadcasts", Switch, "Whether what is sent to one host passes. Default false."),
+        required_key("to", Hosts, "The subnets or hosts that do not receive the packets."),
+        key("from", Hosts, "The subnets or hosts whose packets are dropped. Default: all senders."),
+        key(
+            "ports",
+            List(&Number(1, 65_535)),
+            "The UDP and TCP destination ports to block. Default: all ports.",
+        ),
+        key(
+            "only_broadcasts",
+            Switch,
+            "Whether only broadcasts are dropped, while unicast packets pass. Default: `false`.",
+        ),
     ],
 );
 
@@ -30,12 +38,16 @@ fn block(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
         Vec::from_iter(table.items("ports").iter().filter_map(u32::read).map(|port| port as u16));
     let only_broadcasts = table.is_on("only_broadcasts");
     if ports.is_empty() && !only_broadcasts {
-        let hint = "add `ports` or `only_broadcasts`; a `partition` stops everything";
-        builder.out.refuse(table.start(), "nothing says what is blocked", hint);
+        let hint = "add `ports` or `only_broadcasts`, or use `partition` to block all traffic";
+        builder.out.refuse(
+            table.start(),
+            "this fault does not specify which packets to block",
+            hint,
+        );
     }
     let describer = builder.describer();
     let mut description = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
-    description.extend(from.as_ref().map(|from| format!(" of {}", from.describe(&describer))));
+    description.extend(from.as_ref().map(|from| format!(" from {}", from.describe(&describer))));
     if !ports.is_empty() {
         description +=
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));

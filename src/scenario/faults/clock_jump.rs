@@ -4,9 +4,9 @@
 use super::*;
 
 pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
-    key("clock_jump", Table(&JUMP), "Clocks jump."),
-    "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days \
-     is due at once, or not for a long time.",
+    key("clock_jump", Table(&JUMP), "Sets the clocks of hosts forward or back."),
+    "An administrator sets the clock manually, or the clock battery is dead. Timers of hours or \
+     days then expire immediately or much too late.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
@@ -22,7 +22,11 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
 static JUMP: Spec = spec(
     "a clock jump",
     &[
-        required_key("hosts", Hosts, "Whose clocks."),
-        required_key("by", Signed, "How far: +2h, -30min."),
+        required_key("hosts", Hosts, "The hosts whose clocks jump."),
+        required_key(
+            "by",
+            Signed,
+            "The size and direction of the jump, such as `+2h` or `-30min`.",
+        ),
     ],
 );

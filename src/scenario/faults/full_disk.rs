@@ -5,9 +5,9 @@ use super::*;
 const FULL: &str = "full disk";
 
 pub(super) const FULL_DISK: Keyword<Fault> = keyword(
-    key("full_disk", Hosts, "Disks accept no write that needs more room."),
-    "Log files have eaten the last free space: a database that has to grow stops until somebody \
-     makes room.",
+    key("full_disk", Hosts, "Makes every disk write that needs more space fail."),
+    "Log files have used up the free space. A database that needs to grow stops working until an \
+     administrator frees some space.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
         let description = format!("the disk of {} is full", builder.describer().target(&hosts));

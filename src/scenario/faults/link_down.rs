@@ -1,14 +1,13 @@
-//! The `link_down` fault: a link carries nothing in either direction.
+//! The `link_down` fault: a link drops all packets in both directions.
 
 use super::*;
 
 pub(super) const LINK_DOWN: Keyword<Fault> = keyword(
-    key("link_down", Refs("link"), "Links carry nothing."),
-    "The line between two sites is dead: the provider has a fault, or an excavator has found the \
-     cable.",
+    key("link_down", Refs("link"), "Takes links down, so that they drop all packets."),
+    "The WAN link between two sites fails because the provider has an outage or the cable is cut.",
     |builder, entry| {
         let (links, which) = builder.target_links(&entry.node);
-        Some(Fault::new(format!("{which} carries nothing"), move |hit, context| {
+        Some(Fault::new(format!("{which} is down"), move |hit, context| {
             links.iter().for_each(|&link| hit.take_down(Carrier::Link(link), context));
             Undo::NOTHING
         }))

@@ -55,7 +55,8 @@ fn unused_disk_warning(
     let is_idle =
         |host| !builder.plan.has_registry(host) && !builder.plan.hosts[host.index()].has_server;
     hosts.hosts.iter().copied().all(is_idle).then(|| {
-        let message = "this fault does nothing: these hosts write nothing to a disk".to_string();
-        (message, "name a server, or a host with a `registry` or a `service`")
+        let message =
+            "this fault has no effect because these hosts never write to a disk".to_string();
+        (message, "choose a server, or a host with a `registry` or a `service`")
     })
 }

@@ -6,30 +6,35 @@ use winstorm_base::SimDuration;
 use winstorm_sim::StopKind;
 
 pub(super) const CRASH: Keyword<Fault> = keyword(
-    key("crash", Hosts, "The system stops; the disk keeps what it was given."),
-    "A server shows a blue screen, or hangs until somebody presses reset. Nobody is told: its \
-     names stay registered until others find out.",
+    key(
+        "crash",
+        Hosts,
+        "Crashes the operating system; the disk keeps all writes that it has accepted.",
+    ),
+    "A server shows a blue screen, or hangs until it is reset. It does not release its names, so \
+     they stay registered until they expire or are challenged.",
     |builder, entry| outage(builder, entry, StopKind::Crash, "crashes"),
 );
 
 pub(super) const POWER_CUT: Keyword<Fault> = keyword(
-    key("power_cut", Hosts, "Power goes; unflushed writes are lost, kept or torn."),
-    "The power fails, or somebody pulls the plug. What the disk had not finished writing is gone, \
-     whole or torn.",
+    key("power_cut", Hosts, "Cuts the power; each unflushed disk write is lost, kept or torn."),
+    "The power fails, or the plug is pulled. Each write that the disk had not finished may be \
+     lost, complete or partly written.",
     |builder, entry| outage(builder, entry, StopKind::PowerCut, "loses power"),
 );
 
 pub(super) const REBOOT: Keyword<Fault> = keyword(
-    key("reboot", Hosts, "A clean restart."),
-    "An update wants a restart: services end in order, names are given up, and a minute later the \
-     machine starts again.",
+    key("reboot", Hosts, "Shuts hosts down cleanly and restarts them."),
+    "An update requires a restart. Services stop in order, names are released, and the computer \
+     starts again a minute later.",
     |builder, entry| outage(builder, entry, StopKind::ShutDown, "reboots"),
 );
 
 pub(super) const WIPE: Keyword<Fault> = keyword(
-    key("wipe", Hosts, "A power cut that leaves an empty disk."),
-    "A machine is replaced, or installed anew: the same name and address, and nothing on its disk.",
-    |builder, entry| outage(builder, entry, StopKind::Wipe, "loses power and its disk"),
+    key("wipe", Hosts, "Cuts the power and erases the disk."),
+    "A computer is replaced or reinstalled. It has the same name and IP address, but an empty \
+     disk.",
+    |builder, entry| outage(builder, entry, StopKind::Wipe, "loses power and all data on its disk"),
 );
 
 /// The default time that a host stays down during a reboot. This covers the power-on self-test and

@@ -7,47 +7,47 @@ use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{Impairment, RuleScope};
 
 pub(super) const LOSS: Keyword<Fault> = table_keyword(
-    key("loss", Table(&ODDS_WINDOW), "Datagrams are lost."),
-    "A bad cable, a line that is full or a weak radio link: some packets never arrive, and \
-     whoever waits for them has to ask again.",
+    key("loss", Table(&ODDS_WINDOW), "Drops packets with a given probability."),
+    "A bad cable, a congested link or a weak wireless signal loses some packets, so senders must \
+     retransmit.",
     |builder, table| by_odds(builder, table, Impairment::Loss, "are lost"),
 );
 
 static ODDS_WINDOW: Spec = spec(
-    "a loss window",
+    "a packet loss or duplication fault",
     &[
-        required_key("on", Hosts, "Links, subnets or hosts."),
-        required_key("odds", Odds, "How often."),
+        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
+        required_key("odds", Odds, "The probability that a packet is affected."),
     ],
 );
 
 pub(super) const DELAY: Keyword<Fault> = table_keyword(
-    key("delay", Table(&DELAY_WINDOW), "Datagrams take longer."),
-    "The direct line is down and traffic goes the long way round, or a backup fills the line: \
-     everything arrives, but late.",
+    key("delay", Table(&DELAY_WINDOW), "Adds a delay to every packet."),
+    "Traffic takes a longer route because the direct link is down, or a backup saturates the \
+     link. All packets arrive, but late.",
     |builder, table| {
         let effect = table.parse("by", values::range).map(|by| Effect {
             impairment: Impairment::Delay(by.low, by.high),
-            subject: "datagrams".into(),
-            fate: format!("take {} longer", amounts::drawn(by)),
+            subject: "packets".into(),
+            fate: format!("are delayed by {}", amounts::drawn(by)),
         });
         impaired(builder, table, effect)
     },
 );
 
 static DELAY_WINDOW: Spec = spec(
-    "a delay window",
+    "a packet delay fault",
     &[
-        required_key("on", Hosts, "Links, subnets or hosts."),
-        required_key("by", Range, "By how much."),
+        required_key("on", Hosts, "The links, subnets or hosts whose packets are affected."),
+        required_key("by", Range, "The delay that is added to each packet."),
     ],
 );
 
 pub(super) const DUPLICATE: Keyword<Fault> = table_keyword(
-    key("duplicate", Table(&ODDS_WINDOW), "Datagrams arrive twice."),
-    "Two switches are joined by two cables, or a radio bridge sends again what had arrived: \
-     whoever is asked answers twice.",
-    |builder, table| by_odds(builder, table, Impairment::Duplicate, "arrive twice"),
+    key("duplicate", Table(&ODDS_WINDOW), "Duplicates packets with a given probability."),
+    "Two switches are connected in a loop, or a wireless bridge retransmits packets that had \
+     already arrived. Servers then respond twice.",
+    |builder, table| by_odds(builder, table, Impairment::Duplicate, "are duplicated"),
 );
 
 /// An impairment, and the phrases that describe it.
@@ -74,14 +74,14 @@ fn impaired(builder: &mut PlanBuilder<'_>, table: &Table, how: Option<Effect>) -
 }
 
 /// Creates a fault that affects datagrams at random, with the probability given by the key `odds`
-/// in `table`. `how` builds the impairment, and `fate` describes it in words.
+/// in `table`. `how` builds the impairment, and `fate` describes it for the user.
 fn by_odds(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     how: fn(Odds) -> Impairment,
     fate: &str,
 ) -> Option<Fault> {
-    let subject = |odds| format!("{} of datagrams", amounts::odds(odds));
+    let subject = |odds| format!("{} of packets", amounts::odds(odds));
     let effect = |odds| Effect { impairment: how(odds), subject: subject(odds), fate: fate.into() };
     impaired(builder, table, table.parse("odds", values::odds).map(effect))
 }
@@ -102,8 +102,9 @@ fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>,
         return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), description));
     }
     if let Some(text) = names.iter().find(|n| link(n) || builder.subnet_named(n).is_some()) {
-        let message = format!("`{text}` and the others are not of one sort");
-        builder.out.refuse(node.span, message, "write one fault each");
+        let message =
+            format!("`{text}` cannot be listed here: links, subnets and hosts cannot be mixed");
+        builder.out.refuse(node.span, message, "write a separate fault for each kind");
         return None;
     }
     // The name matches nothing, so suggest from hosts, links and subnets alike.
@@ -115,7 +116,7 @@ fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>,
         return None;
     }
     let hosts = builder.host_set(node);
-    let description = format!("their way to and from {}", builder.describer().hosts(&hosts));
+    let description = format!("the way to and from {}", builder.describer().hosts(&hosts));
     (!hosts.is_empty())
         .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), description))
 }

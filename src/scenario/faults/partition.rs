@@ -6,9 +6,9 @@ use winstorm_base::ActorId;
 use winstorm_sim::net::{SideMembers, SubnetId};
 
 pub(super) const PARTITION: Keyword<Fault> = keyword(
-    key("partition", Either(SYNTAXES), "Two sides cannot talk."),
-    "A firewall rule or a wrong route parts two groups of machines, though each of them is well \
-     and every cable is in.",
+    key("partition", Either(SYNTAXES), "Drops all packets between two groups of hosts."),
+    "A firewall rule or a wrong route separates two groups of computers, although all of them are \
+     running and every cable is connected.",
     |builder, entry| partition(builder, &entry.node),
 );
 
@@ -18,9 +18,13 @@ const SYNTAXES: &[Kind] = &[List(&Hosts), Table(&SIDES)];
 static SIDES: Spec = spec(
     "a partition",
     &[
-        required_key("from", Hosts, "One side: subnets or hosts."),
-        required_key("to", Hosts, "The other side."),
-        key("one_way", Switch, "Whether only that direction is cut. Default false."),
+        required_key("from", Hosts, "The subnets or hosts on one side of the partition."),
+        required_key("to", Hosts, "The subnets or hosts on the other side of the partition."),
+        key(
+            "one_way",
+            Switch,
+            "Whether only packets from `from` to `to` are dropped. Default: `false`.",
+        ),
     ],
 );
 
@@ -37,7 +41,7 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let (from_node, to_node, one_way) = match &node.value {
         Toml::List(items) => {
             let [from, to] = items.as_slice() else {
-                builder.report_error(node.span, "a partition has two sides");
+                builder.report_error(node.span, "a partition must have exactly two sides");
                 return None;
             };
             (from, to, false)
@@ -51,7 +55,7 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
-    let arrow = if one_way { "does not reach" } else { "is cut off from" };
+    let arrow = if one_way { "cannot reach" } else { "is cut off from" };
     let describer = builder.describer();
     let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
     Some(Fault::new(description, move |hit, context| {

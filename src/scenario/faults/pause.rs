@@ -5,12 +5,13 @@ use super::*;
 const PAUSED: &str = "paused";
 
 pub(super) const PAUSE: Keyword<Fault> = keyword(
-    key("pause", Hosts, "The host stands still."),
-    "A virtual machine is snapshotted or moved to other hardware, or a server swaps so hard that \
-     it answers nobody. It knows nothing of it afterwards; others may have turned away meanwhile.",
+    key("pause", Hosts, "Pauses hosts, which later resume with their state intact."),
+    "A virtual machine is snapshotted or migrated, or a server swaps so heavily that it stops \
+     responding. The computer is unaware of the pause, but its peers may have timed out in the \
+     meantime.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
-        let description = format!("{} stands still", builder.describer().target(&hosts));
+        let description = format!("{} is paused", builder.describer().target(&hosts));
         let fault = Fault::for_each_host(hosts, description, |host, begins, context| {
             if context.hold(host, PAUSED, 0, begins) {
                 match begins {

@@ -4,13 +4,13 @@ use super::*;
 use winstorm_sim::net::RouterId;
 
 pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
-    key("router_down", Refs("router"), "Routers forward nothing."),
-    "A router has lost its power or its configuration: the subnets that it joins are on their own.",
+    key("router_down", Refs("router"), "Stops routers from forwarding any packets."),
+    "A router loses power or its configuration, which isolates the subnets that it connects.",
     |builder, entry| {
         let all = Vec::from_iter(builder.plan.routers.iter().map(|router| router.name.clone()));
         let routers = builder.refs(&entry.node, "router", &all);
         let names = Vec::from_iter(routers.iter().map(|&router| all[router as usize].as_str()));
-        let description = format!("router {} forwards nothing", names.join(", "));
+        let description = format!("router {} is down", names.join(", "));
         Some(Fault::new(description, move |hit, context| {
             for &router in &routers {
                 hit.take_down(Carrier::Router(RouterId(router)), context);

@@ -5,9 +5,9 @@ use super::*;
 use winstorm_sim::{ProgramState, World};
 
 pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
-    key("service_crash", Table(&CRASH), "A service ends without a word."),
-    "One program ends with an error while its machine runs on; who looks at the machine alone \
-     sees nothing.",
+    key("service_crash", Table(&CRASH), "Terminates a service without a clean shutdown."),
+    "A program crashes while its computer keeps running. Monitoring that checks only the computer \
+     notices nothing.",
     |builder, table| {
         let hosts = table.get("on").and_then(|node| builder.target(node))?;
         let service = table.get("service")?;
@@ -23,16 +23,16 @@ pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
         Some(fault.instantaneous().with_no_effect_check(move |hosts, world| {
             let at_rest =
                 !hosts.is_empty() && hosts.iter().all(|host| is_stopped(*host, &same, world));
-            off_already(hosts, world).or(at_rest.then_some("where it does not run"))
+            off_already(hosts, world).or(at_rest.then_some("where the service is not running"))
         }))
     },
 );
 
 static CRASH: Spec = spec(
-    "a crash of a service",
+    "a service crash",
     &[
         required_key("on", Hosts, NODES_HELP),
-        required_key("service", Text, "The service or program."),
+        required_key("service", Text, "The name of the service or program."),
     ],
 );
 

@@ -6,15 +6,15 @@ use super::*;
 const SLOW: &str = "slow disk";
 
 pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
-    key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
-    "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many \
-     times as long, and so does every answer that waits for it.",
+    key("slow_disk", Table(&SLOWER), "Makes every disk operation take longer."),
+    "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
+     times slower, and so is every response that waits for a write.",
     |builder, table| {
         let hosts = builder.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;
         let who = builder.describer().target(&hosts);
-        let description = format!("the disk of {who} takes {factor} times as long");
+        let description = format!("the disk of {who} is {factor} times slower");
         let fault =
             Fault::for_each_host(hosts.clone(), description, move |host, begins, context| {
                 context.hold(host, SLOW, factor, begins);
@@ -30,7 +30,11 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
 static SLOWER: Spec = spec(
     "a slow disk",
     &[
-        required_key("hosts", Hosts, "Whose disks."),
-        required_key("factor", Number(2, 100_000), "How many times as long."),
+        required_key("hosts", Hosts, "The hosts whose disks are slow."),
+        required_key(
+            "factor",
+            Number(2, 100_000),
+            "The factor by which disk operations are slowed down.",
+        ),
     ],
 );

@@ -62,14 +62,14 @@ struct LiveBrowser<'a> {
 /// cannot be opened.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let (address, usage_error) = (options.listen, |why| ServeError::Settings(vec![why]));
-    let system_error = |error| ServeError::System("the network cannot be used", error);
+    let system_error = |error| ServeError::System("cannot use the network", error);
     let (names, browser) = options
         .state_machines(RngFactory::new(time_of_day().0))
         .map_err(|error| usage_error(error.to_string()))?;
     let own = local_subnets().map_err(system_error)?.into_iter().find(|(own, _)| *own == address);
     let (_, subnet) = own.ok_or_else(|| {
         usage_error(format!(
-            "--listen {address}: no interface of this machine that can broadcast has this address"
+            "--listen {address}: no broadcast-capable interface on this computer has this address"
         ))
     })?;
     let poll = Poll::new().map_err(system_error)?;
@@ -83,12 +83,18 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
         sockets::tcp(at(SESSION_PORT)).map_err(|error| port_error(at(SESSION_PORT), error))?;
     let streams = StreamTable::new(poll.registry().try_clone().map_err(system_error)?, PORTS.0 + 1);
     let (effects, out) = (NameEffects::new(&ports[0]), Outbox::default());
-    tracing::info!("{} of {} starts at {address} on {subnet}", options.name, options.workgroup);
+    tracing::info!(
+        "starting as {} in workgroup {} at {address} on {subnet}",
+        options.name,
+        options.workgroup
+    );
     let mut live = LiveBrowser { address, names, effects, browser, out, ports, listener, streams };
     live.run(poll).map_err(system_error)?;
     if live.effects.name_is_taken {
         let name = &options.name;
-        return Err(usage_error(format!("another machine is called {name}: give another --name")));
+        return Err(usage_error(format!(
+            "the name {name} is already in use by another computer; choose a different --name"
+        )));
     }
     Ok(())
 }
@@ -96,14 +102,14 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
 fn port_error(at: SocketAddrV4, error: io::Error) -> ServeError {
     let advice = match error.kind() {
         ErrorKind::AddrInUse => {
-            "; stop nmbd and smbd, or give --listen an address that they leave alone"
+            "; stop nmbd and smbd, or set --listen to an address that they do not use"
         }
         ErrorKind::PermissionDenied => {
-            "; use sudo, or once: sudo setcap cap_net_bind_service=+ep PROGRAM"
+            "; use sudo, or run this once: sudo setcap cap_net_bind_service=+ep PROGRAM"
         }
         _ => "",
     };
-    ServeError::Socket(format!("port {at} cannot be opened: {error}{advice}"))
+    ServeError::Socket(format!("cannot open port {at}: {error}{advice}"))
 }
 
 impl LiveBrowser<'_> {

@@ -15,40 +15,41 @@ use winstorm_wire::{CodePage, NameError};
 /// Maximum comment length that every master browser accepts (MS-BRWS 2.2.1).
 const COMMENT_MAX: usize = 42;
 
-/// The options of `winstorm serve browser`. It behaves as Windows Server 2003 does.
+/// The options of `winstorm serve browser`, which emulates Windows Server 2003.
 #[derive(Clone, Debug, Args)]
 pub struct BrowserOptions {
-    /// This machine's address on the subnet that it serves.
+    /// This computer's IP address on the subnet to serve.
     #[arg(long, value_name = "IP")]
     pub listen: Ipv4Addr,
     /// The workgroup or domain.
     #[arg(long, value_name = "NAME", default_value = "WORKGROUP")]
     pub workgroup: String,
-    /// Its computer name; by default this machine's.
+    /// The name to announce. Defaults to this computer's name.
     #[arg(long, value_name = "NETBIOSNAME", default_value_t = machine_name(), hide_default_value = true)]
     pub name: String,
-    /// What stands beside its name in lists.
+    /// The comment shown next to the name in browse lists.
     #[arg(long, value_name = "TEXT", default_value = "winstorm", value_parser = comment)]
     pub comment: String,
-    /// Its weight in elections: Windows 9x has 1, a workstation 16, Samba 20, a Windows server 32.
+    /// The OS level in browser elections: Windows 9x uses 1, a workstation 16, Samba 20 and a
+    /// Windows server 32.
     #[arg(long, value_name = "N", default_value_t = 32)]
     pub os_level: u8,
-    /// Force an election at the start, and win against others of the same level.
+    /// Force an election at startup, and win against browsers with the same OS level.
     #[arg(long)]
     pub preferred_master: bool,
-    /// Keep a copy of the list as a backup browser while another is master.
+    /// Act as a backup browser while another computer is the master browser.
     #[arg(long)]
     pub backup: bool,
-    /// A WINS server, by which the domain master is found; may be given several times.
+    /// A WINS server used to locate the domain master browser. Can be repeated.
     #[arg(long, value_name = "IP")]
     pub wins: Vec<Ipv4Addr>,
-    /// How the log is written to standard error.
+    /// The format of the log, which is written to standard error.
     #[arg(long, value_enum, default_value_t = LogFormat::Text)]
     pub log: LogFormat,
     /// Log warnings and errors only.
     #[arg(long, conflicts_with = "verbose")]
     pub quiet: bool,
-    /// Log every change of a list and every frame sent.
+    /// Log every change to a browse list and every frame sent.
     #[arg(long)]
     pub verbose: bool,
 }
@@ -82,5 +83,5 @@ impl BrowserOptions {
 
 fn comment(text: &str) -> Result<String, String> {
     let fits = text.is_ascii() && text.len() <= COMMENT_MAX;
-    fits.then(|| text.into()).ok_or(format!("write at most {COMMENT_MAX} characters of ASCII"))
+    fits.then(|| text.into()).ok_or(format!("expected at most {COMMENT_MAX} ASCII characters"))
 }

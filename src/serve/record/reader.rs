@@ -7,7 +7,7 @@ use std::ops::Range;
 use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_netbios::wins::StreamId;
 
-const BAD_LENGTH: &str = "its length is impossible";
+const BAD_LENGTH: &str = "invalid length";
 
 /// An entry in a recording.
 #[derive(Debug)]
@@ -74,21 +74,21 @@ impl Recording {
             None => return Err(RecordingError::NotARecording),
         }
         let damaged = |at: usize, why| RecordingError::Damaged { input: 0, at: at as u64, why };
-        let short = |_: BadEntry| damaged(bytes.len(), "its beginning is cut off");
+        let short = |_: BadEntry| damaged(bytes.len(), "the header is truncated");
         let mut reader = ByteReader::new(&bytes);
         let length = reader.take(MAGIC.len() + 1).and_then(|_| reader.u32()).map_err(short)?;
         if length > HEADER_MAX {
-            return Err(damaged(reader.position(), "its header claims a megabyte"));
+            return Err(damaged(reader.position(), "the header is too large"));
         }
         let header: RecordingHeader =
             serde_json::from_slice(reader.take(length as usize).map_err(short)?)
-                .map_err(|_| damaged(reader.position(), "its header does not read"))?;
+                .map_err(|_| damaged(reader.position(), "the header cannot be parsed"))?;
         let mut content = |digest: u64| {
             let length = reader.u64().map_err(short)?.try_into().unwrap_or(usize::MAX);
             let start = reader.position();
             match digest_of(reader.take(length).map_err(short)?) == digest {
                 true => Ok(start..reader.position()),
-                false => Err(damaged(start, "the database at its beginning was changed")),
+                false => Err(damaged(start, "the initial database snapshot was modified")),
             }
         };
         let (store, journal) = (content(header.store)?, content(header.journal)?);
@@ -147,7 +147,7 @@ impl Recording {
 
     fn entry(&mut self) -> Result<RecordingEntry<'_>, BadEntry> {
         let (bytes, cursor) = (&self.bytes[self.at..], &mut self.cursor);
-        let changed = BadEntry::Damaged("it is not what was written");
+        let changed = BadEntry::Damaged("checksum mismatch");
         let r = &mut ByteReader::<BadEntry>::new(bytes);
         let kind = r.u8()?;
         if kind == END {
@@ -202,7 +202,7 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
         BACKUP_FAILED => HostInput::BackupDone { ok: false },
         BOOT => HostInput::Boot,
         STATICS => HostInput::Statics { text: length_prefixed(r)? },
-        _ => return Err(BadEntry::Damaged("no such kind of input")),
+        _ => return Err(BadEntry::Damaged("unknown input type")),
     })
 }
 

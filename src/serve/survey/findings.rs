@@ -181,7 +181,7 @@ fn master_count_problem(
     let masters = there().filter(|host| host.is_master).map(|host| host.name.text_in(page));
     let masters = Vec::from_iter(SortedSet::from_iter(masters));
     match masters.len() {
-        0 => there().next().map(|_| format!("nobody is master browser on {subnet}")),
+        0 => there().next().map(|_| format!("{subnet} has no master browser")),
         1 => None,
         count => Some(format!("{subnet} has {count} master browsers: {}", masters.join(", "))),
     }
@@ -210,7 +210,7 @@ fn servers(
         }
         let browser = host.name.text_in(page);
         if let Some(Err(why)) = &host.lists {
-            let mut problem = format!("{browser} gives no list: {why}");
+            let mut problem = format!("cannot get the browse list from {browser}: {why}");
             page.decode_escapes(&mut problem);
             problems.push(problem);
         }
@@ -229,11 +229,11 @@ fn servers(
             all.entry(*name).or_default().missing_from.push(browser.clone());
         }
         if lists.is_truncated {
-            problems.push(format!("{browser} hands out only a part of its list"));
+            problems.push(format!("{browser} returned only part of its browse list"));
         }
         if !missing.is_empty() {
             let names = Vec::from_iter(missing.iter().map(|it| it.text_in(page))).join(", ");
-            problems.push(format!("the list of {browser} lacks {names}"));
+            problems.push(format!("the browse list of {browser} is missing {names}"));
         }
     }
     all.into_iter()

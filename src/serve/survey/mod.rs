@@ -62,7 +62,7 @@ pub struct Survey {
 /// operation fails.
 pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
     let failed =
-        |error: io::Error| ClientError::Failed(format!("the network cannot be asked: {error}"));
+        |error: io::Error| ClientError::Failed(format!("cannot query the network: {error}"));
     let own =
         Vec::from_iter(local_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
     let mut subnets =
@@ -70,14 +70,15 @@ pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
     sort_by_key(&mut subnets, |subnet| (subnet.network(), subnet.bits()));
     subnets.dedup_by(|later, first| later.overlaps(*first));
     if subnets.is_empty() {
-        let message = "this machine is on no subnet with broadcasts: name one with --subnet";
+        let message = "this computer is not on a subnet that supports broadcasts; specify a subnet with \
+             --subnet";
         return Err(ClientError::Local(message.into()));
     }
     let (small, large): (Vec<Prefix>, _) =
         options.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
     if let Some(far) = large.iter().find(|subnet| !own.contains(subnet)) {
         return Err(ClientError::Local(format!(
-            "{far} is no subnet of this machine, and too large to ask address by address: name \
+            "{far} is not a local subnet and is too large to scan address by address; specify \
              subnets of /{SWEEP_BITS_MIN} or smaller"
         )));
     }
@@ -87,10 +88,11 @@ pub fn survey(options: &SurveyOptions) -> Result<Survey, ClientError> {
     let (mut hosts, wins_responded) = discovery.hosts().map_err(failed)?;
     let silent =
         options.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
-    let silent = silent.map(|on| format!("nobody answered on {on}: check routes and UDP port 137"));
+    let silent =
+        silent.map(|on| format!("no computer responded on {on}; check routing and UDP port 137"));
     let wins = options.wins.filter(|_| !wins_responded);
     let problems =
-        silent.chain(wins.map(|at| format!("WINS server {at} did not answer"))).collect();
+        silent.chain(wins.map(|at| format!("WINS server {at} did not respond"))).collect();
     hosts.retain(|host| {
         options.workgroups.is_empty() || options.workgroups.contains(&host.workgroup)
     });
