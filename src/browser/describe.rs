@@ -37,14 +37,14 @@ enum_names! { FrameKind {
 /// Returns the reason for an election as a clause whose subject is the calling host.
 pub fn describe_election_cause(cause: ElectionCause) -> &'static str {
     match cause {
-        ElectionCause::PreferredStarts => "it has started, and is meant to keep the list",
-        ElectionCause::NoMaster => "it finds no master",
-        ElectionCause::ClientUnanswered => "it wants a list, and no master answers",
-        ElectionCause::FetchFailed => "it cannot fetch the master's list",
-        ElectionCause::MasterLeaves => "it was master, and stops",
-        ElectionCause::TwoMasters => "it has heard another master",
-        ElectionCause::ControllerChanged => "the domain has another PDC",
-        ElectionCause::Forced => "it is told to",
+        ElectionCause::PreferredStarts => "it is a preferred master and has just started",
+        ElectionCause::NoMaster => "it cannot find a master browser",
+        ElectionCause::ClientUnanswered => "no master browser responds to its request for a list",
+        ElectionCause::FetchFailed => "it cannot fetch the master browser's list",
+        ElectionCause::MasterLeaves => "it is the master browser and is stopping",
+        ElectionCause::TwoMasters => "it has detected another master browser",
+        ElectionCause::ControllerChanged => "the domain's PDC has changed",
+        ElectionCause::Forced => "an administrator requested the election",
     }
 }
 
@@ -52,26 +52,28 @@ pub fn describe_election_cause(cause: ElectionCause) -> &'static str {
 pub fn describe_election_step(step: ElectionStep, domain: &str) -> String {
     let by = |ground| match ground {
         ElectionGround::Criteria(own, other) => {
-            format!("criteria {own:#010x} against {other:#010x}")
+            format!("criteria {own:#010x} versus {other:#010x}")
         }
         ElectionGround::Uptime(own, other) => {
             let [own, other] = [own, other].map(|ms| SimDuration::from_millis(ms.into()));
-            format!("equal criteria, uptime {own} against {other}")
+            format!("equal criteria, uptime {own} versus {other}")
         }
         ElectionGround::Name => "equal criteria and uptime".into(),
     };
     match step {
         ElectionStep::Outranks(rival, ground) => {
-            format!("stands against {} in the election of {domain}: {}", rival.text(), by(ground))
+            format!("outranks {} in the election for {domain}: {}", rival.text(), by(ground))
         }
         ElectionStep::Outranked(rival, ground) => {
-            format!("loses the election of {domain} to {}: {}", rival.text(), by(ground))
+            format!("loses the election for {domain} to {}: {}", rival.text(), by(ground))
         }
         ElectionStep::GivesUp => {
-            format!("gives the election of {domain} up: its rival does not yield")
+            format!("withdraws from the election for {domain}: its rival does not yield")
         }
-        ElectionStep::Refused(by) => format!("is refused the master's name of {domain} by {by}"),
-        ElectionStep::Won => format!("has won the election of {domain}"),
+        ElectionStep::Refused(by) => {
+            format!("cannot register the master browser name of {domain}: refused by {by}")
+        }
+        ElectionStep::Won => format!("wins the election for {domain}"),
     }
 }
 
@@ -92,12 +94,12 @@ macro_rules! events {
 }
 
 events! {
-    OtherMaster => "another computer claims to be master browser",
-    DraftedAsMaster => "the master browser was told to become a backup",
-    IllegalDatagram => "the browser got an illegal datagram",
-    PromotionFailed => "the browser could not become master",
-    ElectionAtStart => "a browser starts and forces an election",
-    PromotionsFail => "the browser keeps failing to become master",
-    FetchFailed => "the master's browse list could not be fetched",
-    BackupStops => "the backup browser gives up",
+    OtherMaster => "another computer claims to be the master browser",
+    DraftedAsMaster => "the master browser received a request to become a backup browser",
+    IllegalDatagram => "the browser received an illegal datagram",
+    PromotionFailed => "the browser could not become the master browser",
+    ElectionAtStart => "the browser forced an election at startup",
+    PromotionsFail => "the browser has repeatedly failed to become the master browser",
+    FetchFailed => "the browse list could not be fetched from the master browser",
+    BackupStops => "the backup browser is stopping after repeated failures",
 }

@@ -187,7 +187,7 @@ pub enum BrowserEvent {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum BrowseFailure {
     /// No master answered.
-    #[error("no master browser answered (error 6118)")]
+    #[error("no master browser responded (error 6118)")]
     NoMaster,
     /// No browser supplied a list. The fields are the last browser that was tried and the reason
     /// that the fetch from it failed.

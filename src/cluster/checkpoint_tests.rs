@@ -306,7 +306,7 @@ fn a_watch_that_is_rearmed_late_misses_a_change() {
     lab.begin_save();
     lab.set(KEY, 11);
     lab.rest();
-    assert_eq!(lab.saved_value(1), Some(10), "this is the planted mistake");
+    assert_eq!(lab.saved_value(1), Some(10), "this is the injected bug");
 }
 
 #[test]

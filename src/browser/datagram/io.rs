@@ -141,10 +141,10 @@ pub enum DatagramNotSent {
     #[error("the name was not found")]
     NameNotFound,
     /// The queue would exceed [`DatagramProfile::buffering_max`].
-    #[error("too many datagrams wait for names to resolve")]
+    #[error("too many datagrams are waiting for name resolution")]
     BuffersFull,
     /// The mailslot write, whose size in bytes is given, does not fit in a datagram.
-    #[error("it has {0} bytes, and a datagram holds {USER_DATA_MAX}")]
+    #[error("the message has {0} bytes, but a datagram holds at most {USER_DATA_MAX}")]
     TooLong(usize),
 }
 
@@ -161,7 +161,7 @@ pub enum DatagramDiscarded {
     #[error("fragments of a datagram are missing")]
     Incomplete,
     /// A fragment states a datagram length that is too large or that contradicts earlier fragments.
-    #[error("a fragment says its datagram has {0} bytes, which cannot be")]
+    #[error("a fragment states an invalid datagram length of {0} bytes")]
     BadFragment(u16),
 }
 

@@ -89,33 +89,36 @@ pub type FetchResult = Result<Vec<FetchedList>, FetchFailure>;
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum FetchFailure {
     /// The server's name could not be resolved.
-    #[error("its name was not found")]
+    #[error("the server's name was not found")]
     NameNotFound,
     /// The TCP connection or the NetBIOS session could not be established.
-    #[error("it takes no session on port 139 (off, a firewall, or no smbd)")]
+    #[error(
+        "the server accepts no session on port 139 (it is off, is behind a firewall, or is not \
+         running smbd)"
+    )]
     Unreachable,
     /// The server did not respond within [`SessionProfile::timeout`].
-    #[error("it does not answer")]
+    #[error("the server does not respond")]
     TimedOut,
     /// The server accepted no dialect, answered in SMB2, or disconnected during negotiation.
-    #[error("it refuses SMB1, the only way to fetch a browse list")]
+    #[error("the server refuses SMB1, which is required to fetch a browse list")]
     RefusesSmb1,
     /// The server refused the session setup or the connection to `IPC$`.
-    #[error("it refuses anonymous sessions")]
+    #[error("the server refuses anonymous sessions")]
     AccessDenied,
     /// The call failed with this Windows error code.
     #[error("{} (error {})", meaning(*.0), .0)]
     Code(u16),
     /// The server disconnected or sent an invalid message.
-    #[error("the session broke")]
+    #[error("the session was interrupted")]
     Broken,
 }
 
 fn meaning(code: u16) -> &'static str {
     match code {
-        NOT_ACCEPTED => "it keeps no list",
-        NO_BROWSERS => "it has no list of that domain",
-        _ => "it refuses the request",
+        NOT_ACCEPTED => "the server does not maintain a browse list",
+        NO_BROWSERS => "the server has no browse list for that domain",
+        _ => "the server refuses the request",
     }
 }
 

@@ -67,7 +67,7 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
 /// masters would drop the announcement, because a scenario may test that behaviour (Q231312).
 fn long_comment(builder: &mut PlanBuilder<'_>, table: &Table) {
     if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
-        let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
+        let hint = "the limit is 255 bytes; Windows master browsers accept only 48 (Q231312)";
         builder.out.refuse(table.span("comment"), "this comment is too long", hint);
     }
 }
@@ -82,13 +82,16 @@ fn domain_master(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let (message, hint) = match (table.switch("domain_master"), nbt.role == Role::PrimaryController)
     {
         (Some(true), false) if has_domain.is_none() => {
-            ("a domain master browser without a domain", "add `nbt.domain`")
+            ("a domain master browser must belong to a domain", "add `nbt.domain`")
         }
         (Some(true), false) if !own.config.profile.nmbd => (
-            "under Windows only the PDC is domain master browser",
-            "write `nbt.role = \"pdc\"`; IsDomainMaster is `preferred_master` here (Q136712)",
+            "on Windows, only the PDC can be the domain master browser",
+            "set `nbt.role = \"pdc\"`; the IsDomainMaster registry value corresponds to \
+             `preferred_master` (Q136712)",
         ),
-        (Some(false), true) => ("a PDC is the domain master browser", "give it another `nbt.role`"),
+        (Some(false), true) => {
+            ("a PDC is always the domain master browser", "give the host a different `nbt.role`")
+        }
         _ => return,
     };
     builder.out.refuse(table.span("domain_master"), message, hint);
@@ -104,17 +107,20 @@ fn unelected_master(builder: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
         return;
     };
-    let hint = "remove it; `browser = { preferred_master = true }` makes a host win elections";
+    let hint = "remove `local_master`; use `browser = { preferred_master = true }` to favor a host in \
+         elections";
     if plan.browser_of(host).is_some() {
-        let message = "`local_master` beside `browser`, where elections decide";
+        let message =
+            "`local_master` cannot be combined with `browser`, which elects the master browser";
         return builder.out.refuse(span, message, hint);
     }
     let subnet = plan.hosts[host.index()].subnet;
     let mut near = plan.browsers().filter(|it| plan.hosts[it.index()].address_on(subnet).is_some());
     if let Some(other) = near.find(|&it| plan.workgroup_of(it) == plan.workgroup_of(host)) {
         let [holder, other] = [host, other].map(|host| plan.name_of(host));
-        let message =
-            format!("`{holder}` keeps no list, and holds the 1D name that `{other}` needs");
+        let message = format!(
+            "`{holder}` maintains no browse list but holds the <1D> name that `{other}` needs"
+        );
         builder.out.warn(Diagnostic::new(span, message).hint(hint));
     }
 }
@@ -127,15 +133,15 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table)
     for key in own.keys.iter().map(String::as_str) {
         let is_in = |lists: &[&[&str]]| lists.iter().any(|list| list.contains(&key));
         let why = if !profile.nmbd && is_in(&[NMBD_KEYS]) {
-            "only Samba has it"
+            "this setting applies only to Samba"
         } else if profile.nmbd && is_in(&[WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS]) {
-            "nmbd has timers of its own, and no backups"
+            "nmbd uses its own timers and has no backup browsers"
         } else if !has_server && is_in(&[SERVER_KEYS]) {
-            "the host shares nothing"
+            "the host does not run the Server service"
         } else if !is_electable && is_in(&[BROWSER_KEYS, WINDOWS_BROWSER_KEYS]) {
-            "the host is never a browser"
+            "the host never acts as a browser"
         } else if own.role < DomainRole::BackupController && key == "deaf_after_promotion" {
-            "it is no controller"
+            "the host is not a domain controller"
         } else {
             continue;
         };
@@ -167,9 +173,9 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
         let diagnostic =
             Diagnostic::new(span, format!("`{one}` and `{two}` are both the {what} of {of}"))
-                .hint(format!("only one can hold the name {of}<1B>"))
+                .hint(format!("only one host can hold the name {of}<1B>"))
                 .note(
-                    "to stage that conflict, give one of them `boot = \"off\"` and switch it on \
+                    "to simulate this conflict, set `boot = \"off\"` on one host and switch it on \
                      in a step",
                 );
         match is_master(other) && is_master(host) {

@@ -27,14 +27,19 @@ use winstorm_wire::NetbiosName;
 
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
-        key("master_browsers", Table(&MASTERS), "Each subnet has so many master browsers."),
-        "What `browstat status` says on each subnet where a host of the domain is on. Who expects \
-         two or more has staged that: the rule of one master does not fail the run there.",
+        key(
+            "master_browsers",
+            Table(&MASTERS),
+            "Each subnet has the given number of master browsers.",
+        ),
+        "`browstat status` shows the master browser of each subnet on which a host of the domain \
+         is running. If a scenario expects two or more masters, the one-master invariant does not \
+         fail the run on those subnets.",
         master_browsers,
     ),
     table_keyword(
-        key("browser_role", Table(&ROLE), "Hosts have this part in browsing."),
-        "What `nbtstat -n` and `browstat view` show of a machine: whether it keeps the list, or a \
+        key("browser_role", Table(&ROLE), "The given hosts have the given browser role."),
+        "`nbtstat -n` and `browstat view` show whether a computer maintains the browse list or a \
          copy of it.",
         browser_role,
     ),
@@ -42,96 +47,150 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "in_browse_list",
             Table(&LISTED),
-            "All these servers or domains are in all these lists.",
+            "All of the given servers or domains appear in all of the given browse lists.",
         ),
-        "A machine can be seen in the Network Neighborhood, whichever of these browsers one asks.",
+        "A computer is visible in Network Neighborhood, whichever of these browsers the client \
+         queries.",
         |builder, entry| listed(builder, entry, true),
     ),
     keyword(
-        key("not_in_browse_list", Table(&LISTED), "None of them is in any of these lists."),
-        "A machine that was switched off is gone from the Network Neighborhood at last, or never \
-         got there.",
+        key(
+            "not_in_browse_list",
+            Table(&LISTED),
+            "None of the given servers or domains appears in any of the given browse lists.",
+        ),
+        "A computer that was switched off has disappeared from Network Neighborhood, or never \
+         appeared there.",
         |builder, entry| listed(builder, entry, false),
     ),
     keyword(
         key(
             "browse_lists_complete",
             Either(&[Switch, Table(&PLACE)]),
-            "Masters and backups list every running server of their domain; of a workgroup, of \
-             their subnet.",
+            "Master and backup browsers list every running server in their domain or, for a \
+             workgroup, on their subnet.",
         ),
-        "Nobody calls the help client because a server is missing in the Network Neighborhood.",
+        "No user calls technical support because a server is missing from Network Neighborhood.",
         lists_complete,
     ),
     table_keyword(
-        key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
-        "Each host that has opened the Network Neighborhood sees servers, including the expected ones.",
+        key(
+            "browse_succeeds",
+            Table(&BROWSED),
+            "The latest browse request of each given host returned a list.",
+        ),
+        "Each user who opens Network Neighborhood sees a list that includes the expected servers.",
         |builder, table| browsed(builder, table, true),
     ),
     table_keyword(
-        key("browse_fails", Table(&BROWSED), "It brought none, or one without these servers."),
-        "\"The list of servers for this workgroup is not currently available\", or a server is \
-         not in it.",
+        key(
+            "browse_fails",
+            Table(&BROWSED),
+            "The latest browse request of each given host failed, or returned a list that lacks \
+             one of the given servers.",
+        ),
+        "The user sees \"The list of servers for this workgroup is not currently available\", or \
+         a server is missing from the list.",
         |builder, table| browsed(builder, table, false),
     ),
     table_keyword(
         key(
             "frames_sent",
             Table(&FRAMES),
-            "Hosts send so many browser frames of a kind in the period.",
+            "The number of browser frames of one type that the given hosts send during the period \
+             is within the given limits.",
         ),
-        "What a capture with a filter counts: a storm of announcements, elections without end, \
-         calls over a line.",
+        "A filtered packet capture reveals announcement storms, endless elections, or browser \
+         traffic over a WAN link.",
         frames_sent,
     ),
 ];
 
 const WHERE: &[Key] = &[
-    key("subnet", Ref("subnet"), "On which subnet. Default: on each."),
-    key("domain", Ref("domain"), "Of which domain or workgroup. Default: of each."),
+    key("subnet", Ref("subnet"), "The subnet to check. Default: every subnet."),
+    key(
+        "domain",
+        Ref("domain"),
+        "The domain or workgroup to check. Default: every domain and workgroup.",
+    ),
 ];
-static PLACE: Spec = spec("a place of browse lists", WHERE);
+static PLACE: Spec = spec("a browse list filter", WHERE);
 static MASTERS: Spec = Spec {
     more: WHERE,
-    ..spec("a number of masters", &[key("count", Number(0, 1000), "How many. Default 1.")])
+    ..spec(
+        "a master browser count",
+        &[key(
+            "count",
+            Number(0, 1000),
+            "The number of master browsers that each subnet must have. Default: `1`.",
+        )],
+    )
 };
 static ROLE: Spec = spec(
-    "a role in browsing",
-    &[
-        required_key("hosts", Hosts, "Each of these, on one of its adapters at least."),
-        required_key(
-            "role",
-            Keyword(&["master", "backup", "potential", "non-browser", "domain-master"]),
-            "What they are. A domain master is usually the master of its subnet too.",
-        ),
-    ],
-);
-static LISTED: Spec = spec(
-    "an entry of browse lists",
-    &[
-        key("hosts", Hosts, "Which servers."),
-        key("domains", Refs("domain"), "Which domains or workgroups."),
-        key("at", Hosts, "In whose lists, of those that keep one then. Default: `browsers`."),
-    ],
-);
-static BROWSED: Spec = spec(
-    "an outcome of browsing",
+    "a browser role condition",
     &[
         required_key(
             "hosts",
             Hosts,
-            "Who asked. Those who have not yet do not count; one must have.",
+            "The hosts to check; each must have the role on at least one adapter.",
         ),
-        key("shows", Hosts, "Servers that must all be in the list for it to be a success."),
+        required_key(
+            "role",
+            Keyword(&["master", "backup", "potential", "non-browser", "domain-master"]),
+            "The role that the hosts must have. A domain master browser is usually also the \
+             master browser of its subnet.",
+        ),
+    ],
+);
+static LISTED: Spec = spec(
+    "a browse list condition",
+    &[
+        key(
+            "hosts",
+            Hosts,
+            "The servers to look for. Specify `hosts`, `domains` or both. Default: none.",
+        ),
+        key("domains", Refs("domain"), "The domains or workgroups to look for. Default: none."),
+        key(
+            "at",
+            Hosts,
+            "The hosts whose lists are checked; hosts that maintain no list at the time are \
+             skipped. Default: `browsers`.",
+        ),
+    ],
+);
+static BROWSED: Spec = spec(
+    "a browse result condition",
+    &[
+        required_key(
+            "hosts",
+            Hosts,
+            "The hosts that requested a list. Hosts that have not made a request yet are ignored, \
+             but at least one host must have made one.",
+        ),
+        key(
+            "shows",
+            Hosts,
+            "The servers that must all be in the list for the request to count as a success. \
+             Default: none.",
+        ),
     ],
 );
 static FRAMES: Spec = spec(
-    "a number of frames",
+    "a frame count",
     &[
-        required_key("hosts", Hosts, "Who sends them, all together."),
-        required_key("frame", Keyword(FrameKind::NAMES), "Of which kind."),
-        key("at_least", Number(0, 1_000_000_000), "Not fewer."),
-        key("at_most", Number(0, 1_000_000_000), "Not more."),
+        required_key("hosts", Hosts, "The hosts whose frames are counted together."),
+        required_key("frame", Keyword(FrameKind::NAMES), "The type of browser frame to count."),
+        key(
+            "at_least",
+            Number(0, 1_000_000_000),
+            "The smallest count that satisfies the condition. Default: no minimum.",
+        ),
+        key(
+            "at_most",
+            Number(0, 1_000_000_000),
+            "The largest count that satisfies the condition. Default: no maximum.",
+        ),
     ],
 );
 
@@ -165,7 +224,7 @@ fn electorate_condition(
     let now = move |view: &View<'_>| Some(selected(filter, view).map(fits).min() == Some(true));
     Condition::level(description, Vec::new(), concerns, now, move |view| {
         let Some(mismatch) = selected(filter, view).min_by_key(|it| fits(it)) else {
-            return Some("no host with the browser service is on there".into());
+            return Some("no matching host with the browser service is running".into());
         };
         Some(format!(
             "{}: {}",
@@ -185,26 +244,31 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
     let condition = electorate_condition(description, filter, affects_roles, fits, |it, view| {
         let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
-        let is = if hosts.len() > 1 { "are" } else { "is" };
-        Some(format!("{} {is} master", hosts_by_name(view.plan, &hosts)))
+        if hosts.is_empty() {
+            return Some("no host is master browser".into());
+        }
+        let is = if hosts.len() > 1 { "s are" } else { " is" };
+        Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
     });
     Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
 
 fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     if let Toml::Switch(false) = entry.node.value {
-        let hint = "write true, and `never` for the opposite";
-        builder.out.refuse(entry.node.span, "this says nothing", hint);
+        let hint = "write `true`; to expect the opposite, use `never`";
+        builder.out.refuse(entry.node.span, "`browse_lists_complete` cannot be `false`", hint);
     }
     let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
     Some(electorate_condition(description, filter, affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
-        let Some((host, _)) = browser else { return Some("nobody keeps a list".into()) };
+        let Some((host, _)) = browser else {
+            return Some("no host maintains a browse list".into());
+        };
         let name = view.seen::<BrowserCollector>()?.census.names[server].text();
         let who = view.plan.name_of(HostRef(host.0));
-        Some(format!("{who} does not list {name} ({} missing in all)", it.lists.missing()))
+        Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
     }))
 }
 
@@ -240,7 +304,8 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let (entries, what) = entries_in(builder, table, entry.key_span)?;
     let at = table.optional("at", |node| browsers_in(builder, node))?;
     let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
-    let description = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
+    let description =
+        format!("{what} {}in the browse lists of {whose}", if wanted { "" } else { "not " });
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
     let mismatch = move |view: &View<'_>| {
@@ -257,7 +322,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     };
     Some(unless(description, about, affects_lists, mismatch, move |mismatch, view| {
         let ListMismatch::Entry(host, name) = mismatch else {
-            return "no such list is kept".into();
+            return "none of these hosts maintains a browse list".into();
         };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
@@ -282,7 +347,11 @@ fn entries_in(
         phrases.push(format!("domain {}", name.text()));
     }
     if entries.is_empty() {
-        builder.out.refuse(span, "this names nothing to look for", "add `hosts` or `domains`");
+        builder.out.refuse(
+            span,
+            "this condition specifies no server or domain",
+            "add `hosts` or `domains`",
+        );
         return None;
     }
     Some((entries, phrases.join(", ")))
@@ -293,30 +362,30 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let shows = table.optional("shows", |node| named_browsers(builder, node))?;
     let is_selected = |host: &HostRef| host.index_in(&hosts).is_some();
     if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
-        let hint = "add a step `browse`, or a workload `browsing`";
+        let hint = "add a `browse` step or a `browsing` workload";
         let diagnostic =
-            Diagnostic::new(table.span("hosts"), "none of these hosts ever asks for a list");
+            Diagnostic::new(table.span("hosts"), "none of these hosts ever requests a browse list");
         builder.out.add(diagnostic.hint(hint).based_on(Basis::Scenario));
     }
     let what = shows.as_ref().map_or("a list".into(), |shows| builder.describer().hosts(shows));
     let (who, does) =
         (builder.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
-    let description = format!("browsing at {who} {does} {what}");
+    let description = format!("browsing from {who} {does} {what}");
     let names = Vec::from_iter(shows.iter().flatten().map(|&host| builder.plan.listed_as(host)));
     let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
     let mismatch = move |view: &View<'_>| {
         let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
         let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
         if asked.peek().is_none() {
-            return Some("nobody has browsed yet".to_string());
+            return Some("no host has requested a browse list yet".to_string());
         }
         asked.find_map(|(&host, outcome)| {
             let lacks = outcome.as_ref().map(|shown| names.iter().find(|it| !shown.contains(it)));
             let who = view.plan.name_of(host);
             (wanted != (lacks == Ok(None))).then(|| match lacks {
-                Ok(None) => format!("{who} was shown {what}"),
-                Ok(Some(name)) => format!("{who} was not shown {}", name.text()),
-                Err(why) => format!("{who} got no list: {why}"),
+                Ok(None) => format!("the result on {who} showed {what}"),
+                Ok(Some(name)) => format!("the result on {who} did not show {}", name.text()),
+                Err(why) => format!("{who} received no browse list: {why}"),
             })
         })
     };
@@ -330,7 +399,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
     let range = builder.count_range(table, ["at_least", "at_most"], true);
     let hosts = named_browsers(builder, table.get("hosts")?)?;
     let (who, many) = (builder.describer().hosts(&hosts), range.describe(", ", |n| n.to_string()));
-    let description = format!("{} frames of {who}: {many}", table.text("frame")?);
+    let description = format!("{} frames sent by {who}: {many}", table.text("frame")?);
     let which = CountedFrames(table.value("frame")?, hosts.clone());
     let reported = which.clone();
     let interval = IntervalCondition {

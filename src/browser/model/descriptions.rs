@@ -20,7 +20,7 @@ pub(super) fn describe_role(status: &BrowserStatus) -> &'static str {
         BrowserRole::Master => "master browser",
         BrowserRole::Backup => "backup browser",
         BrowserRole::Potential => "a potential browser",
-        BrowserRole::NonBrowser => "no browser",
+        BrowserRole::NonBrowser => "a non-browser",
     }
 }
 
@@ -34,16 +34,18 @@ pub(super) fn describe_status_change(
     let [old, new] = [old, new].map(|status| status.filter(|status| status.keeps_list()));
     let of = describe_electorate(plan, &new.or(old)?.electorate);
     match (old.map(describe_role), new.map(describe_role)) {
-        (Some(old), Some(new)) => (old != new).then(|| format!("is {new} of {of}, and was {old}")),
-        (Some(old), None) => Some(format!("is {old} of {of} no more")),
-        (None, new) => Some(format!("is {} of {of}", new?)),
+        (Some(old), Some(new)) => {
+            (old != new).then(|| format!("changes from {old} to {new} of {of}"))
+        }
+        (Some(old), None) => Some(format!("is no longer {old} of {of}")),
+        (None, new) => Some(format!("becomes {} of {of}", new?)),
     }
 }
 
 pub(super) fn describe_browse_outcome(outcome: &Result<Vec<NetbiosName>, BrowseFailure>) -> String {
     match outcome {
         Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
-        Err(why) => format!("gets no list: {why}"),
+        Err(why) => format!("receives no browse list: {why}"),
     }
 }
 

@@ -23,7 +23,7 @@ impl EventFormatter for BrowserFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         if let Some(BrowseRequestEvent::Finished(_, outcome)) = host_event.kind.protocol_event() {
             let kind = if outcome.is_ok() { Routine } else { Decision };
-            let text = format!("browses, and {}", describe_browse_outcome(outcome));
+            let text = format!("browses and {}", describe_browse_outcome(outcome));
             return Some(Annotation::new(kind, text, Vec::new()));
         }
         Some(match event_of(&host_event.kind)? {
@@ -36,29 +36,32 @@ impl EventFormatter for BrowserFormatter {
                 let (domain, other) =
                     (status.electorate.group.text(), host_name_at(&self.0, world, from));
                 let text = format!(
-                    "is master of {domain}, and hears {other} announce itself as master too"
+                    "is master browser of {domain} and receives a master announcement from {other}"
                 );
                 Annotation::new(Decision, text, vec![domain])
             }
             EventKind::Announced(name, period) => {
                 let name = name.text();
-                let text = format!("notes an announcement of {name}, with a period of {period}");
+                let text =
+                    format!("receives an announcement from {name} with a period of {period}");
                 Annotation::new(Routine, text, vec![name])
             }
             EventKind::Listed(_, changes) if !changes.is_empty() => {
                 let names =
                     |new| changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text());
-                let parts = [("adds", true, "to"), ("drops", false, "from")].into_iter();
+                let parts = [("adds", true, "to"), ("removes", false, "from")].into_iter();
                 let parts = parts.filter(|part| names(part.1).next().is_some());
                 let parts = parts.map(|(does, new, way)| {
-                    format!("{does} {} {way} its list", abbreviate_list(names(new)))
+                    format!("{does} {} {way} its browse list", abbreviate_list(names(new)))
                 });
                 let text = Vec::from_iter(parts).join(", and ");
                 Annotation::new(Change, text, names(true).chain(names(false)).collect())
             }
-            EventKind::Fetched(from, Ok(())) => {
-                Annotation::new(Routine, format!("fetches the list of {}", from.text()), Vec::new())
-            }
+            EventKind::Fetched(from, Ok(())) => Annotation::new(
+                Routine,
+                format!("fetches the browse list from {}", from.text()),
+                Vec::new(),
+            ),
             // The remaining events already appear in the timeline or as packets.
             EventKind::Status(_)
             | EventKind::Election(..)

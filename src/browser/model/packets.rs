@@ -25,7 +25,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
         Some((to, data)) => {
             (vec![to.to_string()], format!("a datagram of {} bytes for {to}", data.len()))
         }
-        None => (Vec::new(), "a fragment of a datagram, or an error about one".into()),
+        None => (Vec::new(), "a datagram fragment or a datagram error message".into()),
     };
     Some(PacketDescription { about, ..PacketDescription::new("datagram", text) })
 }
@@ -46,44 +46,44 @@ fn describe_frame(
             about = text(it.name.text());
             let period = ms(it.period_ms);
             match it.server_type {
-                ServerType::NONE => format!("an announcement that {about} leaves {domain}"),
-                _ => format!("an announcement of {about} in {domain}, the next in {period}"),
+                ServerType::NONE => format!("a shutdown announcement for {about} in {domain}"),
+                _ => format!("a host announcement for {about} in {domain} (next in {period})"),
             }
         }
         BrowseFrame::LocalMasterAnnouncement(it) => {
-            format!("an announcement of {} as master of {domain}", text(it.name.text()))
+            format!("a local master announcement for {} in {domain}", text(it.name.text()))
         }
         BrowseFrame::DomainAnnouncement(it) => {
             about = text(it.name.text());
-            format!("an announcement of the domain {about}")
+            format!("a domain announcement for {about}")
         }
         BrowseFrame::LanManAnnouncement { name, .. } => {
-            format!("a LAN Manager announcement of {}", text(name))
+            format!("a LAN Manager announcement for {}", text(name))
         }
-        BrowseFrame::AnnouncementRequest { .. } => format!("a request that {to} announce itself"),
+        BrowseFrame::AnnouncementRequest { .. } => format!("an announcement request for {to}"),
         BrowseFrame::RequestElection(it) if it.criteria.0 == 0 => {
-            format!("a call for an election of {domain}")
+            format!("an election request for {domain}")
         }
         BrowseFrame::RequestElection(it) => {
             let (criteria, uptime) = (it.criteria.0, ms(it.uptime_ms));
-            format!("an election frame of {domain}: criteria {criteria:#010x}, uptime {uptime}")
+            format!("an election frame for {domain}: criteria {criteria:#010x}, uptime {uptime}")
         }
         BrowseFrame::GetBackupListRequest { token, .. } => {
             transaction = transaction_of(header.source, token);
-            format!("a request for the browsers of {domain}")
+            format!("a backup list request for {domain}")
         }
         BrowseFrame::GetBackupListResponse { token, names } => {
             transaction = transaction_of(header.destination, token);
-            format!("a list of browsers: {}", abbreviate_list(names.iter().map(text)))
+            format!("a backup list response: {}", abbreviate_list(names.iter().map(text)))
         }
         BrowseFrame::BecomeBackup { name } => {
-            format!("an order that {} become a backup of {domain}", text(name))
+            format!("a BecomeBackup request that promotes {} in {domain}", text(name))
         }
         BrowseFrame::MasterAnnouncement { name } => {
-            format!("word that {} is a local master", text(name))
+            format!("a master announcement for {}", text(name))
         }
         BrowseFrame::ResetState { options } => {
-            format!("an order to reset its browser, options {options}")
+            format!("a browser reset request, options {options}")
         }
     };
     let label = keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame");
@@ -100,13 +100,13 @@ fn describe_session(payload: &[u8]) -> PacketDescription {
     let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return part() };
     let header = match packet {
         SessionPacket::Request([called, _]) => {
-            return new("session request", format!("a request for a session with {}", called.0));
+            return new("session request", format!("a session request for {}", called.0));
         }
         SessionPacket::Accepted => {
-            return PacketDescription::new("session accepted", "its consent to the session");
+            return PacketDescription::new("session accepted", "a positive session response");
         }
         SessionPacket::Refused(code) => {
-            return new("session refused", format!("a refusal of the session, code {code:#x}"));
+            return new("session refused", format!("a negative session response, code {code:#x}"));
         }
         SessionPacket::KeepAlive => {
             return PacketDescription::routine("keep-alive", "a keep-alive");

@@ -57,7 +57,7 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<Ignored
             match $value {
                 None => {}
                 Some(_) if plan.keys.iter().any(|key| key == stringify!($field)) => {
-                    let why = format!("`{}` goes before it", stringify!($field));
+                    let why = format!("the scenario key `{}` takes precedence", stringify!($field));
                     ignored.push(IgnoredValue { key: $key, name: $of::$name, why });
                 }
                 Some(Err(why)) => ignored.push(IgnoredValue { key: $key, name: $of::$name, why }),
@@ -112,6 +112,8 @@ fn time(
 ) -> Option<Result<SimDuration, String>> {
     value.map(|value| match allowed.contains(&value) {
         true => Ok(unit(value.into())),
-        false => Err(format!("{value} is not from {} to {}", allowed.start(), allowed.end())),
+        false => {
+            Err(format!("{value} is outside the range {} to {}", allowed.start(), allowed.end()))
+        }
     })
 }

@@ -74,7 +74,11 @@ impl Setup for BrowserSetup {
     ) -> KeywordMatch<Vec<HostRef>> {
         if let Some(target) = targets::by_role(builder, text, span) {
             if target.is_ok() {
-                builder.out.refuse(span, "nobody is elected before the run", "name the hosts");
+                builder.out.refuse(
+                    span,
+                    "browser roles are not known before the run starts",
+                    "specify the hosts by name",
+                );
             }
             return Some(Err(Reported));
         }
@@ -97,9 +101,9 @@ impl Setup for BrowserSetup {
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let why = match plan.browser_of(host) {
-            None => "the host takes no part in browsing; add `browser = true`",
+            None => "the host does not take part in browsing; add `browser = true`",
             Some(own) if own.config.profile.nmbd => {
-                "nmbd reads no registry: use the keys of `browser`"
+                "nmbd does not read the registry; use the keys of `browser` instead"
             }
             Some(_) => return Vec::new(),
         };
@@ -215,7 +219,7 @@ fn describe(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
         registry.apply(&file.contents);
     }
     let profile = &configured(own, Some(&registry)).profile;
-    let with_level = |what| format!("{what}, os level {}", profile.os_level);
+    let with_level = |what| format!("{what}, OS level {}", profile.os_level);
     let part = match profile.maintain_server_list {
         MaintainServerList::No => "never a browser".to_string(),
         _ if own.role == DomainRole::PrimaryController => with_level("domain master"),

@@ -8,8 +8,8 @@ use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
 use winstorm_sim::HostEventKind;
 
-const ROLES: StateTableHeader = ("browsers", &["of", "role"]);
-const LISTS: StateTableHeader = ("browse lists", &["entry", "kind", "known by", "expires"]);
+const ROLES: StateTableHeader = ("browsers", &["domain", "role"]);
+const LISTS: StateTableHeader = ("browse lists", &["entry", "kind", "source", "expires"]);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     for status in browser_statuses(view.me, view.world) {
@@ -20,7 +20,7 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     }
     for (kind, word) in [(ListKind::Servers, "server"), (ListKind::Domains, "domain")] {
         for entry in lists(view.me, kind, view.world).flat_map(|list| list.entries()) {
-            let known = if entry.is_local() { "announcement" } else { "another list" };
+            let known = if entry.is_local() { "announcement" } else { "fetched list" };
             let expires = view.describe_time(entry.expires);
             out.row(LISTS, &[&entry.name.text(), &word, &known, &expires]);
         }

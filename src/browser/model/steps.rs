@@ -19,8 +19,8 @@ use winstorm_wire::NetbiosName;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("browse", Table(&ONCE), "Hosts ask for the list of servers."),
-        "Somebody opens the Network Neighborhood, or types `net view`, once.",
+        key("browse", Table(&ONCE), "Makes hosts request the browse list once."),
+        "A user opens Network Neighborhood or runs `net view`.",
         |builder, table| {
             let (hosts, domain, description) = request(builder, table, "host")?;
             let step =
@@ -31,32 +31,42 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("force_election", Hosts, "Hosts call for a browser election on their subnets."),
-        "An administrator who does not like the master types `browstat elect`, or `smbcontrol \
-         nmbd force-election`.",
+        key("force_election", Hosts, "Makes hosts force a browser election on their subnets."),
+        "An administrator who wants a different master browser runs `browstat elect` or \
+         `smbcontrol nmbd force-election`.",
         |builder, entry| {
             let act = input(BrowserInput::ForceElection);
             at_browsers(builder, &entry.node, "an election is forced", |_| None, act)
         },
     ),
     keyword(
-        key("stop_browser", Hosts, "Stops the browser until it or its host is started again."),
-        "`net stop browser`: the machine keeps no list and stands in no election, and goes on \
-         announcing itself.",
+        key(
+            "stop_browser",
+            Hosts,
+            "Stops the browser service until the service or its host is started again.",
+        ),
+        "An administrator runs `net stop browser`. The computer stops maintaining a browse list \
+         and taking part in elections, but keeps announcing itself.",
         |builder, entry| {
             let no_effect = |it: &BrowserStatus| {
-                (it.role == BrowserRole::NonBrowser).then_some("is no browser")
+                (it.role == BrowserRole::NonBrowser).then_some("is not a browser")
             };
             let act = input(BrowserInput::Runs(false));
             at_browsers(builder, &entry.node, "the browser is stopped", no_effect, act)
         },
     ),
     keyword(
-        key("start_browser", Hosts, "Starts the browser, which reads its registry anew."),
-        "`net start browser`, such as after MaintainServerList or IsDomainMaster was changed.",
+        key(
+            "start_browser",
+            Hosts,
+            "Starts the browser service, which rereads its registry settings.",
+        ),
+        "An administrator runs `net start browser`, for example after changing MaintainServerList \
+         or IsDomainMaster.",
         |builder, entry| {
             let no_effect = |it: &BrowserStatus| {
-                (it.role != BrowserRole::NonBrowser).then_some("runs it already")
+                (it.role != BrowserRole::NonBrowser)
+                    .then_some("is already running the browser service")
             };
             at_browsers(
                 builder,
@@ -68,17 +78,21 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("reset_browser", Table(&RESET), "A host tells browsers to step down."),
-        "An administrator types `browstat tickle` to be rid of a master, or of a list that is \
-         wrong.",
+        key(
+            "reset_browser",
+            Table(&RESET),
+            "Sends a ResetState frame that tells browsers to step down.",
+        ),
+        "An administrator runs `browstat tickle` to demote a master browser or clear an incorrect \
+         list.",
         reset,
     ),
 ];
 
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
-    key("browsing", Table(&BROWSING), "Hosts ask for the list of servers, again and again."),
-    "People look for a share or a printer in the Network Neighborhood. One who finds no master \
-     forces an election.",
+    key("browsing", Table(&BROWSING), "Makes hosts request the browse list repeatedly."),
+    "Users look for shares or printers in Network Neighborhood. A client that cannot find a \
+     master browser forces an election.",
     |builder, table| {
         let (pace, request) = (WorkPace::read(builder, table), request(builder, table, "hosts"));
         let (pace, (hosts, domain, description)) = (pace?, request?);
@@ -103,9 +117,11 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
     key(
         "browse_list",
         Hosts,
-        "Servers in the list of each of these browsers; of several lists, the longest.",
+        "Samples the number of servers in each given browser's list. If a browser has several \
+         lists, the longest is used.",
     ),
-    "What `browstat view` counts at one browser after the other, to find where a list gets stuck.",
+    "An administrator runs `browstat view` against each browser in turn to find where a list \
+     stops propagating.",
     |builder, entry| {
         let hosts = named_browsers(builder, &entry.node)?;
         let description =
@@ -120,23 +136,36 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
     },
 )];
 
-const DOMAIN: Key =
-    key("domain", Ref("domain"), "Whose list. Default: that of the host's own domain.");
-static ONCE: Spec =
-    spec("a request for a browse list", &[required_key("host", Hosts, "Who asks."), DOMAIN]);
+const DOMAIN: Key = key(
+    "domain",
+    Ref("domain"),
+    "The domain or workgroup whose list is requested. Default: the host's own domain.",
+);
+static ONCE: Spec = spec(
+    "a browse request",
+    &[required_key("host", Hosts, "The hosts that request the browse list."), DOMAIN],
+);
 static BROWSING: Spec = Spec {
     more: WorkPace::KEYS,
-    ..spec("a browsing workload", &[required_key("hosts", Hosts, "Who asks."), DOMAIN])
+    ..spec(
+        "a browsing workload",
+        &[required_key("hosts", Hosts, "The hosts that request the browse list."), DOMAIN],
+    )
 };
 static RESET: Spec = spec(
-    "a reset of browsers",
+    "a browser reset",
     &[
-        required_key("from", Hosts, "Who sends the frame."),
-        key("to", Ref("host"), "To which browser. Default: to all of the subnet."),
+        required_key("from", Hosts, "The hosts that send the ResetState frame."),
+        key(
+            "to",
+            Ref("host"),
+            "The browser to which the frame is sent. Default: all browsers on the subnet.",
+        ),
         key(
             "what",
             Keyword(&["stop-master", "clear-all"]),
-            "Default stop-master; clear-all ends backups too.",
+            "The kind of reset: `stop-master` demotes a master browser, and `clear-all` also \
+             demotes backup browsers. Default: `stop-master`.",
         ),
     ],
 );
@@ -171,8 +200,8 @@ fn reset(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         builder.host(node).filter(|_| named_browsers(builder, node).is_some())
     })?;
     let (bits, what) = match table.text("what") {
-        Some("clear-all") => (RESET_CLEAR_ALL, "drop its lists"),
-        _ => (RESET_STOP_MASTER, "be master no more"),
+        Some("clear-all") => (RESET_CLEAR_ALL, "discard its browse lists"),
+        _ => (RESET_STOP_MASTER, "stop being master browser"),
     };
     let description =
         format!("{} is told to {what}", to.map_or("each browser", |to| builder.plan.name_of(to)));

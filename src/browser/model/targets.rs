@@ -19,9 +19,11 @@ use winstorm_wire::NetbiosName;
 /// selector's keyword, its description in reports, and a function that tests whether a browser has
 /// the role.
 pub(super) const ROLES: [(&str, &str, fn(&BrowserStatus) -> bool); 3] = [
-    ("master-browser", "whoever is master browser", BrowserStatus::is_master),
-    ("backup-browsers", "whoever is backup browser", |status| status.role == BrowserRole::Backup),
-    ("domain-master", "whoever is domain master browser", |status| status.is_domain_master),
+    ("master-browser", "the current master browser", BrowserStatus::is_master),
+    ("backup-browsers", "every current backup browser", |status| {
+        status.role == BrowserRole::Backup
+    }),
+    ("domain-master", "the current domain master browser", |status| status.is_domain_master),
 ];
 
 const INSTALL: &str = "add `browser = true`";
@@ -106,7 +108,7 @@ pub(super) fn named_browsers(builder: &mut PlanBuilder<'_>, node: &Item) -> Opti
 fn have_service(builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) -> bool {
     let without = hosts.iter().find(|&&host| builder.plan.browser_of(host).is_none());
     if let Some(&host) = without {
-        let message = format!("`{}` takes no part in browsing", builder.plan.name_of(host));
+        let message = format!("`{}` does not take part in browsing", builder.plan.name_of(host));
         builder.out.refuse(span, message, INSTALL);
     }
     without.is_none()

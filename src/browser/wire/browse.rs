@@ -159,13 +159,13 @@ pub enum FrameKind {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum BrowseFrameError {
     /// The message is addressed to a non-browser mailslot, and may be valid there.
-    #[error("the mailslot is not one of browsers")]
+    #[error("the mailslot is not a browser mailslot")]
     OtherMailslot,
     /// The frame ends inside a field or before a string's terminating NUL.
-    #[error("the browser frame ends at byte {0}, inside a field")]
+    #[error("the browser frame is truncated at byte {0}")]
     Truncated(usize),
     /// The first byte is not a known opcode.
-    #[error("{0:#04x} is the opcode of no browser frame")]
+    #[error("unknown browser frame opcode {0:#04x}")]
     UnknownOpcode(u8),
 }
 

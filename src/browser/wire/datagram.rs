@@ -105,17 +105,17 @@ pub struct DataSection<'a> {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DatagramError {
     /// The input ends inside a field.
-    #[error("the datagram ends at byte {0}, inside a field")]
+    #[error("the datagram is truncated at byte {0}")]
     Truncated(usize),
     /// A MSG_TYPE outside 0x10 to 0x16.
-    #[error("{0:#04x} is no type of datagram")]
+    #[error("unknown datagram type {0:#04x}")]
     UnknownType(u8),
     /// A name is truncated, does not consist of 32 letters from A to P, or has an invalid scope.
-    #[error("bad encoded name in a datagram")]
+    #[error("the datagram contains an invalid encoded name")]
     BadName,
     /// The length field does not match the data. Either the packet is shorter than the stated
     /// length, or a fragment extends past the stated length.
-    #[error("the datagram says it has {said} bytes and has {found}")]
+    #[error("the datagram's length field is {said} bytes, but its data has {found}")]
     Length {
         /// The value of the length field.
         said: u16,

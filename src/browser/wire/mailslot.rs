@@ -76,20 +76,20 @@ pub struct MailslotEnvelope<'a> {
 pub enum MailslotError {
     /// The data is not an SMB transaction. The datagram may come from a program that uses NetBIOS
     /// directly.
-    #[error("the datagram holds no SMB transaction")]
+    #[error("the datagram does not contain an SMB transaction")]
     NoTransaction,
     /// The input ends inside a field or inside the message.
-    #[error("the mailslot write ends at byte {0}, inside a field")]
+    #[error("the mailslot write is truncated at byte {0}")]
     Truncated(usize),
     /// The SMB transaction is not a mailslot write. A mailslot write has 17 parameter words,
     /// including 3 setup words, and its first setup word is 1.
-    #[error("the transaction is no mailslot write")]
+    #[error("the transaction is not a mailslot write")]
     NoWrite,
     /// DataCount differs from TotalDataCount, although a mailslot write cannot have a second part.
-    #[error("the mailslot write holds {0} bytes of a message of {1}")]
+    #[error("the mailslot write contains only {0} of the message's {1} bytes")]
     Partial(u16, u16),
     /// The mailslot name has no NUL before DataOffset.
-    #[error("the message begins at byte {0}, before the mailslot's name ends")]
+    #[error("the message begins at byte {0}, before the end of the mailslot name")]
     BadOffset(u16),
 }
 

@@ -23,7 +23,7 @@ pub enum SessionPacket<'a> {
 
 /// The error for a stream that does not start with a supported session packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("the stream holds no NetBIOS session packet")]
+#[error("the stream does not contain a valid NetBIOS session packet")]
 pub struct InvalidSessionPacket;
 
 impl<'a> SessionPacket<'a> {

@@ -36,7 +36,7 @@ const FLAGS2: u16 = 0x0001;
 
 /// The error for an SMB1 message that is malformed or lacks the fields that its command requires.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("the SMB1 message is damaged")]
+#[error("the SMB1 message is malformed")]
 pub struct MalformedSmb;
 
 impl BinaryFormatError for MalformedSmb {

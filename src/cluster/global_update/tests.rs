@@ -189,7 +189,7 @@ impl UpdateLab {
         if self.halted {
             return Err("a node missed an update".into());
         }
-        let first = self.alive.lowest().ok_or("nobody is left")?;
+        let first = self.alive.lowest().ok_or("no node is left")?;
         let want = &self.applied[first.0 as usize - 1];
         let numbers: Vec<u64> = want.iter().map(|(sequence, _)| *sequence).collect();
         if numbers != (1..=want.len() as u64).collect::<Vec<_>>() {

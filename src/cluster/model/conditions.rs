@@ -34,12 +34,12 @@ const LOSSES_MAX: usize = 3;
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
         key("group_online", Either(ONLINE), ONLINE_DOC),
-        "The application that users need is there, on whichever node.",
+        "The application that users need is available on one of the nodes.",
         |builder, entry| group_is_online(builder, &entry.node),
     ),
     table_keyword(
-        key("group_owner", Table(&GROUP_OWNER), "A node owns a group."),
-        "The node beside the group's name in Cluster Administrator.",
+        key("group_owner", Table(&GROUP_OWNER), "The given node owns the given group."),
+        "Cluster Administrator shows this node as the owner of the group.",
         |builder, table| {
             let (cluster, group) = group_named(builder, table.get("group")?)?;
             let node = read_member(builder, cluster, table.get("node")?)?;
@@ -47,13 +47,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
             Some(on_state(builder, cluster, description, now, move |site, view| {
-                Some(format!("its owner is {}", node_name(site, site.owner(group), view)))
+                Some(format!("the owner is {}", node_name(site, site.owner(group), view)))
             }))
         },
     ),
     table_keyword(
-        key("resource_state", Table(&RESOURCE_STATE), "A resource is in a state."),
-        "The word in the column \"State\" of Cluster Administrator.",
+        key("resource_state", Table(&RESOURCE_STATE), "A resource is in the given state."),
+        "Cluster Administrator shows this state in the \"State\" column.",
         |builder, table| {
             let (cluster, id) = resource_named(builder, table.get("resource")?)?;
             let wanted = table.value("state")?;
@@ -66,7 +66,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Some(on_state(builder, cluster, description, now, move |site, view| {
                 let name = name_of(id, site, view.world);
                 Some(match resource(id, site, view.world) {
-                    None => format!("{name} is deleted"),
+                    None => format!("{name} has been deleted"),
                     Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
                 })
             }))
@@ -76,10 +76,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "resources_online",
             Table(&RESOURCES_ONLINE),
-            "So many resources of a group are online.",
+            "The number of online resources in a group is within the given limits.",
         ),
-        "How much of a large group, such as a file server with a thousand shares, is there \
-         already.",
+        "A large group, such as a file server with a thousand shares, comes online gradually. \
+         This condition checks how far it has progressed.",
         |builder, table| {
             let range = builder.count_range(table, ["at_least", "at_most"], true);
             let (cluster, group) = group_named(builder, table.get("group")?)?;
@@ -96,9 +96,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     keyword(
-        key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
-        "Never do two machines believe that the same disk is theirs: that would destroy what is \
-         on it.",
+        key("one_owner", Either(ANY_CLUSTER), "No group is owned by two nodes at once."),
+        "Two computers must never both believe that they own the same disk, because they would \
+         corrupt its data.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
             let name = &builder.plan.cluster(cluster).name;
@@ -113,7 +113,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
-        "At least one node runs and has the quorum: there is a cluster to speak of.",
+        "At least one node is running and has the quorum, so the cluster exists.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
             let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
@@ -126,19 +126,24 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     keyword(
-        key("nodes_up", Table(&NODES_UP), "Nodes are up in a cluster."),
-        "How many nodes Cluster Administrator shows without a red cross.",
+        key(
+            "nodes_up",
+            Table(&NODES_UP),
+            "The given nodes, or the given number of nodes, are up in a cluster.",
+        ),
+        "Cluster Administrator shows these nodes without a red cross.",
         |builder, entry| nodes_up(builder, entry.node.table()?, entry.key_span),
     ),
     table_keyword(
         key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
-        "If the machine died now, the other one would start the program with the same settings.",
+        "If the owner failed now, another node would start the program with the same settings.",
         |builder, table| {
             let (cluster, id) = resource_named(builder, table.get("resource")?)?;
             let key = checkpointed_key(builder, cluster, id, table.get("key"))?;
-            let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
+            let what = key.as_ref().map_or("every checkpointed key".into(), |k| format!("`{k}`"));
             let whose = describe_resource(builder, cluster, id);
-            let description = format!("{what} of {whose} is saved as its owner has it");
+            let description =
+                format!("{what} of {whose} is saved and matches the owner's registry");
             let about = builder.plan.cluster(cluster).hosts.clone();
             let concerns = |what: &HostEventKind| {
                 let key = matches!(what.protocol_event(), Some(ClusterProtocolEvent::Key { .. }));
@@ -156,26 +161,43 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     keyword(
-        key("lost_changes", Table(&LOST_CHANGES), "Changes of checkpointed keys that are lost."),
-        "Settings that somebody made and that nobody has any more after a failover.",
+        key(
+            "lost_changes",
+            Table(&LOST_CHANGES),
+            "The number of lost changes to checkpointed registry keys is within the given limits.",
+        ),
+        "A setting was changed, but no node has the change after a failover.",
         |builder, entry| lost_changes(builder, entry.node.table()?, entry.key_span),
     ),
     table_keyword(
-        key("downtime", Table(&DOWNTIME), "The longest time without a group."),
-        "How long users had to do without the application at a stretch.",
+        key(
+            "downtime",
+            Table(&DOWNTIME),
+            "The longest downtime of a group is within the given limits.",
+        ),
+        "This is the longest continuous time for which users could not use the application.",
         downtime,
     ),
     keyword(
-        key("no_violation", Either(ANY_CLUSTER), "No rule of a cluster is broken."),
-        "Nothing happened that must never happen in a cluster, whatever breaks.",
+        key(
+            "no_violation",
+            Either(ANY_CLUSTER),
+            "No cluster invariant is violated during the period.",
+        ),
+        "Whichever components fail, the cluster keeps its safety guarantees.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.key_span)?;
             Some(no_violation(builder, cluster, Vec::new()))
         },
     ),
     keyword(
-        key("violation_only", Either(VIOLATION_ONLY), "None but by these documented faults."),
-        "The version has a known bug, and nothing else goes wrong.",
+        key(
+            "violation_only",
+            Either(VIOLATION_ONLY),
+            "No cluster invariant is violated, except as a result of the listed known Windows \
+             bugs.",
+        ),
+        "The Windows version has a known bug, and nothing else goes wrong.",
         |builder, entry| {
             let list = entry.node.or_key("only")?;
             let names: Vec<Option<String>> =
@@ -187,12 +209,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     keyword(
         key("violation_seen", Either(SEEN), SEEN_DOC),
-        "The known bug shows, as its Knowledge Base article says.",
+        "The known bug occurs as its Knowledge Base article describes.",
         |builder, entry| {
             let quirk = parse_article(builder, entry.node.or_key("by")?)?;
             let cluster = cluster_named(builder, entry.node.keys().get("cluster"), entry.key_span)?;
             let name = &builder.plan.cluster(cluster).name;
-            let description = format!("{quirk} breaks a rule of cluster {name}");
+            let description = format!("{quirk} causes an invariant violation in cluster {name}");
             Some(violation_condition(builder, cluster, description, vec![quirk], true))
         },
     ),
@@ -202,9 +224,11 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 /// violate its invariants.
 pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
-const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
-const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";
-const SEEN_DOC: &str = "A documented fault, such as Q289863, has broken a rule.";
+const ONLINE_DOC: &str =
+    "The given groups are online: each has resources, and all of those resources are online.";
+const CHECKPOINT_DOC: &str =
+    "The saved registry checkpoints of a resource match the registry of its owner.";
+const SEEN_DOC: &str = "A known Windows bug, such as Q289863, has caused an invariant violation.";
 /// The forms that the value of `group_online` may take: a table, or just the names of groups.
 const ONLINE: &[Kind] = &[Table(&GROUP_ONLINE), Refs("group")];
 /// The value of `violation_only`: a list of articles, or a table that also names the cluster.
@@ -213,87 +237,138 @@ const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(&VIOLATIONS)];
 const SEEN: &[Kind] = &[Text, Table(&VIOLATION)];
 
 static GROUP_ONLINE: Spec = spec(
-    "a group online",
+    "a group online condition",
     &[
-        required_key("group", Refs("group"), "Which groups."),
-        key("on", Ref("host"), "On which node. Default: any."),
+        required_key("group", Refs("group"), "The groups that must be online."),
+        key("on", Ref("host"), "The node on which the groups must be online. Default: any node."),
     ],
 );
 static GROUP_OWNER: Spec = spec(
-    "an owner of a group",
+    "a group owner condition",
     &[
-        required_key("group", Ref("group"), "The group."),
-        required_key("node", Ref("host"), "The node."),
+        required_key("group", Ref("group"), "The cluster group to check."),
+        required_key("node", Ref("host"), "The node that must own the group."),
     ],
 );
 static RESOURCE_STATE: Spec = spec(
-    "a state of a resource",
+    "a resource state condition",
     &[
-        required_key("resource", Ref("resource"), "The resource."),
-        required_key("state", ResourceState::KIND, "The state."),
+        required_key("resource", Ref("resource"), "The cluster resource to check."),
+        required_key("state", ResourceState::KIND, "The state that the resource must be in."),
     ],
 );
 static RESOURCES_ONLINE: Spec = spec(
-    "a number of resources online",
+    "an online resource count",
     &[
         required_key(
             "group",
             Ref("group"),
-            "The group; resources made while the cluster runs count too.",
+            "The group whose resources are counted, including resources that are created during \
+             the run.",
         ),
-        key("at_least", Number(0, 65_535), "Not fewer."),
-        key("at_most", Number(0, 65_535), "Not more."),
+        key(
+            "at_least",
+            Number(0, 65_535),
+            "The smallest count that satisfies the condition. Default: no minimum.",
+        ),
+        key(
+            "at_most",
+            Number(0, 65_535),
+            "The largest value that satisfies the condition. Default: no maximum.",
+        ),
     ],
 );
 static NODES_UP: Spec = spec(
-    "nodes that are up",
+    "a nodes up condition",
     &[
         CLUSTER_SELECTOR,
-        key("nodes", Hosts, "These at least."),
-        key("at_least", Number(0, 64), "Not fewer."),
-        key("at_most", Number(0, 64), "Not more."),
+        key(
+            "nodes",
+            Hosts,
+            "The nodes that must be up; other nodes may be up too. Default: no particular nodes.",
+        ),
+        key(
+            "at_least",
+            Number(0, 64),
+            "The smallest count that satisfies the condition. Default: no minimum.",
+        ),
+        key(
+            "at_most",
+            Number(0, 64),
+            "The largest value that satisfies the condition. Default: no maximum.",
+        ),
     ],
 );
 static CHECKPOINT_EQUALS: Spec = spec(
-    "a checkpoint that is current",
+    "a checkpoint condition",
     &[
-        required_key("resource", Ref("resource"), "The resource."),
-        key("key", Text, "The key. Default: every key of the resource."),
+        required_key("resource", Ref("resource"), "The cluster resource to check."),
+        key(
+            "key",
+            Text,
+            "The checkpointed registry key to compare. Default: every checkpointed key of the \
+             resource.",
+        ),
     ],
 );
 static LOST_CHANGES: Spec = spec(
-    "lost changes",
+    "a lost changes condition",
     &[
-        key("resource", Ref("resource"), "Of this resource's keys. Default: of all."),
+        key(
+            "resource",
+            Ref("resource"),
+            "The resource whose checkpointed keys are examined. Default: all resources.",
+        ),
         CLUSTER_SELECTOR,
-        key("at_least", Number(0, 1_000_000_000), "Not fewer."),
-        key("at_most", Number(0, 1_000_000_000), "Not more."),
+        key(
+            "at_least",
+            Number(0, 1_000_000_000),
+            "The smallest count that satisfies the condition. Default: no minimum.",
+        ),
+        key(
+            "at_most",
+            Number(0, 1_000_000_000),
+            "The largest value that satisfies the condition. Default: no maximum.",
+        ),
     ],
 );
 static DOWNTIME: Spec = spec(
-    "a time without a group",
+    "a downtime condition",
     &[
-        required_key("group", Ref("group"), "The group."),
-        key("at_least", Duration, "Not less than this."),
-        key("at_most", Duration, "Not more."),
+        required_key("group", Ref("group"), "The cluster group to check."),
+        key(
+            "at_least",
+            Duration,
+            "The minimum length of the longest downtime. Default: no minimum.",
+        ),
+        key(
+            "at_most",
+            Duration,
+            "The largest value that satisfies the condition. Default: no maximum.",
+        ),
     ],
 );
 static VIOLATIONS: Spec = spec(
-    "rules that hold",
+    "a list of allowed violations",
     &[
         CLUSTER_SELECTOR,
         required_key(
             "only",
             List(&Text),
-            "Documented faults that may break them, such as Q289863.",
+            "The known Windows bugs that may cause violations, as article numbers such as Q289863.",
         ),
     ],
 );
 static VIOLATION: Spec = spec(
-    "a rule that was broken",
+    "an expected violation",
     &[
         CLUSTER_SELECTOR,
-        required_key("by", Text, "The documented fault that broke it, such as Q289863."),
+        required_key(
+            "by",
+            Text,
+            "The known Windows bug that must cause the violation, as an article number such as \
+             Q289863.",
+        ),
     ],
 );
 
@@ -337,7 +412,7 @@ fn on_interval(
         ConditionEvaluation::Interval(IntervalCondition {
             evaluate: Box::new(move |view, within| match view.seen::<ClusterOracle>() {
                 Some(oracle) => judge(&oracle.sites[cluster.index()], within),
-                None => (false, "nobody watched the cluster".to_string()),
+                None => (false, "the cluster was not monitored in this run".to_string()),
             }),
             inconclusive_reason: Box::new(|_| None),
             is_final: Box::new(is_final),
@@ -354,8 +429,8 @@ fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
 fn parse_article(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
-        let message = format!("`{text}` is no documented fault");
-        builder.out.refuse(node.span, message, "write the number of its article: \"Q289863\"");
+        let message = format!("`{text}` is not a Knowledge Base article number");
+        builder.out.refuse(node.span, message, "write an article number such as \"Q289863\"");
         return None;
     }
     Some(text.to_string())
@@ -363,15 +438,15 @@ fn parse_article(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
 
 fn node_name<'a>(site: &ClusterSite, node: Option<NodeId>, view: &View<'a>) -> &'a str {
     let host = node.and_then(|node| site.host(node));
-    host.map_or("nobody", |host| view.plan.hosts[host.0 as usize].name.as_str())
+    host.map_or("none", |host| view.plan.hosts[host.0 as usize].name.as_str())
 }
 
 fn describe_state(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "offline",
-        ResourceState::OnlinePending => "on its way online",
+        ResourceState::OnlinePending => "online pending",
         ResourceState::Online => "online",
-        ResourceState::OfflinePending => "on its way offline",
+        ResourceState::OfflinePending => "offline pending",
         ResourceState::Failed => "failed",
     }
 }
@@ -399,7 +474,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
         Some(match (group_online(group, site, view.world), is_empty) {
             (true, _) => format!("{name} is online on {owner}"),
-            (false, true) => format!("{name} has no resources, and such a group is offline"),
+            (false, true) => format!("{name} has no resources, so it counts as offline"),
             (false, false) => format!("{name} is not online; its owner is {owner}"),
         })
     }))
@@ -432,8 +507,12 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let nodes = table.get("nodes");
     let range = builder.count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
-        let hint = "add nodes, at_least or at_most";
-        builder.out.refuse(span, "nothing is said about the nodes", hint);
+        let hint = "add `nodes`, `at_least` or `at_most`";
+        builder.out.refuse(
+            span,
+            "this condition specifies neither nodes nor a number of nodes",
+            hint,
+        );
     }
     let (cluster, nodes) = match nodes {
         Some(node) => {
@@ -457,7 +536,7 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let condition = on_state(builder, cluster, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
-        Some(format!("up: {}", hosts_by_name(view.plan, &there)))
+        Some(format!("nodes that are up: {}", hosts_by_name(view.plan, &there)))
     });
     Some(Condition { about: Vec::new(), ..condition })
 }
@@ -497,7 +576,7 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let name = || builder.plan.cluster(cluster).name.clone();
     let of = id.map_or_else(name, |id| describe_resource(builder, cluster, id));
     let many = amounts::limits(range, "change");
-    let description = format!("{many} of checkpointed keys of {of} are lost");
+    let description = format!("{many} lost from the checkpointed keys of {of}");
     let is_final = move |holds| range.is_final(holds);
     Some(on_interval(builder, cluster, description, is_final, move |seen, within| {
         let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
@@ -520,13 +599,13 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let (who, long) =
         (describe_group(builder, cluster, group), range.describe(", ", amounts::time));
     let is_final = move |holds| range.is_final(holds);
-    let description = format!("{who} is away for {long}");
+    let description = format!("the longest downtime of {who} is {long}");
     let judge = move |observed: &ObservedCluster, within| {
         let outage = observed.longest_outage(group, within);
         let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let mut text = during(&format!("not online for {longest} at most"), within);
+        let mut text = during(&format!("longest downtime {longest}"), within);
         if let Some((_, outage)) = outage {
-            text += &format!(": since {}: {}", outage.from, outage.why);
+            text += &format!(", starting at {}, when {}", outage.from, outage.why);
             text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));
         }
         (range.holds(longest), text)
@@ -544,8 +623,9 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.
 fn no_violation(builder: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
     let name = &builder.plan.cluster(cluster).name;
-    let but = if except.is_empty() { "" } else { " but by " };
-    let description = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
+    let but = if except.is_empty() { "" } else { " except by " };
+    let description =
+        format!("no invariant of cluster {name} is violated{but}{}", except.join(", "));
     violation_condition(builder, cluster, description, except, false)
 }
 
@@ -562,7 +642,7 @@ fn violation_condition(
     wanted: bool,
 ) -> Condition {
     let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
-    let none = if wanted { "nothing of the kind" } else { "nothing broken" };
+    let none = if wanted { "no such violation" } else { "no violation" };
     let condition = on_interval(builder, of, description, is_final, move |seen, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
         let found = seen.violations(within).find(|violation| is_listed(violation.quirk) == wanted);

@@ -19,14 +19,18 @@ use winstorm_scenario::grammar::{Spec, data, key, required_key, spec};
 use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, value_name};
 
 pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
-    key("create_resource", Table(&CREATE_RESOURCE_KEYS), "Creates a resource."),
-    "A new service or share is to go with the group from node to node.",
+    key(
+        "create_resource",
+        Table(&CREATE_RESOURCE_KEYS),
+        "Creates a resource in a running cluster.",
+    ),
+    "An administrator adds a service or share that must fail over with the group.",
     |builder, entry| create_resource(builder, entry.node.table()?, entry.key_span),
 );
 
 pub(super) const CREATE_SHARES: Keyword<Step> = keyword(
-    key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many file shares."),
-    "Every user gets a home directory of his own on the clustered file server.",
+    key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many File Share resources at once."),
+    "Every user gets a home directory on the clustered file server.",
     |builder, entry| create_shares(builder, entry.node.table()?, entry.key_span),
 );
 
@@ -37,18 +41,35 @@ pub(super) const SET_PROPERTY: Keyword<Step> = keyword(
 );
 
 pub(super) const CLUSTER_REGISTRY: Keyword<Step> = keyword(
-    key("cluster_registry", Table(&CLUSTER_REGISTRY_KEYS), "Changes the cluster registry."),
-    "A program that knows the cluster keeps its settings there: every node has them at once.",
+    key(
+        "cluster_registry",
+        Table(&CLUSTER_REGISTRY_KEYS),
+        "Sets or deletes a value in the cluster registry.",
+    ),
+    "A cluster-aware program stores its settings in the cluster registry, which is replicated to \
+     every node immediately.",
     |builder, entry| cluster_registry(builder, entry.node.table()?, entry.key_span),
 );
 
 static SET_PROPERTY_KEYS: Spec = spec(
-    "a change of a property",
+    "a property change",
     &[
-        key("resource", Ref("resource"), "Of a resource."),
-        key("group", Ref("group"), "Of a group."),
-        required_key("property", Text, "Its name, such as RestartThreshold."),
-        data("value", "A number, a text, or a list of texts."),
+        key(
+            "resource",
+            Ref("resource"),
+            "The resource to change. Specify either `resource` or `group`. Default: none.",
+        ),
+        key(
+            "group",
+            Ref("group"),
+            "The group to change. Specify either `resource` or `group`. Default: none.",
+        ),
+        required_key("property", Text, "The name of the property, such as RestartThreshold."),
+        data(
+            "value",
+            "The new value, which is required: an integer, a string or an array of strings. \
+             Default: none.",
+        ),
     ],
 );
 static CREATE_RESOURCE_KEYS: Spec = Spec {
@@ -56,40 +77,77 @@ static CREATE_RESOURCE_KEYS: Spec = Spec {
         required_key(
             "type",
             Keyword(&["file-share", "generic-service", "generic-application"]),
-            "What it is.",
+            "The type of the new resource.",
         ),
-        key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
-        key("service", Text, "The service of a generic-service."),
-        key("command", Text, "What a generic-application starts."),
-        key("share", Text, "The name of a file-share."),
-        key("path", Text, "The folder of a file-share."),
+        key(
+            "depends_on",
+            List(&Ref("resource")),
+            "The resources in the same group that must be online before this resource. Default: \
+             none.",
+        ),
+        key(
+            "service",
+            Text,
+            "The service that a `generic-service` resource runs. Required for that type. Default: \
+             none.",
+        ),
+        key(
+            "command",
+            Text,
+            "The command line that a `generic-application` resource runs. Required for that type. \
+             Default: none.",
+        ),
+        key(
+            "share",
+            Text,
+            "The share name of a `file-share` resource. Required for that type. Default: none.",
+        ),
+        key(
+            "path",
+            Text,
+            "The folder that a `file-share` resource shares. Required for that type. Default: \
+             none.",
+        ),
     ],
     ..spec(
-        "a created resource",
+        "a new resource",
         &[
-            required_key("group", Ref("group"), "Its group."),
-            required_key("resource", Text, "What it is called."),
+            required_key("group", Ref("group"), "The group in which the resource is created."),
+            required_key("resource", Text, "The name of the new resource."),
             THROUGH,
         ],
     )
 };
 static CREATE_SHARES_KEYS: Spec = spec(
-    "created file shares",
+    "a set of new file shares",
     &[
-        required_key("group", Ref("group"), "Their group."),
-        required_key("count", Number(1, 5000), "How many."),
-        required_key("path", Text, "The folder; {n} stands for the share's number."),
-        key("share", Text, "Their names. Default share-{n}."),
-        key("depends_on", List(&Ref("resource")), "Resources of the group that come before them."),
+        required_key("group", Ref("group"), "The group in which the shares are created."),
+        required_key("count", Number(1, 5000), "The number of shares to create."),
+        required_key(
+            "path",
+            Text,
+            "The folder of each share; `{n}` is replaced by the share's number.",
+        ),
+        key(
+            "share",
+            Text,
+            "The name of each share; `{n}` is replaced by the share's number. Default: \
+             `share-{n}`.",
+        ),
+        key(
+            "depends_on",
+            List(&Ref("resource")),
+            "The resources in the same group that must be online before the shares. Default: none.",
+        ),
     ],
 );
 static CLUSTER_REGISTRY_KEYS: Spec = spec(
-    "a change of the cluster registry",
+    "a cluster registry change",
     &[
         CLUSTER_SELECTOR,
-        required_key("key", Text, "The key, relative to HKLM\\Cluster."),
-        key("value", Text, "The value's name. Default: the key's default value."),
-        data("data", "The data. Default: the value is deleted."),
+        required_key("key", Text, "The registry key, relative to HKLM\\Cluster."),
+        key("value", Text, "The name of the registry value. Default: the key's default value."),
+        data("data", "The data to store in the value. Default: the value is deleted."),
         THROUGH,
     ],
 );
@@ -131,7 +189,11 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         Resource(ResourceId),
     }
     if table.get("resource").is_some() == table.get("group").is_some() {
-        builder.out.refuse(span, "a property belongs to one thing", "write `resource` or `group`");
+        builder.out.refuse(
+            span,
+            "a property change needs exactly one resource or group",
+            "specify either `resource` or `group`",
+        );
         return None;
     }
     let (cluster, object, what, known) = if let Some(node) = table.get("resource") {
@@ -164,7 +226,11 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let Some(data) = data else {
         let span = table.span_or("value", name.span);
         let message = format!("`{property}` needs a value");
-        builder.out.refuse(span, message, "write a number, a text or a list of texts");
+        builder.out.refuse(
+            span,
+            message,
+            "set `value` to an integer, a string or an array of strings",
+        );
         return None;
     };
     let whose = match object {
@@ -175,7 +241,7 @@ fn set_property(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     Some(Step::new(description, move |context| {
         let host = Recipient::any(cluster).host(context.world);
         let Some(service) = host.and_then(|host| service(host, context.world)) else {
-            return context.note("nothing comes of it: no node answers");
+            return context.note("no effect: no node responds");
         };
         let (database, data) = (service.database(), data.clone());
         let change = match object {
@@ -211,8 +277,8 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
                 }
                 Data::Binary(bytes) => DbData::Bytes(bytes.to_vec()),
                 _ => {
-                    let message = "the cluster registry has no such kind of value";
-                    let hint = "write a number, a text, a list or { hex = .. }";
+                    let message = "the cluster registry does not support this type of value";
+                    let hint = "write an integer, a string, an array or { hex = .. }";
                     builder.out.refuse(node.span, message, hint);
                     return None;
                 }
@@ -236,7 +302,11 @@ fn group_and_dependencies(
         let (text, (other, resource)) = (node.text()?, resource_named(builder, node)?);
         if other != cluster || builder.plan.cluster(other).resource(resource).group != group {
             let message = format!("`{text}` is in another group");
-            builder.out.refuse(node.span, message, "dependencies stay within a group (Q171791)");
+            builder.out.refuse(
+                node.span,
+                message,
+                "a resource can depend only on resources in its own group (Q171791)",
+            );
             return None;
         }
         Some(resource)
@@ -257,8 +327,12 @@ fn check_share_has_network_name(
     let nt40 = plan.config.profile.version == ClusterVersion::Nt40;
     if nt40 && !depends_on.iter().any(is_name) {
         let span = table.span_or("depends_on", span);
-        let message = "a file share depends on no network name";
-        builder.out.refuse(span, message, "NT 4.0 demands one (Q171791): add it to `depends_on`");
+        let message = "this file share does not depend on a Network Name resource";
+        builder.out.refuse(
+            span,
+            message,
+            "NT 4.0 requires this dependency (Q171791); add a Network Name to `depends_on`",
+        );
     }
 }
 
@@ -267,7 +341,7 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     let word = table.text("type")?;
     let needed = ResourceType::named(word)?.required;
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
-        builder.report_error(span, format!("a {word} needs the key `{key}`"));
+        builder.report_error(span, format!("a {word} resource requires the key `{key}`"));
     }
     let kind = plain_kind(word, table, builder.plan.code_page)
         .filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
@@ -281,8 +355,12 @@ fn create_resource(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> 
     let name = table.text("resource")?;
     let config = &builder.plan.cluster(cluster).config;
     if config.resources.iter().any(|r| r.name == name) {
-        let message = format!("there is a resource `{name}` already");
-        builder.out.refuse(table.span("resource"), message, "error 5010");
+        let message = format!("a resource named `{name}` already exists");
+        builder.out.refuse(
+            table.span("resource"),
+            message,
+            "choose another name; Windows rejects a duplicate with error 5010",
+        );
     }
     let recipient = Recipient::read(builder, cluster, table);
     Some(create(builder, recipient, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
@@ -296,8 +374,8 @@ fn create_shares(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Op
     let share = table.text("share").unwrap_or("share-{n}");
     let count = table.count("count")?;
     if let (true, Some(node)) = (count > 1 && !share.contains("{n}"), table.get("share")) {
-        let message = format!("{count} shares would be called `{share}`");
-        builder.out.refuse(node.span, message, "use {n} in it");
+        let message = format!("all {count} shares would be named `{share}`");
+        builder.out.refuse(node.span, message, "include {n} in the name");
     }
     let list = (1..=count).map(|n| {
         let fill = |text: &str| text.replace("{n}", &n.to_string());
@@ -329,7 +407,7 @@ fn create(builder: &PlanBuilder<'_>, to: Recipient, resources: Vec<ResourceConfi
             Some(created)
         });
         let Some(created) = created else {
-            return context.note("nothing comes of it: the node cannot create the resource");
+            return context.note("no effect: the node cannot create the resource");
         };
         for (_, changes) in created {
             request(host, &Control::CreateResource(changes), context);

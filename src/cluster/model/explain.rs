@@ -16,7 +16,8 @@ use winstorm_scenario::{Cells, Describer, PlanBuilder, changes};
 /// Returns the table row that describes a cluster.
 pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
     let config = &cluster.config;
-    let mut lines = vec![format!("{}, called {}", describe_profile(&config.profile), config.name)];
+    let mut lines =
+        vec![format!("{}, network name {}", describe_profile(&config.profile), config.name)];
     let nodes: Vec<&str> = cluster.hosts.iter().map(|h| describer.host(*h)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
     let networks: Vec<String> =
@@ -31,7 +32,7 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
     let switches = start_switches(&cluster.switches);
     let with = if switches.is_empty() { switches } else { format!(" with {switches}") };
     lines.push(format!("service starts {} after boot{with}", drawn(cluster.starts_after)));
-    lines.extend(changes("it has", &cluster.changed));
+    lines.extend(changes("overrides:", &cluster.changed));
     vec![cluster.name.clone(), lines.join("\n")]
 }
 
@@ -42,21 +43,23 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
     let mut policy = Vec::new();
     if !group.preferred_owners.is_empty() {
         let nodes = describe_nodes(describer, cluster, &group.preferred_owners);
-        policy.push(format!("prefers {nodes}"));
+        policy.push(format!("preferred owners {nodes}"));
     }
     policy.push(match group.failback {
-        Failback::Prevent => "never goes back".to_string(),
-        Failback::Immediate => "goes back at once".to_string(),
-        Failback::Window { start, end } => format!("goes back from {start:02}:00 to {end:02}:00"),
+        Failback::Prevent => "no failback".to_string(),
+        Failback::Immediate => "immediate failback".to_string(),
+        Failback::Window { start, end } => {
+            format!("failback between {start:02}:00 and {end:02}:00")
+        }
     });
     if let Some(threshold) = group.failover_threshold
         && (threshold, group.failover_period) != (FAILOVER_THRESHOLD, FAILOVER_PERIOD)
     {
         let period = time(group.failover_period);
-        policy.push(format!("{} in {period} at most", plural(threshold as usize, "failover")));
+        policy.push(format!("at most {} in {period}", plural(threshold as usize, "failover")));
     }
     if !group.online_at_start {
-        policy.push("offline at the start".to_string());
+        policy.push("initially offline".to_string());
     }
     let mut lines = vec![policy.join(", ")];
     lines.extend(own.map(|resource| resource_line(describer, cluster, resource)));
@@ -69,17 +72,17 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
 
 fn role(role: NetworkRole) -> &'static str {
     match role {
-        NetworkRole::None => "unused",
-        NetworkRole::Internal => "between nodes",
-        NetworkRole::Client => "for clients",
-        NetworkRole::All => "for all",
+        NetworkRole::None => "(unused)",
+        NetworkRole::Internal => "(internal)",
+        NetworkRole::Client => "(client access)",
+        NetworkRole::All => "(internal and client access)",
     }
 }
 
 fn disks(cluster: &ClusterPlan) -> Option<String> {
     let one = |(DiskConfig { name, letter, signature }, plan): (&_, &SharedDiskPlan)| {
         let dirty = if plan.dirty { ", dirty" } else { "" };
-        let check = plan.chkdsk.map_or(String::new(), |c| format!(", checked in {}", time(c)));
+        let check = plan.chkdsk.map_or(String::new(), |c| format!(", chkdsk takes {}", time(c)));
         let size = size(plan.platter.capacity);
         format!("{name} ({letter}:, {size}, signature {signature:08X}{check}{dirty})")
     };
@@ -98,20 +101,23 @@ fn resource_line(
     let name = |id: &ResourceId| cluster.resource(*id).name.as_str();
     if !resource.depends_on.is_empty() {
         let names: Vec<&str> = resource.depends_on.iter().map(name).collect();
-        text.push_str(&format!("; after {}", names.join(", ")));
+        text.push_str(&format!("; depends on {}", names.join(", ")));
     }
     if !resource.possible_owners.is_empty() {
         let nodes = describe_nodes(describer, cluster, &resource.possible_owners);
-        text.push_str(&format!("; only on {nodes}"));
+        text.push_str(&format!("; possible owners {nodes}"));
     }
     let profile = &config.profile;
     let threshold = resource.restart_threshold.unwrap_or(profile.restart_threshold);
     let period = time(resource.restart_period.unwrap_or(profile.restart_period));
     match resource.restart_action {
         RestartAction::None => text.push_str("; never restarted"),
-        RestartAction::Restart => text.push_str("; restarted alone"),
+        RestartAction::Restart => text.push_str("; restarted without affecting the group"),
         RestartAction::AffectGroup if resource.restart_threshold.is_some() => {
-            text.push_str(&format!("; {} in {period}", plural(threshold as usize, "restart")));
+            text.push_str(&format!(
+                "; at most {} in {period}",
+                plural(threshold as usize, "restart")
+            ));
         }
         RestartAction::AffectGroup => {}
     }
@@ -120,7 +126,7 @@ fn resource_line(
         server_lines(describer, wins).iter().for_each(|line| text.push_str(&format!("; {line}")));
     }
     if resource.separate_monitor {
-        text.push_str("; a monitor of its own");
+        text.push_str("; separate resource monitor");
     }
     if !resource.checkpoints.is_empty() {
         text.push_str(&format!("; checkpoints {}", resource.checkpoints.join(", ")));
@@ -129,11 +135,12 @@ fn resource_line(
 }
 
 fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
-    let virtual_name = |on: bool| if on { ", sees the virtual name" } else { "" };
+    let virtual_name =
+        |on: bool| if on { ", uses the network name as its computer name" } else { "" };
     match kind {
         ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
             let disk = &config.disks[usize::from(disk.0)];
-            let skip = if *skip_chkdsk { ", never checked" } else { "" };
+            let skip = if *skip_chkdsk { ", skips chkdsk" } else { "" };
             let only = if *conditional_mount { ", mounted only when clean" } else { "" };
             format!("Physical Disk {} ({}:){skip}{only}", disk.name, disk.letter)
         }
@@ -149,7 +156,7 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
         ResourceKind::GenericApplication { command_line, use_network_name } => {
             format!("Generic Application {command_line}{}", virtual_name(*use_network_name))
         }
-        ResourceKind::FileShare { share, path } => format!("File Share {share} of {path}"),
+        ResourceKind::FileShare { share, path } => format!("File Share {share} at {path}"),
         ResourceKind::TimeService => "Time Service".to_string(),
         ResourceKind::Wins { database_path, backup_path } => {
             format!("WINS, database in {database_path}, backups in {backup_path}")

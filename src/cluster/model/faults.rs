@@ -27,16 +27,20 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         key(
             "cut_network",
             Either(CUT_KINDS),
-            "Adapters of nodes on a cluster network carry nothing.",
+            "Disconnects the nodes' adapters on a cluster network, in one or both directions.",
         ),
-        "The cable of a network card is out, or its port at the switch is dead. Some cards fail \
-         by halves: they still send, and hear nothing, or the other way round.",
+        "A network cable is unplugged, or a switch port fails. Some adapters fail in only one \
+         direction: they send but do not receive, or the reverse.",
         |builder, entry| cut_network(builder, &entry.node),
     ),
     keyword(
-        key("bus_reset", Either(ANY_CLUSTER), "Every reservation on the shared bus is broken."),
-        "A SCSI adapter resets the shared bus, as it does after an error: all reservations of \
-         disks are gone, and whoever owned one has to take it again before another does.",
+        key(
+            "bus_reset",
+            Either(ANY_CLUSTER),
+            "Resets the shared bus, which clears every disk reservation.",
+        ),
+        "A SCSI adapter resets the shared bus after an error. All disk reservations are cleared, \
+         and each owner must reserve its disks again before another node does.",
         |builder, entry| {
             let site = cluster_named(builder, Some(&entry.node), entry.key_span)?.index();
             let description = format!("the bus of {} is reset", builder.plan.clusters()[site].name);
@@ -52,13 +56,13 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     keyword(
-        key("cable_pulled", Hosts, "Nodes are cut off from the shared disks."),
-        "The cable between a node and the shared disks comes loose: the node is well, and sees \
-         none of them.",
+        key("cable_pulled", Hosts, "Disconnects nodes from the shared disks."),
+        "The cable between a node and the shared disks comes loose. The node keeps running but \
+         cannot access any shared disk.",
         |builder, entry| {
             let (cluster, nodes) = node_target(builder, &entry.node)?;
             let who = builder.describer().target(&nodes);
-            let description = format!("{who} is cut off from the shared disks");
+            let description = format!("{who} is disconnected from the shared disks");
             let fault = Fault::new(description, move |hit, context| {
                 pull_cables(cluster, hit, true, context);
                 Undo::by(move |hit, context| {
@@ -73,8 +77,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     keyword(
-        key("disk_failed", Refs("disk"), "Shared disks answer nobody."),
-        "A shared disk, or the whole array behind it, is dead for every node.",
+        key("disk_failed", Refs("disk"), "Makes shared disks fail for every node."),
+        "A shared disk, or the whole disk array, fails, and no node can access it.",
         |builder, entry| {
             disks(builder, &entry.node, "failed", "fails", |disk, begins| {
                 Some(BusFault::DiskFailed { disk, failed: begins })
@@ -82,9 +86,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     keyword(
-        key("disk_full", Refs("disk"), "Shared disks accept no further write."),
-        "The last free space of a shared disk is used up. On the quorum disk that stops the whole \
-         cluster.",
+        key("disk_full", Refs("disk"), "Fills shared disks so that further writes fail."),
+        "A shared disk runs out of free space. If it is the quorum disk, the whole cluster stops.",
         |builder, entry| {
             disks(builder, &entry.node, "full", "is full", |disk, begins| {
                 Some(BusFault::DiskFull { disk, full: begins })
@@ -92,8 +95,9 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     table_keyword(
-        key("disk_slow", Table(&SLOWER), "Operations on shared disks take longer."),
-        "The array rebuilds itself after a disk was replaced, or a backup reads all of it.",
+        key("disk_slow", Table(&SLOWER), "Slows down operations on shared disks."),
+        "The array is rebuilding after a disk was replaced, or a backup is reading all of its \
+         data.",
         |builder, table| {
             let factor = u32::try_from(table.count("factor")?).unwrap_or(u32::MAX);
             let description = format!("takes {factor} times as long");
@@ -103,9 +107,13 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     keyword(
-        key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
-        "A volume was not closed properly. The next node that mounts it runs chkdsk first, which \
-         can take hours, and the group waits.",
+        key(
+            "dirty_volume",
+            Refs("disk"),
+            "Marks volumes as dirty, so that the next mount runs chkdsk.",
+        ),
+        "A volume was not dismounted cleanly. The next node that mounts it runs chkdsk first, \
+         which can take hours, and the group stays unavailable until then.",
         |builder, entry| {
             let fault = disks(builder, &entry.node, "dirty", "is marked dirty", |disk, begins| {
                 begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
@@ -115,13 +123,13 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
         },
     ),
     keyword(
-        key("monitor_dies", Ref("resource"), "The resource monitor of a resource dies."),
-        "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and \
-         takes with it what it had started.",
+        key("monitor_dies", Ref("resource"), "Crashes the resource monitor that hosts a resource."),
+        "The process that monitors cluster resources (resrcmon.exe) crashes, and the programs \
+         that it started end with it.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let resource = describe_resource(builder, cluster, id);
-            let description = format!("the resource monitor of {resource} dies");
+            let description = format!("the resource monitor of {resource} crashes");
             let fault = Fault::new(description, move |hit, context| {
                 let site = &context.world.clusters()[cluster.index()];
                 if let Some(host) = owner_host_of(id, site, context.world) {
@@ -141,19 +149,27 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
 const CUT_KINDS: &[Kind] = &[Table(&CUT), Ref("network")];
 
 static CUT: Spec = spec(
-    "a cut network",
+    "a network cut",
     &[
-        required_key("network", Ref("network"), "The network."),
-        key("nodes", Hosts, "Whose adapters. Default: those of every node."),
-        key("way", Keyword(&["both", "out", "in"]), "Which way is silent. Default both."),
+        required_key("network", Ref("network"), "The cluster network to cut."),
+        key("nodes", Hosts, "The nodes whose adapters are disconnected. Default: all nodes."),
+        key(
+            "way",
+            Keyword(&["both", "out", "in"]),
+            "The direction in which packets are dropped, as seen from the node. Default: `both`.",
+        ),
     ],
 );
 
 static SLOWER: Spec = spec(
     "a slow shared disk",
     &[
-        required_key("disk", Refs("disk"), "Which disks."),
-        required_key("factor", Number(2, 100_000), "How many times as long."),
+        required_key("disk", Refs("disk"), "The shared disks to slow down."),
+        required_key(
+            "factor",
+            Number(2, 100_000),
+            "The factor by which each disk operation takes longer.",
+        ),
     ],
 );
 
@@ -167,7 +183,7 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         Some(node) => {
             let (other, nodes) = node_target(builder, node)?;
             if other != cluster {
-                builder.report_error(node.span, "these are nodes of another cluster");
+                builder.report_error(node.span, "these nodes belong to another cluster");
             }
             nodes
         }
@@ -177,9 +193,9 @@ fn cut_network(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         }
     };
     let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match node.keys().text("way") {
-        Some("out") => ("is not heard, but hears", Some(RuleScope::Sent)),
-        Some("in") => ("does not hear, but is heard", Some(RuleScope::Received)),
-        _ => ("neither sends nor hears", None),
+        Some("out") => ("can receive but not send", Some(RuleScope::Sent)),
+        Some("in") => ("can send but not receive", Some(RuleScope::Received)),
+        _ => ("cannot send or receive", None),
     };
     let plan = builder.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;

@@ -69,7 +69,7 @@ pub static CLUSTER: Plugin = Plugin {
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
         builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
-                title: "clusters keep their rules",
+                title: "cluster invariants hold",
                 names: metrics::RULES,
                 violations: &metrics::VIOLATIONS,
             },
@@ -81,7 +81,7 @@ pub static CLUSTER: Plugin = Plugin {
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[Caption {
             id: "owners-",
-            title: "Which node owns the groups of ",
+            title: "Group owners in cluster ",
             axis: "group: owner",
         }],
         events: events::events,

@@ -19,22 +19,24 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
             return Some(PacketDescription::routine("heartbeat", "a heartbeat"));
         }
         ClusterBody::Regroup(it) => {
-            let text = format!("its part in regroup {}, stage {:?}", it.epoch, it.stage);
+            let text = format!("a message for regroup {}, stage {:?}", it.epoch, it.stage);
             let regroup = PacketDescription::new("regroup", text.to_lowercase());
             return Some(PacketDescription {
                 transaction: Some(!transaction_id(it.epoch)),
                 ..regroup
             });
         }
-        ClusterBody::Poison { .. } => ("poison", "a poison packet: it is no member".into()),
-        ClusterBody::Leave { .. } => ("leave", "word that it leaves the cluster".into()),
-        ClusterBody::ShutsDown { .. } => ("shutdown", "word that it shuts down".into()),
-        ClusterBody::Probe(_) => ("probe", "a search for a sponsor".into()),
-        ClusterBody::Offer { .. } => ("offer", "a sponsor's answer".into()),
-        ClusterBody::Join(_) => ("join", "a request to join".into()),
-        ClusterBody::Refusal { error } => ("refusal", format!("a refusal: {error}")),
+        ClusterBody::Poison { .. } => {
+            ("poison", "a poison packet (the recipient is no longer a member)".into())
+        }
+        ClusterBody::Leave { .. } => ("leave", "a notice that it is leaving the cluster".into()),
+        ClusterBody::ShutsDown { .. } => ("shutdown", "a shutdown notice".into()),
+        ClusterBody::Probe(_) => ("probe", "a probe for a join sponsor".into()),
+        ClusterBody::Offer { .. } => ("offer", "a sponsor's offer".into()),
+        ClusterBody::Join(_) => ("join", "a join request".into()),
+        ClusterBody::Refusal { error } => ("refusal", format!("a join refusal: {error}")),
         ClusterBody::Segment(it) if it.bytes.is_empty() => {
-            return Some(PacketDescription::routine("ack", "an acknowledgement"));
+            return Some(PacketDescription::routine("ack", "an acknowledgment"));
         }
         ClusterBody::Segment(it) => match describe_call(&it).filter(|_| it.is_last()) {
             Some(call) => {
@@ -43,7 +45,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
                     ..call
                 });
             }
-            None => ("part of a call", format!("{} bytes of a long call", it.bytes.len())),
+            None => ("RPC fragment", format!("{} bytes of a long RPC message", it.bytes.len())),
         },
         ClusterBody::Unknown { .. } => return None,
     };
@@ -56,12 +58,14 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
             JoinMessage::Snapshot { sequence, .. } => {
                 format!("the database as of update {sequence}")
             }
-            JoinMessage::Loaded { .. } => "word that it has loaded the database".into(),
+            JoinMessage::Loaded { .. } => "a confirmation that it has loaded the database".into(),
             JoinMessage::Announcement { joiner, .. } => {
-                format!("word that node {} joins", joiner.0)
+                format!("a notice that node {} is joining", joiner.0)
             }
-            JoinMessage::Answer { joiner, .. } => format!("its vote on node {}", joiner.0),
-            JoinMessage::End { joiner, .. } => format!("the end of the join of node {}", joiner.0),
+            JoinMessage::Answer { joiner, .. } => format!("a vote on admitting node {}", joiner.0),
+            JoinMessage::End { joiner, .. } => {
+                format!("the result of the join of node {}", joiner.0)
+            }
             JoinMessage::Unknown { .. } => return None,
         };
         return Some(PacketDescription::new("join", description));
@@ -79,11 +83,13 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
             }
             FailoverMessage::Answer { result, .. } => {
                 let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
-                ("owner's answer", format!("the owner's answer: {outcome}"))
+                ("owner's response", format!("the owner's response: {outcome}"))
             }
-            FailoverMessage::Stopping => ("stopping", "word that it takes no more groups".into()),
+            FailoverMessage::Stopping => {
+                ("stopping", "a notice that it accepts no more groups".into())
+            }
         },
-        RpcKind::Checkpoint => ("recover", "an order to make all checkpoints anew".into()),
+        RpcKind::Checkpoint => ("recover", "a request to recreate all checkpoints".into()),
     };
     Some(PacketDescription::new(label, description))
 }
@@ -91,11 +97,13 @@ fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
 fn describe_update_message(message: UpdateMessage) -> PacketDescription {
     let (label, sequence, description) = match message {
         UpdateMessage::Ask { update, .. } => {
-            ("update wanted", None, format!("a wish: {}", describe_update(&update)))
+            ("update request", None, format!("an update request: {}", describe_update(&update)))
         }
-        UpdateMessage::Answer { .. } => ("update done", None, "the outcome of its wish".into()),
+        UpdateMessage::Answer { .. } => {
+            ("update result", None, "the result of an update request".into())
+        }
         UpdateMessage::Request { .. } => {
-            ("lock request", None, "a request for the locker's lock".into())
+            ("lock request", None, "a request for the global update lock".into())
         }
         UpdateMessage::Grant { sequence, .. } => {
             ("lock", Some(sequence), format!("the lock for update {sequence}"))
@@ -105,17 +113,19 @@ fn describe_update_message(message: UpdateMessage) -> PacketDescription {
             ("update", Some(it.sequence), format!("update {}: {update}", it.sequence))
         }
         UpdateMessage::Applied { sequence } => {
-            ("applied", Some(sequence), format!("word that it has update {sequence}"))
+            ("applied", Some(sequence), format!("an acknowledgment of update {sequence}"))
         }
-        UpdateMessage::Unlock { .. } => ("unlock", None, "the lock back".into()),
+        UpdateMessage::Unlock { .. } => {
+            ("unlock", None, "a release of the global update lock".into())
+        }
         UpdateMessage::Report(it) => {
             let (has, known) = (it.sequence, it.known.len());
             let text =
-                format!("its report to the locker: it has update {has}, and hands in {known}");
+                format!("a report to the locker (last update {has}, updates enclosed: {known})");
             ("report", Some(has), text)
         }
         UpdateMessage::Repaired { .. } => {
-            ("repaired", None, "word that all members have the same updates".into())
+            ("repaired", None, "a notice that all members have the same updates".into())
         }
     };
     let about = Vec::from_iter(sequence.map(|sequence| format!("update {sequence}")));
@@ -124,7 +134,7 @@ fn describe_update_message(message: UpdateMessage) -> PacketDescription {
 
 fn describe_update(update: &Update) -> String {
     let change = |change: &DbChange| match change {
-        DbChange::CreateKey(key) => format!("make {key}"),
+        DbChange::CreateKey(key) => format!("create {key}"),
         DbChange::DeleteKey(key) => format!("delete {key}"),
         DbChange::SetValue { key, name, .. } => format!("set {name} in {key}"),
         DbChange::DeleteValue { key, name } => format!("delete {name} in {key}"),
@@ -134,7 +144,7 @@ fn describe_update(update: &Update) -> String {
         Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
         Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
         Update::NodeUp { node, .. } => format!("node {} is up", node.0),
-        Update::GroupOwner { node, .. } => format!("a group goes to node {}", node.0),
+        Update::GroupOwner { node, .. } => format!("node {} becomes the owner of a group", node.0),
     }
 }
 
@@ -149,14 +159,14 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
             let description = format!("a request to {does} {path}");
             return PacketDescription::new(format!("file {does}"), description);
         }
-        FileMessage::NotHere { .. } => "it does not hold the disk",
+        FileMessage::NotHere { .. } => "the node does not hold the disk",
         FileMessage::Answer { result, .. } => match result {
             QuorumFileResult::Done => "done",
-            QuorumFileResult::Missing => "there is none",
-            QuorumFileResult::Content(_) => "its content",
+            QuorumFileResult::Missing => "the file does not exist",
+            QuorumFileResult::Content(_) => "the file's contents",
             QuorumFileResult::Full => "the disk is full",
             QuorumFileResult::Failed => "the disk has failed",
         },
     };
-    PacketDescription::new("file answer", format!("the answer about a file: {outcome}"))
+    PacketDescription::new("file response", format!("a response to a file request: {outcome}"))
 }

@@ -29,8 +29,13 @@ use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature}
 /// The repair step keywords, most commonly used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
-        key("stop_cluster_service", Hosts, "Stops the cluster service."),
-        "Somebody types `net stop clussvc`: the node hands over what it owns, and leaves.",
+        key(
+            "stop_cluster_service",
+            Hosts,
+            "Stops the cluster service gracefully on the given nodes.",
+        ),
+        "An administrator runs `net stop clussvc`. The node hands over its groups and leaves the \
+         cluster.",
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, &entry.node)?;
             let all = (nodes.selection == Selection::All).then(|| nodes.hosts.clone());
@@ -43,14 +48,19 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("start_cluster_service", Either(START_KINDS), "Starts the cluster service."),
-        "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB \
-         258078).",
+        key(
+            "start_cluster_service",
+            Either(START_KINDS),
+            "Starts the cluster service on the given nodes.",
+        ),
+        "An administrator runs `net start clussvc`, possibly with a switch that repairs the \
+         quorum (KB 258078).",
         |builder, entry| start_service(builder, &entry.node),
     ),
     keyword(
-        key("kill_cluster_service", Hosts, "Ends the process of the cluster service."),
-        "The cluster service crashes, or somebody ends it in Task Manager: it hands nothing over.",
+        key("kill_cluster_service", Hosts, "Kills the cluster service process on the given nodes."),
+        "The cluster service crashes, or an administrator ends it in Task Manager. The node does \
+         not hand over its groups.",
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, &entry.node)?;
             Some(at_services(builder, nodes, "is killed", why_not_running, |host, context| {
@@ -59,13 +69,18 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
+        key(
+            "hang_cluster_service",
+            Either(HANG_KINDS),
+            "Makes the cluster service hang on the given nodes.",
+        ),
         "The cluster service is deadlocked. Its drivers keep sending heartbeats and renewing disk \
-         reservations, so the other nodes notice nothing and take nothing over (Q257901).",
+         reservations, so the other nodes detect no failure and do not take over (Q257901).",
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, entry.node.or_key("on")?)?;
             let lasts = entry.node.keys().parse("lasts", values::range);
-            let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
+            let long =
+                lasts.map_or("indefinitely".into(), |l| format!("for {}", amounts::drawn(l)));
             let how = format!("hangs {long}");
             Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
                 set_hung(host, true, context);
@@ -77,14 +92,18 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("change_password", Either(ANY_CLUSTER), "The services' account gets a new password."),
-        "The password of the account under which the cluster services run is changed in the \
-         domain: who starts anew with the old one is let in nowhere (Q317232).",
+        key(
+            "change_password",
+            Either(ANY_CLUSTER),
+            "Changes the password of the cluster service account.",
+        ),
+        "The password of the cluster service account is changed in the domain. A node whose \
+         service restarts afterward can no longer join the running nodes (Q317232).",
         |builder, entry| {
             let node = &entry.node;
             let cluster = cluster_named(builder, Some(node), node.span)?;
             let name = &builder.plan.cluster(cluster).name;
-            let description = format!("the account of the services of {name} gets a new password");
+            let description = format!("the password of the service account of {name} is changed");
             Some(Step::new(description, move |context| {
                 let site = &mut context.world.shared_mut::<Clusters>().0[cluster.index()];
                 site.account = site.account.wrapping_add(1);
@@ -92,23 +111,26 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("delete_file", Table(&FILE), "Deletes a file of a cluster."),
-        "Somebody cleans up the quorum disk, or a virus scanner does.",
+        key("delete_file", Table(&FILE), "Deletes a cluster file, such as the quorum log."),
+        "An administrator or a virus scanner removes files from the quorum disk.",
         |builder, entry| {
             if let Some(how) = entry.node.table()?.get("how") {
-                builder.report_error(how.span, "a deleted file has no `how`");
+                builder.report_error(how.span, "`how` does not apply to `delete_file`");
             }
             change_file(builder, entry, "is deleted", |_| None)
         },
     ),
     keyword(
-        key("damage_file", Table(&FILE), "Damages a file of a cluster."),
-        "A bad sector, or a power cut in the middle of a write: the file is there, and wrong.",
+        key("damage_file", Table(&FILE), "Damages a cluster file, such as the quorum log."),
+        "A bad sector, or a power cut in the middle of a write, leaves a file with corrupt \
+         contents.",
         |builder, entry| match entry.node.table()?.text("how") {
-            Some("truncate") => change_file(builder, entry, "is cut in half", |mut bytes| {
-                bytes.truncate(bytes.len() / 2);
-                Some(bytes)
-            }),
+            Some("truncate") => {
+                change_file(builder, entry, "is truncated to half its size", |mut bytes| {
+                    bytes.truncate(bytes.len() / 2);
+                    Some(bytes)
+                })
+            }
             Some("empty") => change_file(builder, entry, "is emptied", |_| None),
             _ => change_file(builder, entry, "is damaged", |mut bytes| {
                 let middle = bytes.len() / 2;
@@ -119,13 +141,13 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("replace_disk", Ref("disk"), "Puts a new, empty disk in the place of a shared one."),
-        "A shared disk has died and a new one is in its place. The cluster knows disks by their \
-         signatures, and does not know this one (Q243195).",
+        key("replace_disk", Ref("disk"), "Replaces a shared disk with a new, empty disk."),
+        "A failed shared disk is replaced. The cluster identifies disks by their signatures, so \
+         it does not recognize the new disk (Q243195).",
         |builder, entry| {
             let (cluster, disk) = disk_named(builder, &entry.node)?;
             let name = describe_disks(builder, cluster, &[disk]);
-            let description = format!("{name} is replaced by a new one");
+            let description = format!("{name} is replaced with a new disk");
             let place = usize::from(disk.0);
             Some(Step::new(description, move |context| {
                 let site = cluster.index();
@@ -137,15 +159,15 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now)
                 };
                 if let Err(error) = context.world.with_bus(site, replace, context.sched) {
-                    context.note(format!("nothing comes of it: {error}"));
+                    context.note(format!("no effect: {error}"));
                 }
             }))
         },
     ),
     table_keyword(
         key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
-        "An administrator writes the old signature onto the new disk with dumpcfg, so that the \
-         cluster knows it.",
+        "An administrator writes the old signature to the new disk with dumpcfg, so that the \
+         cluster recognizes the disk.",
         |builder, table| {
             let (cluster, disk) = disk_named(builder, table.get("disk")?)?;
             let signature = signature_in(builder, table.get("signature")?)?;
@@ -157,7 +179,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     bus.set_signature(old, Signature(signature), now).ok()
                 };
                 if context.world.with_bus(cluster.index(), sign, context.sched).is_none() {
-                    context.note("nothing comes of it: another disk has that signature");
+                    context.note("no effect: another disk has that signature");
                 }
             }))
         },
@@ -172,44 +194,68 @@ const START_KINDS: &[Kind] = &[Table(&START), Hosts];
 const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
 
 static START: Spec = spec(
-    "a start of the cluster service",
+    "a cluster service start",
     &[
         required_key("on", Hosts, NODES_HELP),
-        key("switches", List(&Keyword(&SWITCHES)), "What it is started with. Default none."),
-        key("force_quorum", Hosts, "Nodes of a forced majority node set."),
+        key(
+            "switches",
+            List(&Keyword(&SWITCHES)),
+            "The command-line switches with which the service starts (KB 258078). Default: none.",
+        ),
+        key(
+            "force_quorum",
+            Hosts,
+            "The nodes on which a majority node set quorum is forced. Default: none.",
+        ),
     ],
 );
 static HANG: Spec = spec(
     "a hung cluster service",
     &[
         required_key("on", Hosts, NODES_HELP),
-        key("lasts", Range, "How long. Default: until it is killed."),
+        key("lasts", Range, "How long the service hangs. Default: until the service is killed."),
     ],
 );
 static FILE: Spec = spec(
-    "a file of a cluster",
+    "a cluster file",
     &[
         required_key(
             "file",
             Text,
-            "quorum-log, hive-checkpoint, checkpoint, clusdb, or a path such as Q:\\MSCS\\x.",
+            "The file to change: `quorum-log`, `hive-checkpoint`, `checkpoint`, `clusdb`, or a \
+             path such as Q:\\MSCS\\x.",
         ),
         CLUSTER_SELECTOR,
-        key("resource", Ref("resource"), "Of a checkpoint: whose."),
-        key("key", Text, "Of a checkpoint: which key. Default: all of the resource's."),
-        key("on", Hosts, "Of clusdb: on which nodes. Default: all."),
+        key(
+            "resource",
+            Ref("resource"),
+            "The resource whose checkpoint is changed. Required if `file` is `checkpoint`. \
+             Default: none.",
+        ),
+        key(
+            "key",
+            Text,
+            "The registry key whose checkpoint is changed, if `file` is `checkpoint`. Default: \
+             all checkpointed keys of the resource.",
+        ),
+        key(
+            "on",
+            Hosts,
+            "The nodes whose copy is changed, if `file` is `clusdb`. Default: all nodes.",
+        ),
         key(
             "how",
             Keyword(&["damage", "truncate", "empty"]),
-            "What is done. Default damage. An empty file is treated as a missing one.",
+            "How `damage_file` damages the file. An empty file is treated as missing. Default: \
+             `damage`.",
         ),
     ],
 );
 static SIGNATURE: Spec = spec(
-    "a change of a signature",
+    "a signature change",
     &[
-        required_key("disk", Ref("disk"), "Which disk."),
-        required_key("signature", Text, "Eight hexadecimal digits."),
+        required_key("disk", Ref("disk"), "The shared disk whose signature is changed."),
+        required_key("signature", Text, "The new signature, as eight hexadecimal digits."),
     ],
 );
 
@@ -225,7 +271,7 @@ fn runs(host: HostRef, world: &World) -> bool {
 /// Returns the reason why a host's cluster service cannot be acted on, or `None` if it is running.
 fn why_not_running(host: HostRef, world: &World) -> Option<&'static str> {
     unavailable_reason(host, world)
-        .or((!runs(host, world)).then_some("does not run the cluster service"))
+        .or((!runs(host, world)).then_some("is not running the cluster service"))
 }
 
 /// Reads the target nodes of a step, which must all belong to one cluster.
@@ -245,7 +291,7 @@ fn at_services(
     act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
 ) -> Step {
     let description =
-        format!("the cluster service of {} {how}", builder.describer().target(&nodes));
+        format!("the cluster service on {} {how}", builder.describer().target(&nodes));
     Step::new(description, move |context| {
         let hosts = context.targets(&nodes);
         context.note_no_effect(&hosts, why_not);
@@ -260,7 +306,7 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
     let why_not = |host, world: &World| {
         unavailable_reason(host, world)
-            .or(runs(host, world).then_some("runs the cluster service already"))
+            .or(runs(host, world).then_some("is already running the cluster service"))
     };
     Some(at_services(builder, nodes, &how, why_not, move |host, context| {
         at_service(context.world, host.id(), context.sched, |it, cx| it.start_with(switches, cx));
@@ -286,7 +332,7 @@ fn change_file(
     let text = node.text()?;
     if text == "checkpoint" {
         let Some(of) = table.get("resource") else {
-            builder.out.refuse(node.span, "whose checkpoint?", "add `resource`");
+            builder.out.refuse(node.span, "`checkpoint` requires a resource", "add `resource`");
             return None;
         };
         let (cluster, resource) = resource_named(builder, of)?;
@@ -328,7 +374,7 @@ fn change_file(
         "clusdb" => {
             let all = || HostTarget { hosts: plan.hosts.clone(), selection: Selection::All };
             let nodes = nodes.map_or_else(all, |(_, nodes)| nodes);
-            let description = format!("CLUSDB of {} {is}", builder.describer().target(&nodes));
+            let description = format!("CLUSDB on {} {is}", builder.describer().target(&nodes));
             return Some(Step::new(description, move |context| {
                 for host in context.targets(&nodes) {
                     rewrite_clusdb(host, edit, context);
@@ -341,7 +387,7 @@ fn change_file(
             let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
                 let known = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
                 let (near, known) = (nearest(text, known.into_iter()), known.join(", "));
-                let message = format!("`{text}` is no file of the cluster");
+                let message = format!("`{text}` is not a cluster file");
                 let note = format!(
                     "write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log"
                 );
@@ -350,7 +396,7 @@ fn change_file(
             };
             let paths = vec![path.to_string()];
             let whose = describe_disks(builder, cluster, &[DiskId(disk as u16)]);
-            (format!("{path} of {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
+            (format!("{path} on {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
         }
     };
     Some(tamper(cluster, format!("{description} {is}"), find, edit))
@@ -374,7 +420,7 @@ fn tamper(cluster: ClusterRef, description: String, find: FileLocator, edit: Fil
         let site = &context.world.clusters()[cluster.index()];
         let (place, paths) = find(site, context.world).unwrap_or_default();
         if paths.is_empty() {
-            context.note("nothing comes of it: there is no such file");
+            context.note("no effect: the file does not exist");
         }
         let rewrite = |bus: &mut SharedBus, _| {
             // A cluster with a local quorum or a majority node set may have no shared disk.

@@ -94,7 +94,7 @@ impl Setup for ClusterSetup {
                 let meant = all.filter(|cluster| within.is_none_or(|name| name == cluster.name));
                 meant.flat_map(|c| &c.config.groups).map(|group| slug(&group.name)).collect()
             }
-            "RULE" => RULES.iter().map(|rule| rule.to_string()).collect(),
+            "INVARIANT" => RULES.iter().map(|rule| rule.to_string()).collect(),
             _ => return None,
         })
     }

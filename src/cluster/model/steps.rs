@@ -24,11 +24,11 @@ use winstorm_sim::{HostId, World};
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
         key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
-        "Before a node is repaired, an administrator moves what it runs to the other one.",
+        "Before servicing a node, an administrator moves its groups to another node.",
         move_group,
     ),
     keyword(
-        key("online_group", Ref("group"), "Brings a group online."),
+        key("online_group", Ref("group"), "Brings a group and all of its resources online."),
         "An administrator right-clicks a group and chooses \"Bring Online\".",
         |builder, entry| {
             let (cluster, id) = group_named(builder, &entry.node)?;
@@ -40,20 +40,21 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                     return Some(format!("{name} has no resources"));
                 }
                 let online = group_online(id, view.site, view.world);
-                online.then(|| format!("{name} is online already"))
+                online.then(|| format!("{name} is already online"))
             }))
         },
     ),
     keyword(
-        key("offline_group", Ref("group"), "Takes a group offline."),
-        "An application is to be updated: all that belongs to it is stopped in order.",
+        key("offline_group", Ref("group"), "Takes a group and all of its resources offline."),
+        "Before updating an application, an administrator stops all of its resources in \
+         dependency order.",
         |builder, entry| {
             let (cluster, id) = group_named(builder, &entry.node)?;
             let what = describe_group(builder, cluster, id) + " is taken offline";
             let step = Recipient::any(cluster).step(what, Control::OfflineGroup(id), move |view| {
                 let mut states = view.service.resources_of(id).map(|resource| view.state(resource));
                 let all_offline = states.all(|state| state == Some(ResourceState::Offline));
-                all_offline.then_some(format!("{} is offline already", view.group(id)?))
+                all_offline.then_some(format!("{} is already offline", view.group(id)?))
             });
             Some(step.with_removal_check(move |world| {
                 let site = &world.clusters()[cluster.index()];
@@ -65,20 +66,21 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("online_resource", Ref("resource"), "Brings a resource online."),
-        "One part of an application is started again, without the others.",
+        key("online_resource", Ref("resource"), "Brings a single resource online."),
+        "An administrator starts one part of an application.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let what = describe_resource(builder, cluster, id) + " is brought online";
             Some(Recipient::any(cluster).step(what, Control::OnlineResource(id), move |view| {
                 let online = view.state(id) == Some(ResourceState::Online);
-                online.then_some(format!("{} is online already", view.service.resource(id)?.name))
+                online.then_some(format!("{} is already online", view.service.resource(id)?.name))
             }))
         },
     ),
     keyword(
-        key("offline_resource", Ref("resource"), "Takes a resource offline."),
-        "One part of an application is stopped, and with it whatever depends on it.",
+        key("offline_resource", Ref("resource"), "Takes a single resource offline."),
+        "An administrator stops one part of an application, which also stops everything that \
+         depends on that part.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
             refuse_quorum(builder, cluster, id, "taken offline", 5020, entry.node.span);
@@ -92,18 +94,18 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
                         view.service.resources_of(config.group).map(|id| view.state(id));
                     let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
                     let offline = view.state(id) == Some(ResourceState::Offline) && is_quiet;
-                    offline.then(|| format!("{} is offline already", config.name))
+                    offline.then(|| format!("{} is already offline", config.name))
                 });
             Some(stops(step, cluster, id))
         },
     ),
     keyword(
         key("fail_resource", Ref("resource"), "Initiates a failure of a resource."),
-        "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a \
-         failover works.",
+        "An administrator chooses \"Initiate Failure\" in Cluster Administrator to test a restart \
+         or a failover.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
-            let what = describe_resource(builder, cluster, id) + " is made to fail";
+            let what = describe_resource(builder, cluster, id) + " is forced to fail";
             let step = Recipient::any(cluster).step(what, Control::FailResource(id), |_| None);
             Some(stops(step, cluster, id))
         },
@@ -111,7 +113,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     configuration::CREATE_RESOURCE,
     configuration::CREATE_SHARES,
     keyword(
-        key("delete_resource", Ref("resource"), "Deletes a resource."),
+        key("delete_resource", Ref("resource"), "Deletes a resource from the cluster."),
         "A share or service is no longer needed.",
         |builder, entry| {
             let (cluster, id) = resource_named(builder, &entry.node)?;
@@ -121,53 +123,66 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("add_checkpoint", Table(&CHECKPOINT), "Adds a registry key to those of a resource."),
-        "A program keeps its settings in the registry: from now on they go with it to the other \
-         node.",
+        key(
+            "add_checkpoint",
+            Table(&CHECKPOINT),
+            "Adds a registry key to the checkpoints of a resource.",
+        ),
+        "A program stores its settings in the registry, and an administrator makes those settings \
+         fail over with the program.",
         |builder, table| {
             let (recipient, resource, key) = checkpoint(builder, table)?;
             let whose = describe_resource(builder, recipient.cluster, resource);
-            let what = format!("{whose} gets a checkpoint of {key}");
+            let what = format!("a checkpoint of {key} is added to {whose}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
             let step = recipient.step(what, control, |_| None);
             Some(step.with_fact(AddedKey(key)))
         },
     ),
     table_keyword(
-        key("remove_checkpoint", Table(&CHECKPOINT), "Removes one."),
-        "A key no longer goes with its program: each node keeps what it has.",
+        key(
+            "remove_checkpoint",
+            Table(&CHECKPOINT),
+            "Removes a registry key from the checkpoints of a resource.",
+        ),
+        "The key no longer fails over with its program, and each node keeps its own copy.",
         |builder, table| {
             let (recipient, resource, key) = checkpoint(builder, table)?;
             let whose = describe_resource(builder, recipient.cluster, resource);
-            let what = format!("{whose} loses its checkpoint of {key}");
+            let what = format!("the checkpoint of {key} is removed from {whose}");
             let control = Control::DeleteCheckpoint { resource, key };
             Some(recipient.step(what, control, |_| None))
         },
     ),
     keyword(
-        key("recover_checkpoints", Either(ANY_CLUSTER), "Makes every checkpoint anew."),
-        "The files on the quorum disk are lost or wrong; the tool ClusterRecovery writes them \
-         anew from what the nodes have.",
+        key(
+            "recover_checkpoints",
+            Either(ANY_CLUSTER),
+            "Recreates every registry checkpoint from its owner's registry.",
+        ),
+        "The checkpoint files on the quorum disk are lost or damaged, and an administrator \
+         recreates them from the nodes' registries with the ClusterRecovery tool.",
         |builder, entry| {
             let cluster = cluster_named(builder, Some(&entry.node), entry.node.span)?;
-            let what = "every checkpoint is made anew from its owner's registry".to_string();
+            let what = "every checkpoint is recreated from its owner's registry".to_string();
             Some(Recipient::any(cluster).step(what, Control::RecoverCheckpoints, |_| None))
         },
     ),
     configuration::SET_PROPERTY,
     configuration::CLUSTER_REGISTRY,
     keyword(
-        key("pause_node", Ref("host"), "Pauses a node: it takes no groups."),
-        "Before maintenance: what runs there goes on, and nothing new comes.",
+        key("pause_node", Ref("host"), "Pauses a node, so that it accepts no more groups."),
+        "An administrator pauses a node before maintenance. Its groups keep running, but no other \
+         group moves to the node.",
         |builder, entry| {
             node_step(builder, &entry.node, "is paused", Control::PauseNode, |id, view| {
-                view.service.is_paused(id).then_some("is paused already")
+                view.service.is_paused(id).then_some("is already paused")
             })
         },
     ),
     keyword(
-        key("resume_node", Ref("host"), "Resumes it."),
-        "Maintenance is over.",
+        key("resume_node", Ref("host"), "Resumes a paused node, so that it accepts groups again."),
+        "An administrator resumes a node after maintenance.",
         |builder, entry| {
             node_step(builder, &entry.node, "is resumed", Control::ResumeNode, |id, view| {
                 (!view.service.is_paused(id)).then_some("is not paused")
@@ -175,21 +190,22 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("evict_node", Ref("host"), "Evicts a node."),
-        "A machine leaves the cluster for good, to be replaced or used elsewhere.",
+        key("evict_node", Ref("host"), "Evicts a node from the cluster."),
+        "A computer is permanently removed from the cluster, to be replaced or used elsewhere.",
         |builder, entry| {
             node_step(builder, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
         },
     ),
     keyword(
-        key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the size of the quorum log."),
-        "With many resources the log is full too soon (Q225081): an administrator allows it to \
-         grow.",
+        key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the maximum size of the quorum log."),
+        "In a cluster with many resources, the quorum log fills up too quickly (Q225081), so an \
+         administrator raises its size limit.",
         |builder, entry| {
             let table = entry.node.table()?;
             let cluster = cluster_named(builder, table.get("cluster"), entry.key_span)?;
             let bytes = u32::try_from(table.parse("size", values::size)?).unwrap_or(u32::MAX);
-            let what = format!("the quorum log may have {}", amounts::size(u64::from(bytes)));
+            let what =
+                format!("the quorum log size limit is set to {}", amounts::size(u64::from(bytes)));
             Some(Recipient::any(cluster).step(what, Control::SetQuorumLogMax(bytes), |_| None))
         },
     ),
@@ -200,26 +216,37 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 struct AddedKey(KeyPath);
 
 static MOVE_GROUP: Spec = spec(
-    "a move of a group",
+    "a group move",
     &[
-        required_key("group", Ref("group"), "The group."),
-        key("to", Ref("host"), "Where to. Default: the best other node."),
+        required_key("group", Ref("group"), "The cluster group to move."),
+        key(
+            "to",
+            Ref("host"),
+            "The node to which the group is moved. Default: the best available other node.",
+        ),
         THROUGH,
     ],
 );
 static CHECKPOINT: Spec = spec(
     "a registry checkpoint",
-    &[required_key("resource", Ref("resource"), "The resource."), REGISTRY_KEY, THROUGH],
-);
-static QUORUM_LOG: Spec = spec(
-    "a size of the quorum log",
     &[
-        CLUSTER_SELECTOR,
-        required_key("size", Size, "The size from which it is reset, such as 4096KB."),
+        required_key("resource", Ref("resource"), "The resource to which the checkpoint belongs."),
+        REGISTRY_KEY,
+        THROUGH,
     ],
 );
-pub(super) const THROUGH: Key =
-    key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
+static QUORUM_LOG: Spec = spec(
+    "a quorum log size",
+    &[
+        CLUSTER_SELECTOR,
+        required_key("size", Size, "The size at which the quorum log is reset, such as 4096KB."),
+    ],
+);
+pub(super) const THROUGH: Key = key(
+    "through",
+    Ref("host"),
+    "The node to which the request is sent. Default: the first node that is up.",
+);
 
 /// The view of the cluster from the node to which a scenario step sends its request.
 pub(super) struct RequestView<'a> {
@@ -256,8 +283,7 @@ impl Recipient {
     /// Reads the optional `through` key, which must name a node of `cluster`.
     pub(super) fn read(builder: &mut PlanBuilder<'_>, cluster: ClusterRef, table: &Table) -> Self {
         let node = table.get("through").and_then(|node| read_member(builder, cluster, node));
-        let suffix =
-            node.map(|node| format!(", through {}", node_names(builder, cluster, &[node])));
+        let suffix = node.map(|node| format!(", via {}", node_names(builder, cluster, &[node])));
         Recipient { cluster, node, suffix: suffix.unwrap_or_default() }
     }
 
@@ -284,7 +310,7 @@ impl Recipient {
                 && service.is_member()
                 && let Some(why) = why_no_effect(&RequestView { service, site, world })
             {
-                context.note(format!("nothing comes of it: {why}"));
+                context.note(format!("no effect: {why}"));
             }
             request(host, &control, context);
         })
@@ -297,7 +323,7 @@ pub(super) fn request(host: Option<HostId>, control: &Control, context: &mut Act
     let mut ask = |host| context.world.send_cluster_control(host, request, control, context.sched);
     match host.is_some_and(&mut ask) {
         true => context.track_request(request),
-        false => context.note("nothing comes of it: no node answers"),
+        false => context.note("no effect: no node responds"),
     }
 }
 
@@ -341,7 +367,11 @@ fn refuse_quorum(
 ) {
     if builder.plan.cluster(cluster).config.quorum == QuorumKind::Disk(resource) {
         let message = format!("the quorum resource cannot be {action}");
-        builder.out.refuse(span, message, format!("error {error} (Q186548)"));
+        builder.out.refuse(
+            span,
+            message,
+            format!("Windows rejects this with error {error} (Q186548)"),
+        );
     }
 }
 
@@ -354,7 +384,7 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let control = Control::MoveGroup { group, to };
     let step = recipient.step(what, control, move |view| {
         let is_there = to.is_some() && view.site.owner(group) == to;
-        is_there.then_some(format!("{} is there already", view.group(group)?))
+        is_there.then_some(format!("{} is already on that node", view.group(group)?))
     });
     Some(step.with_change_check(move |world| -> EffectCheck {
         let now = move |world: &World| {

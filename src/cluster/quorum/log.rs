@@ -101,10 +101,10 @@ pub(super) struct Log {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub(super) enum LogError {
     /// The file does not start with a quorum log header.
-    #[error("no quorum log")]
+    #[error("the file is not a quorum log")]
     NoLog,
     /// The record at this byte offset is corrupt in a way that a power cut cannot explain.
-    #[error("the record at {0} is damaged")]
+    #[error("the record at offset {0} is damaged")]
     Damaged(usize),
 }
 

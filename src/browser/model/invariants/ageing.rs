@@ -78,8 +78,8 @@ impl ListAges {
         // A master that is reset clears its list before it reports its new role.
         (at < received + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
             let description = format!(
-                "drops {} from its list only {} after it announced itself with a period of \
-                 {period}",
+                "removes {} from its browse list only {} after that server announced itself with \
+                 a period of {period}",
                 name.text(),
                 at.since(received)
             );

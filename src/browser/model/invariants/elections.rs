@@ -74,8 +74,8 @@ impl OpenElections {
         let other = plan.name_of(*open.outranks.get(&[rival, own])?);
         open.is_reported = true;
         let description = format!(
-            "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes \
-             itself for the better",
+            "is still competing with {other} after {OVERDUE_AFTER} in the election for {}: each \
+             host believes that it outranks the other",
             describe_electorate(plan, electorate)
         );
         Some(Invariant::ElectionsEnd.violated(at, host, description))

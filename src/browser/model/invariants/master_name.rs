@@ -53,8 +53,8 @@ impl PastWinners {
             (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
                 let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
                 let description = format!(
-                    "refuses {} to {}, the winner of the election, though it is no master since \
-                     {since}",
+                    "refuses to release {} to {}, the election winner, although it stopped being \
+                     master browser at {since}",
                     plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
                     plan.name_of(HostRef(id.0.0)),
                 );

@@ -24,7 +24,7 @@ use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
-pub(super) const TITLE: &str = "browsers keep their rules";
+pub(super) const TITLE: &str = "browser invariants hold";
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     plan.browsers().next()?;
@@ -77,12 +77,12 @@ impl Oracle for BrowserOracle {
 
     fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
         if let Some(BrowseRequestEvent::Finished(..)) = host_event.kind.protocol_event() {
-            return Some(format!("{host} has browsed"));
+            return Some(format!("{host} completes a browse request"));
         }
         match event_of(&host_event.kind)? {
             EventKind::Status(Some(status)) => Some(format!("{host} is {}", describe_role(status))),
-            EventKind::Status(None) => Some(format!("{host} is gone")),
-            EventKind::Listed(..) => Some(format!("the list of {host} changes")),
+            EventKind::Status(None) => Some(format!("{host} leaves the network")),
+            EventKind::Listed(..) => Some(format!("the browse list of {host} changes")),
             _ => None,
         }
     }

@@ -123,8 +123,8 @@ impl RivalMasters {
             let mut expected = wanted.flat_map(|expect| expect.condition.facts.of());
             let is_expected = expected.any(|SeveralMasters(filter)| filter.matches(electorate));
             let description = format!(
-                "and {} are both master of {}, though one has announced itself to the other and \
-                 no election is going on",
+                "and {} are both master browser of {}, although one has announced itself to the \
+                 other and no election is in progress",
                 plan.name_of(hosts[1]),
                 describe_electorate(plan, electorate)
             );

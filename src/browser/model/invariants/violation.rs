@@ -26,11 +26,13 @@ impl Invariant {
     pub(super) fn name_and_title(self) -> (&'static str, &'static str) {
         use Invariant::*;
         let title = match self {
-            OneMaster => "one master browser a subnet",
-            ElectionsEnd => "a browser election comes to an end",
-            NameGoesWithRole => "only a master browser keeps the 1D name",
-            SilentServersGo => "a silent server leaves the browse list",
-            AnnouncedServersStay => "a browse list outlasts a lost announcement",
+            OneMaster => "each subnet has at most one master browser",
+            ElectionsEnd => "every browser election ends",
+            NameGoesWithRole => "only a master browser holds the <1D> name",
+            SilentServersGo => {
+                "a server that stops announcing itself is removed from the browse list"
+            }
+            AnnouncedServersStay => "a server stays in the browse list after a lost announcement",
         };
         (NAMES[self as usize], title)
     }

@@ -20,9 +20,13 @@ use winstorm_wire::NetbiosName;
 const BYTES_DEFAULT: u64 = 64;
 
 pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
-    key("send_datagram", Table(&SEND), "A program writes to a mailslot of those who hold a name."),
-    "A workstation looks for a domain controller, or somebody types `net send /domain`: one \
-     message on UDP port 138, to a name and not to an address, and nobody says whether it arrived.",
+    key(
+        "send_datagram",
+        Table(&SEND),
+        "Sends a mailslot message to the hosts that own a NetBIOS name.",
+    ),
+    "A workstation looks for a domain controller, or a user runs `net send /domain`. One message \
+     is sent on UDP port 138 to a name instead of an address, and delivery is not acknowledged.",
     send,
 )];
 
@@ -30,33 +34,53 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
     key(
         "received_datagrams",
         Table(&RECEIVED),
-        "Each of these hosts has received so many datagrams.",
+        "The number of datagrams that each given host has received is within the given limits.",
     ),
-    "The message has popped up on these screens, or these domain controllers have heard of the \
-     logon.",
+    "The message has appeared on these computers' screens, or these domain controllers have \
+     received the logon request.",
     received,
 )];
 
 static SEND: Spec = spec(
     "a datagram",
     &[
-        required_key("host", Hosts, "Who sends it."),
+        required_key("host", Hosts, "The hosts that send the datagram."),
         required_key(
             "to",
             Text,
-            "A host, a NetBIOS name with its suffix, or * for all on the subnet.",
+            "The destination: a host, a NetBIOS name with its suffix, or `*` for all hosts on the \
+             subnet.",
         ),
-        key("bytes", Number(1, 424), "Its length. Over 378 it goes in fragments. Default 64."),
+        key(
+            "bytes",
+            Number(1, 424),
+            "The length of the message in bytes. A message longer than 378 bytes is fragmented. \
+             Default: `64`.",
+        ),
     ],
 );
 static RECEIVED: Spec = spec(
-    "received datagrams",
+    "a datagram count",
     &[
-        required_key("hosts", Hosts, "Who receives them."),
-        key("to", Text, "Only those sent to this host or name, or to *."),
-        key("sender", Ref("host"), "Only those of this host."),
-        key("at_least", Number(0, 1 << 32), "Since the run began. Default 1, without `at_most`."),
-        key("at_most", Number(0, 1 << 32), "A broadcast and a directed copy count as two."),
+        required_key("hosts", Hosts, "The hosts whose received datagrams are counted."),
+        key(
+            "to",
+            Text,
+            "Counts only datagrams sent to this host or name, or to `*`. Default: any destination.",
+        ),
+        key("sender", Ref("host"), "Counts only datagrams sent by this host. Default: any sender."),
+        key(
+            "at_least",
+            Number(0, 1 << 32),
+            "The minimum number of datagrams received since the start of the run. Default: `1`, \
+             unless `at_most` is set.",
+        ),
+        key(
+            "at_most",
+            Number(0, 1 << 32),
+            "The maximum number of datagrams received; a broadcast and a directed copy count as \
+             two. Default: no maximum.",
+        ),
     ],
 );
 
@@ -84,7 +108,7 @@ pub(super) fn check(builder: &mut PlanBuilder<'_>) {
     for counted in std::mem::take(builder.plan.parts.of_mut::<CountedDatagrams>()) {
         let mut planned = builder.plan.parts.of().iter();
         if !planned.any(|&PlannedDatagram(from, to)| counted.include(from, to)) {
-            let hint = "add a step with `send_datagram`, or count others";
+            let hint = "add a `send_datagram` step, or change `to` or `sender`";
             builder.out.refuse(counted.span, "no step sends such a datagram", hint);
         }
     }
@@ -157,8 +181,8 @@ fn destination(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName
     }
     let target = lookup_target(builder, node)?;
     if target.resource.is_some() {
-        let message = "nobody reads mailslots at the network name of a cluster";
-        builder.out.refuse(node.span, message, "send to one of its nodes");
+        let message = "a cluster's network name does not receive mailslot messages";
+        builder.out.refuse(node.span, message, "send the datagram to one of the cluster's nodes");
     }
     Some(target.name)
 }

@@ -36,7 +36,7 @@ impl DatagramEvent {
                 format!("cannot send its datagram to {}: {why}", describe_destination(to))
             }
             DatagramEvent::Discarded(why) => {
-                format!("throws away what it has received: {why}")
+                format!("discards a received datagram: {why}")
             }
         }
     }

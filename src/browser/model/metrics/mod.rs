@@ -71,15 +71,15 @@ fn has_lists(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
 pub(super) const CHARTS: [Caption; 3] = [
     Caption {
         id: "list-completeness",
-        title: "How complete the browse lists are",
-        axis: "of the running servers are listed",
+        title: "Browse list completeness",
+        axis: "of running servers listed",
     },
     Caption {
         id: "list-staleness",
-        title: "How stale the browse lists are",
-        axis: "of the listed servers are gone",
+        title: "Browse list staleness",
+        axis: "of listed servers no longer running",
     },
-    Caption { id: "master-browsers", title: "Who is master browser", axis: "subnet: host" },
+    Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: host" },
 ];
 
 /// Creates the browser collector, or returns `None` if the plan has no browsers.
@@ -138,7 +138,7 @@ impl Collector for BrowserCollector {
         self.draw(&all, out);
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
-            let label = format!("browser elections, why: {}", cause.replace('-', " "));
+            let label = format!("browser elections, cause: {}", cause.replace('-', " "));
             out.labels.insert(BY_CAUSE.named(&[cause]), label);
         }
         self.traffic(out.under(Heading::NETWORK));
@@ -171,7 +171,7 @@ impl BrowserCollector {
                     *self.elections.entry(keyword_of(cause)).or_default() += 1;
                     let of = describe_electorate(&self.plan, &electorate.electorate);
                     let why = describe_election_cause(cause);
-                    return Some(format!("forces an election of {of}: {why}"));
+                    return Some(format!("forces an election for {of}: {why}"));
                 }
             }
             EventKind::Sent(kind, bytes) => {
@@ -187,7 +187,11 @@ impl BrowserCollector {
                 let is_first = self.census.electorate_mut(&own).spans_subnets
                     && self.failing.insert((id, own.group));
                 return is_first.then(|| {
-                    format!("finds no domain master of {}: its list stays local", own.group.text())
+                    format!(
+                        "cannot find the domain master browser of {}, so its browse list covers \
+                         only the local subnet",
+                        own.group.text()
+                    )
                 });
             }
             EventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
@@ -195,7 +199,7 @@ impl BrowserCollector {
                 self.failed_fetches += 1;
                 let is_first = self.failing.insert((id, from));
                 return is_first
-                    .then(|| format!("cannot fetch the list of {}: {why}", from.text()));
+                    .then(|| format!("cannot fetch the browse list from {}: {why}", from.text()));
             }
             EventKind::Listed(ListKind::Domains, _)
             | EventKind::Contest(..)

@@ -21,7 +21,7 @@ metrics! {
 }
 
 fn has_requests(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
-    let why = "nobody asks for a list: add a step `browse`, or a workload `browsing`";
+    let why = "no host requests a browse list; add a `browse` step or a `browsing` workload";
     plan.facts::<BrowsingHosts>().next().is_none().then_some(why)
 }
 

@@ -75,8 +75,8 @@ fn a_host_takes_part_only_where_the_scenario_says_so() {
     assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
     let alone = run("", &[ask, "host.client.browser=false"]);
     assert!(timeline_has(&alone, "operator", "files sees 1 server"));
-    let nobody = run("", &["host.client.browser=false", "host.files.browser=false"]);
-    assert!(nobody.metrics.iter().all(|metric| !metric.name.starts_with("browse")));
+    let unused = run("", &["host.client.browser=false", "host.files.browser=false"]);
+    assert!(unused.metrics.iter().all(|metric| !metric.name.starts_with("browse")));
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
         assert_eq!(run("", &[FAR, &fault]).faults[0].hit, hit, "{who}");
     }
     let fault = r#"fault.it={ at = "50min", crash = "master-browser" }"#;
-    assert!(explain(&office("", &[fault]).unwrap()).contains("whoever is master browser"));
+    assert!(explain(&office("", &[fault]).unwrap()).contains("the current master browser"));
 }
 
 #[test]
@@ -373,10 +373,10 @@ fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
 fn an_error_neither_hides_another_nor_causes_a_false_one() {
     let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
     let errors =
-        office(fault, &["host.client.browser.colour=1"]).map(drop).expect_err("two mistakes");
+        office(fault, &["host.client.browser.colour=1"]).map(drop).expect_err("two errors");
     assert!(errors.contains("`colour`") && errors.contains("`nort`"), "{errors}");
     let people = "workload.people.browsing = { hosts = 'client', every = '15 mn' }
         [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'client' }";
-    let errors = office(people, &[]).map(drop).expect_err("one mistake");
+    let errors = office(people, &[]).map(drop).expect_err("one error");
     assert!(errors.contains("`15 mn`") && !errors.contains("ever asks"), "{errors}");
 }

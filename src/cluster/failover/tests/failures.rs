@@ -42,7 +42,11 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
             let until_just_after_the_last = due.since(lab.now + secs(every - 1));
             lab.run(until_just_after_the_last);
             lab.event(A, TOP, health(found.0, found.1));
-            assert_eq!(lab.state(TOP), ResourceState::Online, "nobody has looked yet");
+            assert_eq!(
+                lab.state(TOP),
+                ResourceState::Online,
+                "the resource has not been polled yet"
+            );
             lab.run(secs(90));
             assert_eq!(called(&lab, TOP, ResourceCall::Terminate), Some(due));
             assert!(lab.all_online());

@@ -144,7 +144,7 @@ fn a_paused_node_takes_no_groups_and_keeps_its_own() {
     assert_eq!(lab.owner(G), Some(C));
     lab.crash(C);
     lab.run(secs(10));
-    assert_eq!(lab.owner(G), Some(B), "nobody else is there");
+    assert_eq!(lab.owner(G), Some(B), "no other node is up");
     assert!(lab.all_online());
     // The pause ends when the node's service ends.
     lab.start(A);

@@ -136,7 +136,7 @@ fn survivors_of_permanent_faults_are_one_clique() {
         }
         let up: NodeSet =
             lab.config.node_ids().filter(|n| lab.nodes[n.0 as usize - 1].up).collect();
-        assert!(up.is_empty() || !alive.is_empty(), "seed {seed}: nobody survives of {up:?}");
+        assert!(up.is_empty() || !alive.is_empty(), "seed {seed}: no node survives of {up:?}");
         ends[alive.len()] += 1;
     }
     let least = seeds(600).end / 12;

@@ -16,17 +16,28 @@ pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) 
     let profile = &draft.plan.config.profile;
     match text {
         "local" if draft.plan.hosts.len() > 1 => {
-            let message =
-                format!("a local quorum is for one node, not for {}", draft.plan.hosts.len());
-            let note = "it serves development on a single node and cannot grow (Q245626)";
-            builder.out.add(Diagnostic::new(node.span, message).hint("name a disk").note(note));
+            let message = format!(
+                "a local quorum supports only one node, but this cluster has {}",
+                draft.plan.hosts.len()
+            );
+            let note = "a local quorum is meant for development on a single node, and nodes cannot be \
+                 added (Q245626)";
+            builder.out.add(
+                Diagnostic::new(node.span, message)
+                    .hint("use a shared disk as the quorum")
+                    .note(note),
+            );
         }
         "local" => {}
         "majority-node-set" => {
             if profile.version < ClusterVersion::W2k3 {
-                let message = format!("{} has no majority node set", describe_profile(profile));
-                let diagnostic = Diagnostic::new(node.span, message).hint("name a disk");
-                builder.out.add(diagnostic.note("it came with Server 2003: profile = \"w2k3\""));
+                let message =
+                    format!("{} does not support a majority node set", describe_profile(profile));
+                let diagnostic =
+                    Diagnostic::new(node.span, message).hint("use a shared disk as the quorum");
+                builder.out.add(diagnostic.note(
+                    "majority node sets were introduced in Server 2003; set profile = \"w2k3\"",
+                ));
             }
             draft.plan.config.quorum = QuorumKind::MajorityNodeSet;
         }
@@ -54,24 +65,26 @@ fn quorum_disk(
         let other = config.resources.iter().any(|r| r.name == name)
             || config.networks.iter().any(|n| n.name == name);
         let message = match other {
-            true => format!("the quorum `{name}` is no disk"),
-            false => format!("no shared disk is called `{name}`"),
+            true => format!("the quorum `{name}` is not a disk"),
+            false => format!("unknown shared disk `{name}`"),
         };
         let words = known.iter().copied().chain(["local", "majority-node-set"]);
         let diagnostic = Diagnostic::new(node.span, message).suggest(nearest(name, words));
         let diagnostic = diagnostic.note(
-            "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" \
-             or \"majority-node-set\"",
+            "a Physical Disk is the only built-in resource that can arbitrate; the alternatives \
+             are \"local\" and \"majority-node-set\"",
         );
-        let none = "the cluster has no disk: write disk.quorum = { letter = \"Q\" }";
+        let none = "the cluster has no disks; add disk.quorum = { letter = \"Q\" }";
         builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
         return None;
     };
     if !resource.depends_on.is_empty() {
         let span = draft.span_of(id, "depends_on");
-        let message = format!("the quorum resource `{}` depends on something", resource.name);
-        let diagnostic = Diagnostic::new(span, message).hint("remove it");
-        builder.out.add(diagnostic.note("it is the first to go online: error 5069 (Q175664)"));
+        let message = format!("the quorum resource `{}` cannot have dependencies", resource.name);
+        let diagnostic = Diagnostic::new(span, message).hint("remove `depends_on`");
+        builder.out.add(diagnostic.note(
+            "the quorum resource must come online first; Windows reports error 5069 (Q175664)",
+        ));
     }
     Some(id)
 }
@@ -106,8 +119,8 @@ fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             } else if let Some(from) = path.iter().position(|(on, _)| *on == to) {
                 let cycle = path[from..].iter().map(|(on, _)| *on).chain([to]);
                 let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
-                let message = format!("these resources depend on each other: {names}");
-                let hint = "none of them could go online first";
+                let message = format!("these resources form a dependency cycle: {names}");
+                let hint = "remove one of the dependencies";
                 builder.out.refuse(draft.span_of(at, "depends_on"), message, hint);
             }
         }
@@ -133,14 +146,20 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
     let (name, span) = (&resource.name, draft.span_of(id, "depends_on"));
     match &resource.kind {
         ResourceKind::NetworkName { .. } if !addresses(false) => {
-            let message = format!("the network name `{name}` depends on no IP Address");
-            builder.out.refuse(span, message, "add one of its group to `depends_on`");
+            let message =
+                format!("the network name `{name}` does not depend on an IP Address resource");
+            builder.out.refuse(
+                span,
+                message,
+                "add such a resource from the same group to `depends_on`",
+            );
         }
         ResourceKind::NetworkName { .. } if !addresses(true) => {
-            let message = format!("the network name `{name}` has no address that NetBT uses");
+            let message = format!("the network name `{name}` has no address with NetBIOS enabled");
             let diagnostic =
-                Diagnostic::new(span, message).hint("its IP Address has netbios = false");
-            let note = "such a name goes from node to node and ends offline (Q217057)";
+                Diagnostic::new(span, message).hint("its IP Address resource has netbios = false");
+            let note =
+                "such a network name fails over from node to node and ends up offline (Q217057)";
             builder.out.add(diagnostic.note(note));
         }
         ResourceKind::GenericService { use_network_name: true, .. }
@@ -151,16 +170,18 @@ fn check_required_dependencies(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>,
             let several = format!("{names} network names");
             let names = if names == 0 { "no network name" } else { &several };
             let message = format!("`{name}` depends on {names}");
-            let hint = "use_network_name needs exactly one, directly";
+            let hint =
+                "`use_network_name` requires a direct dependency on exactly one network name";
             let note =
-                "a name further down the chain gives \"dependency cannot be found\" (Q182193)";
+                "an indirect dependency causes the error \"dependency cannot be found\" (Q182193)";
             builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
         }
         ResourceKind::FileShare { .. }
             if names == 0 && draft.config().profile.version == ClusterVersion::Nt40 =>
         {
-            let message = format!("the file share `{name}` depends on no network name");
-            builder.out.refuse(span, message, "NT 4.0 demands one (Q171791)");
+            let message =
+                format!("the file share `{name}` does not depend on a Network Name resource");
+            builder.out.refuse(span, message, "NT 4.0 requires this dependency (Q171791)");
         }
         ResourceKind::Wins { .. } => {
             check_database(builder, draft, id, "WINS", addresses(false), true)
@@ -193,8 +214,9 @@ fn check_database(
         ("Network Name", has_name),
     ];
     for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
-        let message = format!("the {what} resource `{name}` depends on no {kind}");
-        let hint = "add one of its group to `depends_on`";
+        let message =
+            format!("the {what} resource `{name}` does not depend on any {kind} resource");
+        let hint = "add such a resource from the same group to `depends_on`";
         builder.out.refuse(draft.span_of(id, "depends_on"), message, hint);
     }
     let table = draft.resources[usize::from(id.0)].table;
@@ -206,19 +228,19 @@ fn check_database(
 
 fn check_path(builder: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[char], span: Span) {
     let lower = path.to_lowercase();
-    let rule = "such a path ends with a backslash and lies on a disk the resource depends on";
+    let rule = "the path must end with a backslash and be on a disk that the resource depends on";
     let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
     let rooted = path.get(1..3) == Some(":\\") && letter.is_ascii_alphabetic();
     let (message, hint) = if lower.trim_start_matches('%').starts_with("systemroot") {
-        (format!("`{key}` is on each node's own disk"), "it begins with systemroot".into())
+        (format!("`{key}` is on each node's local disk"), "the path begins with systemroot".into())
     } else if !rooted {
-        (format!("`{key}` has no drive letter"), "write F:\\wins\\".into())
+        (format!("`{key}` has no drive letter"), "write a path such as F:\\wins\\".into())
     } else if !path.ends_with('\\') {
         (format!("`{key}` does not end with a backslash"), format!("write {path}\\"))
     } else if !letters.is_empty() && !letters.contains(&letter) {
         let known = Vec::from_iter(letters.iter().map(|l| format!("{l}:"))).join(", ");
         let message = format!("the resource does not depend on disk {letter}:");
-        (message, format!("it depends on {known}"))
+        (message, format!("the resource depends on {known}"))
     } else {
         return;
     };
@@ -238,7 +260,7 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
             let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, "possible_owners");
             let message = format!("`{name}` has no adapter on network `{network}`");
-            let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
+            let hint = "remove the node from `possible_owners`, or add an adapter with `also_on`";
             builder.out.refuse(span, message, hint);
         }
     }
@@ -269,11 +291,12 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
         let (span, other) =
             (draft.span_of(id, key), *first.entry((key, what)).or_insert(&resource.name));
         if *other != resource.name && key == "disk" {
-            let message = format!("disk `{what}` is already that of resource `{other}`");
-            builder.out.refuse(span, message, "a disk is one resource");
+            let message = format!("disk `{what}` is already used by resource `{other}`");
+            builder.out.refuse(span, message, "a disk can belong to only one resource");
         } else if *other != resource.name {
-            let message = format!("a cluster has one {what}, and `{other}` is it");
-            builder.out.refuse(span, message, "error 5017");
+            let message =
+                format!("a cluster can have only one {what}, and `{other}` already provides it");
+            builder.out.refuse(span, message, "Windows rejects a second one with error 5017");
         }
     }
 }
@@ -289,9 +312,10 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
             can = can.intersection(owners(draft, resource));
             if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
                 let span = draft.span_of(id, "possible_owners");
-                let message = format!("no node can run all of group `{}`", group.name);
-                let hint = "the other resources have other possible owners";
-                let note = "a group goes only where all of its resources can (Q224967)";
+                let message = format!("no node can run all resources of group `{}`", group.name);
+                let hint = "this resource shares no possible owner with the rest of the group";
+                let note = "a group can run only on a node that is a possible owner of all its resources \
+                     (Q224967)";
                 builder.out.add(Diagnostic::new(span, message).hint(hint).note(note));
             }
         }
@@ -302,7 +326,8 @@ fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
         {
             let name = builder.plan.name_of(draft.plan.host(*first));
             let message = format!("`{name}` cannot run group `{}`", group.name);
-            let hint = "it is no possible owner of all its resources: error 5071";
+            let hint =
+                "the node must be a possible owner of every resource in the group (error 5071)";
             builder.out.refuse(node.span, message, hint);
         }
     }

@@ -25,14 +25,17 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
     let mut by_slug = SortedMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
     for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
         if draft.groups.len() >= OBJECTS_MAX {
-            let message = format!("a cluster has {OBJECTS_MAX} groups at most");
+            let message = format!("a cluster can have at most {OBJECTS_MAX} groups");
             builder.report_error(entry.key_span, message);
             break;
         }
         let table = entry.node.keys();
         if let Some(twin) = by_slug.insert(slug(&entry.key), &entry.key) {
-            let message = format!("there is a group `{twin}` already");
-            let hint = format!("measures would call both `{}`: choose another name", slug(twin));
+            let message = format!("this name conflicts with the existing group `{twin}`");
+            let hint = format!(
+                "both groups would appear as `{}` in metric names; choose another name",
+                slug(twin)
+            );
             builder.out.refuse(entry.key_span, message, hint);
         }
         draft.groups.push(DraftGroup { key: entry.key.clone(), table });
@@ -56,15 +59,21 @@ fn add_resource<'d>(
 ) {
     let Some(table) = entry.node.table() else { return };
     if draft.resources.len() >= OBJECTS_MAX {
-        builder
-            .report_error(entry.key_span, format!("a cluster has {OBJECTS_MAX} resources at most"));
+        builder.report_error(
+            entry.key_span,
+            format!("a cluster can have at most {OBJECTS_MAX} resources"),
+        );
     } else if entry.key.contains(['{', '}']) {
-        let message = "only hosts are made from a template with braces";
+        let message = "name templates with braces are supported only for hosts";
         let hint = "give each resource its own name";
-        let note = "many shares at once: a step with create_shares = { group, count, path }";
+        let note =
+            "to create many shares at once, use a step with create_shares = { group, count, path }";
         builder.out.add(Diagnostic::new(entry.key_span, message).hint(hint).note(note));
     } else if draft.resources.iter().any(|r| r.group == group && r.key == entry.key) {
-        let message = format!("`{}` is a resource that setup makes", entry.key);
+        let message = format!(
+            "the name `{}` is reserved for a resource that cluster setup creates",
+            entry.key
+        );
         builder.out.refuse(entry.key_span, message, "choose another name");
     } else {
         let (key, span, table) = (entry.key.clone(), entry.key_span, Some(table));
@@ -80,9 +89,12 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     let preferred_owners = preferred.unwrap_or_default();
     let failback = table.get("failback").map_or(Failback::Prevent, |n| read_failback(builder, n));
     if failback != Failback::Prevent && preferred_owners.is_empty() {
+        let diagnostic = Diagnostic::new(
+            table.span("failback"),
+            format!("group `{name}` has `failback` but no preferred owner"),
+        );
         let diagnostic =
-            Diagnostic::new(table.span("failback"), format!("group `{name}` prefers no node"));
-        let diagnostic = diagnostic.hint("add `preferred`: it goes back to the first of them");
+            diagnostic.hint("add `preferred`; the group fails back to the first node in that list");
         builder.out.add(diagnostic.based_on(Basis::Around));
     }
     let threshold = table.count("failover_threshold").and_then(|n| u32::try_from(n).ok());
@@ -113,9 +125,11 @@ fn read_failback(builder: &mut PlanBuilder<'_>, node: &Item) -> Failback {
         _ => {}
     }
     if !text.is_empty() {
-        let diagnostic = Diagnostic::new(node.span, format!("`{text}` is no time to go back"));
+        let diagnostic =
+            Diagnostic::new(node.span, format!("`{text}` is not a valid failback setting"));
         let near = nearest(text, ["never", "immediate"].into_iter());
-        let note = "write \"never\", \"immediate\", or two different full hours: \"22:00-06:00\"";
+        let note = "write \"never\", \"immediate\", or a window between two different full hours, such \
+             as \"22:00-06:00\"";
         builder.out.add(diagnostic.suggest(near).note(note));
     }
     Failback::Prevent

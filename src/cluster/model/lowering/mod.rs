@@ -109,8 +109,8 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
         builder.refuse_computer_name(span, &error);
     } else if let Some(host) = builder.hosts_by_computer.get(&computer) {
         let host = builder.plan.hosts[host.index()].name.clone();
-        let message = format!("network name {computer} is already that of host `{host}`");
-        builder.out.refuse(span, message, "set `computer` to another");
+        let message = format!("network name {computer} is already used by host `{host}`");
+        builder.out.refuse(span, message, "set `computer` to a different name");
     }
     let config = ClusterConfig {
         name: computer,
@@ -147,8 +147,9 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         for host in builder.select(text, item.span).unwrap_or_default() {
             let name = builder.plan.hosts[host.index()].name.clone();
             if let Some(other) = builder.plan.cluster_of(host) {
-                let message = format!("host `{name}` is a node of cluster `{}`", other.name);
-                builder.out.refuse(item.span, message, "a host is in one cluster");
+                let message =
+                    format!("host `{name}` is already a node of cluster `{}`", other.name);
+                builder.out.refuse(item.span, message, "a host can belong to only one cluster");
             } else if draft.plan.hosts.contains(&host) {
                 builder.report_error(item.span, format!("node `{name}` is listed twice"));
             } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
@@ -156,14 +157,14 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
                 let name = builder.plan.hosts[host.index()].computer.clone();
                 draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
             } else {
-                let message = format!("a cluster has {} nodes at most", NodeId::MAX.0);
+                let message = format!("a cluster can have at most {} nodes", NodeId::MAX.0);
                 builder.report_error(node.span, message);
                 return;
             }
         }
     }
     if node.items().is_empty() {
-        builder.report_error(node.span, "a cluster needs a node");
+        builder.report_error(node.span, "a cluster needs at least one node");
     }
 }
 
@@ -173,9 +174,9 @@ fn check_node_count(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let Some(node) = draft.table.get("nodes") else { return };
     if count > most && !draft.table.is_on("study") {
         let version = describe_profile(&draft.plan.config.profile);
-        let message = format!("{count} nodes are more than {version} supports");
-        let diagnostic = Diagnostic::new(node.span, message).hint(format!("{most} at most"));
-        builder.out.add(diagnostic.note("for a study of larger clusters, add study = true"));
+        let message = format!("{version} does not support {count} nodes");
+        let diagnostic = Diagnostic::new(node.span, message).hint(format!("the maximum is {most}"));
+        builder.out.add(diagnostic.note("to simulate a larger cluster anyway, add study = true"));
     }
 }
 
@@ -209,7 +210,7 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
     let internal: Vec<NetworkId> = config.internal_networks().collect();
     if internal.is_empty() && !config.networks.is_empty() {
         let diagnostic = Diagnostic::new(node.span, "no network carries traffic between nodes");
-        let diagnostic = diagnostic.hint("make one \"internal\" or \"all\"");
+        let diagnostic = diagnostic.hint("set the role of a network to \"internal\" or \"all\"");
         builder.out.add(diagnostic.based_on(Basis::Around));
         return;
     }
@@ -220,7 +221,7 @@ fn check_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item)
         let is_apart = |&at: &usize| at != place && subnets().all(|on| both_on(at, on).is_none());
         if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
             let (a, b) = (&own.name, &hosts[other].name);
-            let message = format!("no network between nodes joins `{a}` and `{b}` (event 1079)");
+            let message = format!("no internal network connects `{a}` and `{b}` (event 1079)");
             let diagnostic = Diagnostic::new(node.span, message).based_on(Basis::Around);
             builder.out.add(diagnostic.note("give a host a second adapter with `also_on`"));
         }
@@ -249,19 +250,19 @@ fn read_letter(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, n
         (Some(c), None) if c.is_ascii_alphabetic() => c.to_ascii_uppercase(),
         _ => {
             if !text.is_empty() {
-                let message = format!("`{text}` is no drive letter");
-                builder.out.refuse(node.span, message, "write one letter, D to Z");
+                let message = format!("`{text}` is not a drive letter");
+                builder.out.refuse(node.span, message, "write one letter from D to Z");
             }
             return '?';
         }
     };
     let other = draft.plan.config.disks.iter().find(|d| d.letter == letter);
     if letter < 'D' {
-        let message = format!("letter {letter} is each node's own");
-        builder.out.refuse(node.span, message, "shared disks have D to Z");
+        let message = format!("drive letter {letter} is reserved for each node's local drives");
+        builder.out.refuse(node.span, message, "use a letter from D to Z for a shared disk");
     } else if let Some(other) = other {
-        let message = format!("disk `{name}` has the letter of disk `{}`", other.name);
-        builder.out.refuse(node.span, message, "choose another");
+        let message = format!("disk `{name}` has the same drive letter as disk `{}`", other.name);
+        builder.out.refuse(node.span, message, "choose another letter");
     }
     letter
 }
@@ -276,9 +277,11 @@ fn read_signature(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table
     };
     let Some(signature) = signature_in(builder, node) else { return 0 };
     if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
-        let message = format!("disk `{}` has this signature already", other.name);
+        let message = format!("disk `{}` already has this signature", other.name);
         let diagnostic = Diagnostic::new(node.span, message);
-        builder.out.add(diagnostic.note("disks are known by their signatures alone (Q243195)"));
+        builder.out.add(
+            diagnostic.note("the cluster identifies disks only by their signatures (Q243195)"),
+        );
     }
     signature
 }
@@ -288,8 +291,8 @@ pub(crate) fn signature_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option
     let text = node.text()?;
     let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
     if !digits {
-        let hint = "write eight hexadecimal digits: \"1A2B3C4D\"";
-        builder.out.refuse(node.span, format!("`{text}` is no signature"), hint);
+        let hint = "write eight hexadecimal digits, such as \"1A2B3C4D\"";
+        builder.out.refuse(node.span, format!("`{text}` is not a valid disk signature"), hint);
     }
     u32::from_str_radix(text, 16).ok().filter(|_| digits)
 }
@@ -303,8 +306,8 @@ pub(crate) fn start_switches(
     let forced = table.get("force_quorum");
     let force_quorum = forced.map(|node| node_list(builder, cluster, node).into_iter().collect());
     if let Some(node) = forced.filter(|_| cluster.config.quorum != QuorumKind::MajorityNodeSet) {
-        let hint = "a disk quorum has fixquorum (KB 258078)";
-        builder.out.refuse(node.span, "only a majority node set is forced", hint);
+        let hint = "for a disk quorum, use the `fixquorum` switch (KB 258078)";
+        builder.out.refuse(node.span, "`force_quorum` applies only to a majority node set", hint);
     }
     let given = |word| table.items("switches").iter().any(|n| n.text() == Some(word));
     let [fix_quorum, no_quorum_logging, reset_quorum_log] = SWITCHES.map(given);
@@ -342,7 +345,7 @@ pub(crate) fn node_of(
     if place.is_none() {
         let name = |h: &HostRef| builder.plan.hosts[h.index()].name.as_str();
         let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
-        let message = format!("host `{}` is no node of cluster `{}`", name(&host), cluster.name);
+        let message = format!("host `{}` is not a node of cluster `{}`", name(&host), cluster.name);
         let diagnostic = Diagnostic::new(span, message);
         let diagnostic = diagnostic.note(format!("nodes: {}", nodes.join(", ")));
         builder.out.add(diagnostic.based_on(Basis::Around));

@@ -26,8 +26,8 @@ fn profile_of_nodes(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<
         };
         let [own, first] = [own.version, first.get_or_insert(own).version].map(version_name);
         if own != first {
-            let message = format!("`{name}` is {own}, the first node {first}");
-            builder.out.refuse(span, message, "give the cluster its `profile`");
+            let message = format!("`{name}` runs {own}, but the first node runs {first}");
+            builder.out.refuse(span, message, "set the cluster's `profile` to choose a version");
         }
     }
     first
@@ -39,15 +39,18 @@ fn cluster_parameters(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));
     if profile.arbitration_min > profile.arbitration_max {
         let span = at("arbitration_min", "arbitration_max");
-        let message = "the shortest arbitration is longer than the longest";
-        let hint = format!("{} and {}", profile.arbitration_min, profile.arbitration_max);
+        let message = "`arbitration_min` is greater than `arbitration_max`";
+        let hint =
+            format!("the values are {} and {}", profile.arbitration_min, profile.arbitration_max);
         builder.out.refuse(span, message, hint);
     }
     if profile.node_lost_after < profile.interface_lost_after {
         let span = at("node_lost_after", "interface_lost_after");
-        let message = "a node would count as dead before its interfaces are lost";
+        let message = "a node would be considered dead before its interfaces are reported as lost";
         let (node, interface) = (profile.node_lost_after, profile.interface_lost_after);
-        let hint = format!("heartbeats missed: {node} and {interface}");
+        let hint = format!(
+            "`node_lost_after` ({node}) must be at least `interface_lost_after` ({interface})"
+        );
         builder.out.refuse(span, message, hint);
     }
 }
@@ -67,12 +70,14 @@ fn named(word: &str) -> Option<ClusterProfile> {
 /// service.
 fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
     match profile {
-        HostProfile::Nt40 { sp: 0..=2 } => Err("Cluster Server needs service pack 3"),
+        HostProfile::Nt40 { sp: 0..=2 } => Err("Cluster Server requires Service Pack 3 or later"),
         HostProfile::Nt40 { sp } => Ok(ClusterProfile::nt40(sp)),
         HostProfile::W2k => Ok(ClusterProfile::w2k(4)),
         HostProfile::W2k3 => Ok(ClusterProfile::w2k3(2)),
-        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => Err("Cluster Server needs NT 4.0"),
-        HostProfile::Later(_) => Err("the clusters of Server 2008 and later are not modelled"),
+        HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. } => {
+            Err("Cluster Server requires NT 4.0 or later")
+        }
+        HostProfile::Later(_) => Err("clusters on Server 2008 and later are not simulated"),
         HostProfile::W95 => Err("Windows 95 has no cluster service"),
         HostProfile::Wfw | HostProfile::W98 | HostProfile::Xp | HostProfile::Samba => {
             Err("only Windows servers have a cluster service")

@@ -35,13 +35,14 @@ pub(crate) fn cluster_named(
 ) -> Option<ClusterRef> {
     let names = Vec::from_iter(builder.plan.clusters().iter().map(|own| own.name.clone()));
     if let Some(node) = node.filter(|node| node.text().is_some()) {
-        let none = "the scenario has none: write [cluster.NAME]";
+        let none = "the scenario has no cluster; add [cluster.NAME]";
         return builder.one_of(node, "cluster", &names, none).map(ClusterRef);
     }
     let diagnostic = match names.len() {
         0 => Diagnostic::new(span, "the scenario has no cluster"),
         1 => return Some(ClusterRef(0)),
-        _ => Diagnostic::new(span, "which cluster is meant?").hint("name it"),
+        _ => Diagnostic::new(span, "the scenario has more than one cluster")
+            .hint("specify the cluster by name"),
     };
     let diagnostic = diagnostic.note(format!("clusters: {}", names.join(", ")));
     builder.out.add(diagnostic.based_on(Basis::Scenario));
@@ -74,8 +75,11 @@ fn resolve_object<T>(
     let near = nearest(text, known.iter().map(String::as_str));
     let diagnostic = match found.is_empty() {
         true => Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near),
-        false => Diagnostic::new(span, format!("`{text}` is a {what} of {} places", found.len()))
-            .hint("write what it belongs to in front: NAME/NAME"),
+        false => Diagnostic::new(
+            span,
+            format!("`{text}` is ambiguous: it matches {} {what}s", found.len()),
+        )
+        .hint("prefix the name with its cluster or group, as in NAME/NAME"),
     };
     // The subnet exists but is not a cluster network, so the error lies in the cluster's
     // definition.
@@ -84,7 +88,7 @@ fn resolve_object<T>(
         false => diagnostic,
     };
     let shown = listed(near, known.iter().map(String::as_str), LISTED);
-    let none = format!("no cluster of the scenario has a {what}");
+    let none = format!("no cluster in the scenario has a {what}");
     builder.out.add(diagnostic.note(format!("{what}s: {shown}")).if_none(&none));
     None
 }
@@ -135,13 +139,14 @@ pub(crate) fn all_named<T>(
         let (cluster, object) = one(builder, item)?;
         let (first, all) = found.get_or_insert((cluster, Vec::new()));
         if *first != cluster {
-            builder.report_error(item.span, format!("these are {what}s of more than one cluster"));
+            builder
+                .report_error(item.span, format!("these {what}s belong to more than one cluster"));
             return None;
         }
         all.push(object);
     }
     if found.is_none() {
-        builder.report_error(list.span, format!("this names no {what}"));
+        builder.report_error(list.span, format!("at least one {what} is required"));
     }
     found
 }
@@ -160,7 +165,7 @@ fn node_anywhere(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> In
         }
     }
     let name = builder.plan.hosts[host.index()].name.clone();
-    let diagnostic = Diagnostic::new(span, format!("host `{name}` is a node of no cluster"));
+    let diagnostic = Diagnostic::new(span, format!("host `{name}` is not a cluster node"));
     builder.out.add(diagnostic.based_on(Basis::Scenario));
     None
 }
@@ -182,7 +187,7 @@ pub(crate) fn one_cluster(
     for &host in &target.hosts {
         let (own, _) = node_anywhere(builder, host, span)?;
         if cluster.is_some_and(|other| other != own) {
-            builder.report_error(span, "these are nodes of more than one cluster");
+            builder.report_error(span, "these nodes belong to more than one cluster");
             return None;
         }
         cluster = Some(own);
@@ -244,7 +249,7 @@ fn owner_target(
         Some(id) => describe_group(builder, cluster, id),
         None => describe_quorum_of(builder, cluster),
     };
-    let but = format!("all of {} but ", describer.hosts(&builder.plan.cluster(cluster).hosts));
+    let but = format!("all of {} except ", describer.hosts(&builder.plan.cluster(cluster).hosts));
     let who = DynamicTarget {
         description: format!("{}the owner of {owned}", if others { &but } else { "" }),
         matches: Box::new(move |host, world| {

@@ -134,18 +134,20 @@ fn reject_unsupported_type(
             if profile.version == ClusterVersion::Nt40
                 && (word == "dns" || !profile.clusters_wins_and_dhcp) =>
         {
-            let message = format!("{service} is no resource of an NT 4.0 cluster");
+            let message = format!("{service} cannot be a resource in an NT 4.0 cluster");
             let reason = [
-                "Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their",
+                "Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956), because their",
                 "databases and bindings belong to one node and do not fail over with a group",
             ];
             let advice: &[&str] = match word {
                 "dns" => {
-                    &["instead: a secondary DNS server for each zone, and clients that know both"]
+                    &["instead, run a secondary DNS server for each zone and configure clients \
+                         with both servers"]
                 }
                 _ => &[
-                    "instead: two WINS servers as push and pull partners, and clients with both,",
-                    "primary and secondary; for DHCP, a scope split between two servers",
+                    "instead, run two WINS servers as push and pull partners and configure \
+                     clients with both,",
+                    "as primary and secondary; for DHCP, split the scope between two servers",
                 ],
             };
             let diagnostic = Diagnostic::new(span, message).based_on(Basis::Around);
@@ -154,24 +156,28 @@ fn reject_unsupported_type(
                 .add(reason.iter().chain(advice).copied().fold(diagnostic, Diagnostic::note));
         }
         "dns" => {
-            let message = format!("DNS is no resource of a {version} cluster");
+            let message = format!("DNS cannot be a resource in a {version} cluster");
             let notes = [
-                "no version has a resource type for DNS: the service keeps its own copies of a \
-                 zone,",
-                "on a secondary server or in the directory, and needs no failover",
-                "instead: two DNS servers for each zone; or, without support, a generic-service",
+                "no version has a DNS resource type, because DNS replicates its zones",
+                "to secondary servers or through the directory and does not need failover",
+                "instead, run two DNS servers for each zone, or use a generic-service (not \
+                 supported by Microsoft)",
             ];
             builder
                 .out
                 .add(notes.into_iter().fold(Diagnostic::new(span, message), Diagnostic::note));
         }
         "wins" | "dhcp" if !profile.clusters_wins_and_dhcp => {
-            let message = format!("{service} is no resource here");
+            let message = format!("{service} cannot be a resource in this cluster");
             builder.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
         }
         "time-service" if profile.version != ClusterVersion::Nt40 => {
             let message = format!("a {} cluster has no Time Service", describe_profile(profile));
-            builder.out.refuse(span, message, "the system keeps the clocks of its nodes itself");
+            builder.out.refuse(
+                span,
+                message,
+                "Windows synchronizes the clocks of the nodes without this resource",
+            );
         }
         _ => return false,
     }
@@ -192,15 +198,20 @@ fn check_resource_properties(
     for Entry { key, key_span, .. } in &table.entries {
         if RESOURCE_PROPERTIES.iter().any(|k| k.name == key) && !own.accepts(key) {
             let others = RESOURCE_TYPES.iter().filter(|it| it.accepts(key)).map(|it| it.name);
-            let hint = format!("that belongs to {}", Vec::from_iter(others).join(", "));
-            builder.out.refuse(*key_span, format!("{a_type} has no `{key}`"), hint);
+            let hint = format!("this key applies only to {}", Vec::from_iter(others).join(", "));
+            builder.out.refuse(
+                *key_span,
+                format!("{a_type} resource does not accept the key `{key}`"),
+                hint,
+            );
         }
     }
     let mut missing = own.required.iter().filter(|key| table.get(key).is_none()).peekable();
     let is_complete = missing.peek().is_none();
     for key in missing {
         let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
-        let diagnostic = Diagnostic::new(span, format!("{a_type} needs the key `{key}`"));
+        let diagnostic =
+            Diagnostic::new(span, format!("{a_type} resource requires the key `{key}`"));
         builder.out.add(diagnostic.note(format!("`{key}`: {doc}")));
     }
     is_complete
@@ -219,12 +230,12 @@ fn disk_of(
     let found = draft.disk(name);
     if found.is_none() {
         let known: Vec<&str> = draft.plan.config.disks.iter().map(|d| d.name.as_str()).collect();
-        let diagnostic = Diagnostic::new(span, format!("no shared disk is called `{name}`"));
+        let diagnostic = Diagnostic::new(span, format!("unknown shared disk `{name}`"));
         let diagnostic = match table.get("disk") {
             Some(_) => diagnostic.suggest(nearest(name, known.iter().copied())),
-            None => diagnostic.hint("say which with `disk`"),
+            None => diagnostic.hint("specify the disk with `disk`"),
         };
-        let none = "the cluster has none: write disk.data = { letter = \"F\" }";
+        let none = "the cluster has no disks; add disk.data = { letter = \"F\" }";
         builder.out.add(diagnostic.note(format!("disks: {}", known.join(", "))).if_none(none));
     }
     found
@@ -253,7 +264,10 @@ fn virtual_address(
         let diagnostic = match text.and_then(|n| Some((n.span, n.text()?))) {
             Some((span, name)) => Diagnostic::new(span, format!("unknown network `{name}`"))
                 .suggest(nearest(name, known.iter().copied())),
-            None => Diagnostic::new(node.span, format!("{address} fits no network of the cluster")),
+            None => Diagnostic::new(
+                node.span,
+                format!("{address} is not in any of the cluster's networks"),
+            ),
         };
         let diagnostic = diagnostic.note(format!("networks: {}", known.join(", ")));
         builder.out.add(diagnostic.based_on(Basis::Around));
@@ -261,21 +275,22 @@ fn virtual_address(
     };
     let (place, name) = (subnet(network), &networks[usize::from(network.0)].name);
     if !place.contains(address) {
-        let message = format!("{address} is no address of network `{name}` ({place})");
+        let message = format!("{address} is not in network `{name}` ({place})");
         let diagnostic = Diagnostic::new(node.span, message);
         let diagnostic = match fits {
-            Some(n) => diagnostic.hint(format!("it fits `{}`", networks[usize::from(n.0)].name)),
+            Some(n) => diagnostic
+                .hint(format!("the address is in network `{}`", networks[usize::from(n.0)].name)),
             None => diagnostic,
         };
-        let note = "it could not go online on any adapter there (event 1045)";
+        let note = "the address could not come online on any adapter on that network (event 1045)";
         builder.out.add(diagnostic.note(note));
         return None;
     }
     let role = networks[usize::from(network.0)].role;
     if matches!(role, NetworkRole::Internal | NetworkRole::None) {
         let span = text.unwrap_or(node).span;
-        let message = format!("network `{name}` is not for clients");
-        let hint = "make it \"all\" or \"client\", or take another network";
+        let message = format!("network `{name}` does not allow client access");
+        let hint = "set its role to \"all\" or \"client\", or use another network";
         builder.out.refuse(span, message, hint);
     }
     let owner = format!("resource `{key}` of cluster `{}`", draft.plan.name);
@@ -289,10 +304,11 @@ fn possible_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, table: &Tab
     let Some(node) = table.get("possible_owners") else { return Vec::new() };
     if node.items().is_empty() {
         let diagnostic = Diagnostic::new(node.span, "this resource has no possible owner");
-        let note = "a group goes only where all of its resources can (Q224967): error 5071";
-        builder
-            .out
-            .add(diagnostic.hint("leave the key out: then every node can run it").note(note));
+        let note = "a group can run only on a node that is a possible owner of all its resources \
+             (Q224967, error 5071)";
+        builder.out.add(
+            diagnostic.hint("omit the key to allow every node to run the resource").note(note),
+        );
     }
     node_list(builder, &draft.plan, node)
 }
@@ -304,7 +320,7 @@ fn read_checkpoints(builder: &mut PlanBuilder<'_>, table: &Table) -> Vec<String>
         let Some(key) = builder.registry_key(node) else { continue };
         if keys.contains(&key) {
             let message = format!("`{key}` is checkpointed twice for this resource");
-            let hint = "the second is refused: error 183, already there";
+            let hint = "remove the duplicate; Windows rejects it with error 183 (already exists)";
             builder.out.refuse(node.span, message, hint);
             continue;
         }
@@ -342,7 +358,7 @@ fn read_dependencies(
                 builder.out.refuse(
                     node.span,
                     message,
-                    "dependencies stay within a group (Q171791)",
+                    "a resource can depend only on resources in its own group (Q171791)",
                 );
             }
             Err(None) => {
@@ -350,8 +366,8 @@ fn read_dependencies(
                 let known = Vec::from_iter(near.filter(|key| **key != own.key));
                 let message = format!("group `{here}` has no resource `{text}`");
                 let diagnostic = Diagnostic::new(node.span, message);
-                let diagnostic = diagnostic.suggest_among(text, "resources there", &known);
-                builder.out.add(diagnostic.if_none("it has no other resource"));
+                let diagnostic = diagnostic.suggest_among(text, "resources in the group", &known);
+                builder.out.add(diagnostic.if_none("the group has no other resources"));
             }
         }
     }

@@ -18,8 +18,8 @@ pub(crate) fn clustered_servers(builder: &mut PlanBuilder<'_>) {
         let own = nodes.iter().find(|h| builder.plan.own_wins(**h).is_some());
         if let Some((host, node)) = own.copied().zip(table.get("type")) {
             let name = builder.plan.name_of(host);
-            let message = format!("node `{name}` runs a WINS server of its own");
-            let hint = "a machine runs one: that of the cluster, or its own";
+            let message = format!("node `{name}` already runs its own WINS server");
+            let hint = "a host can run only one WINS server: the clustered one or its own";
             builder.out.refuse(node.span, message, hint);
             continue;
         }

@@ -108,7 +108,7 @@ impl CheckpointChecker {
         };
         for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
             let (node, key) = (cluster.node(node), cluster.key(node, key));
-            let detail = format!("{node} has not saved {key}, which has changed");
+            let detail = format!("{node} has not saved a change to {key}");
             let name = rule::CHANGES_ARE_SAVED;
             cx.found.push(ClusterViolation { at, name, quirk: None, detail });
         }
@@ -157,13 +157,16 @@ impl CheckpointChecker {
                 let known =
                     saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
                 if !known {
-                    let action =
-                        format!("restored {} as nobody had saved it", cluster.key(node, key));
+                    let action = format!(
+                        "restored {} to a state that was never saved",
+                        cluster.key(node, key)
+                    );
                     cx.blame(rule::RESTORED_WAS_SAVED, torn_write_quirk(cx.profile()), &action);
                 }
             }
             KeyEvent::Spoilt => {
-                let action = format!("could not restore {}, and spoilt it", cluster.key(node, key));
+                let action =
+                    format!("failed to restore {} and corrupted the key", cluster.key(node, key));
                 cx.blame(rule::FAILED_RESTORE_CHANGES_NOTHING, None, &action);
             }
             KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched => {}
@@ -233,7 +236,7 @@ impl CheckpointChecker {
         for it in cluster.listed(node).iter().filter(|it| it.resource == resource) {
             if self.owed.remove(&(node, it.key)) && !failed && cluster.is_up(node, at) {
                 let key = cluster.key(node, it.key);
-                let action = format!("gave up {key} without a save, though it had changed");
+                let action = format!("stopped watching {key} without saving its changes");
                 cx.blame(rule::SAVED_IS_RESTORED, None, &action);
             }
         }
@@ -249,10 +252,11 @@ impl CheckpointChecker {
             saved != digest && !begun
         });
         if lacks_final_save {
-            let action = format!("restored {} in another state than was saved", what());
+            let action =
+                format!("restored {} to a state that differs from the saved state", what());
             cx.blame(rule::SAVED_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
         } else if file.completed.is_some_and(|saved| saved != digest) && !open {
-            let action = format!("restored {} in an older state than was saved", what());
+            let action = format!("restored {} to a state older than the last save", what());
             cx.blame(rule::NEWEST_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
         }
         file.completed = Some(digest);
@@ -261,7 +265,7 @@ impl CheckpointChecker {
         if let (Some(it), Some(files)) = (it, cluster.files())
             && !files.iter().any(|name| name.eq_ignore_ascii_case(&it.file))
         {
-            let action = format!("restored {}, which is not there", it.file);
+            let action = format!("restored {}, which does not exist", it.file);
             cx.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
         }
     }
@@ -310,8 +314,7 @@ impl CheckpointChecker {
                 }
                 StartPrecondition::Kept { digest, .. } if it.digest != digest => {
                     let detail = format!(
-                        "there is no file of checkpoint {number} of {r}, yet its key changed on \
-                         {n}"
+                        "checkpoint {number} of {r} has no file, but its key changed on {n}"
                     );
                     cx.report(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
                 }
@@ -331,14 +334,13 @@ impl CheckpointChecker {
         let (known, listed) = (cluster.resources(holder), cluster.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
             let number = left.number;
-            let detail =
-                format!("checkpoint {number} of a resource that was deleted is still listed");
+            let detail = format!("checkpoint {number} of a deleted resource is still listed");
             out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
         let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
         if let Some(file) = cluster.files().unwrap_or_default().iter().find(|file| !is_listed(file))
         {
-            let detail = format!("{file} belongs to no checkpoint");
+            let detail = format!("{file} does not belong to any checkpoint");
             out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
     }

@@ -8,38 +8,44 @@ use winstorm_sim::shared::Signature;
 /// Describes the reason why a cluster service halted.
 pub(crate) fn describe_halt(why: HaltReason) -> &'static str {
     match why {
-        HaltReason::LostRegroup => "the others go on without this node",
-        HaltReason::Pruned => "others cannot talk with this node",
-        HaltReason::LostArbitration => "it lost the arbitration for the quorum",
-        HaltReason::LostQuorum => "its reservation of the quorum disk was broken",
-        HaltReason::Poisoned => "the members say that it is none (error 5907)",
-        HaltReason::UpdateFailed => "it cannot apply a change that the others have",
-        HaltReason::CannotStart => "it can neither join nor form a cluster (event 1009)",
-        HaltReason::Inconsistent => "it cannot read or write the quorum log (event 1073)",
-        HaltReason::Evicted => "it was evicted",
+        HaltReason::LostRegroup => "the other nodes regrouped without this node",
+        HaltReason::Pruned => "other nodes cannot communicate with this node",
+        HaltReason::LostArbitration => "the node lost the quorum arbitration",
+        HaltReason::LostQuorum => "the node lost its reservation of the quorum disk",
+        HaltReason::Poisoned => {
+            "the other members no longer consider this node a member (error 5907)"
+        }
+        HaltReason::UpdateFailed => {
+            "the node cannot apply an update that the other nodes have applied"
+        }
+        HaltReason::CannotStart => "the node cannot join or form a cluster (event 1009)",
+        HaltReason::Inconsistent => "the node cannot read or write the quorum log (event 1073)",
+        HaltReason::Evicted => "the node was evicted",
     }
 }
 
 /// Describes a write to `disk` by a node whose mount is out of date. `last` is the name of the node
 /// that mounted the disk more recently.
 pub(crate) fn describe_overwrite(disk: Signature, last: &str) -> String {
-    format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
+    format!("writes to disk {:08X}, which {last} has mounted in the meantime", disk.0)
 }
 
 /// Describes why a failed resource is not restarted.
 pub(crate) fn describe_give_up(why: GiveUpReason) -> String {
     match why {
-        GiveUpReason::NeverRestarted => "its RestartAction is not to restart it".into(),
+        GiveUpReason::NeverRestarted => "its RestartAction does not allow a restart".into(),
         GiveUpReason::Restarts { allowed, within } => {
-            format!("its RestartThreshold, {allowed} within {within}, is used up")
+            format!("its RestartThreshold ({allowed} within {within}) has been reached")
         }
         GiveUpReason::Failovers { allowed, within } => {
-            format!("the FailoverThreshold of its group, {allowed} within {within}, is used up")
+            format!(
+                "the FailoverThreshold of its group ({allowed} within {within}) has been reached"
+            )
         }
         GiveUpReason::NoOtherNode => {
-            "its RestartThreshold is used up, and no other node can take its group".into()
+            "its RestartThreshold has been reached, and no other node can host its group".into()
         }
-        GiveUpReason::NoRoom => "the resource monitors have no room for it (error 5076)".into(),
+        GiveUpReason::NoRoom => "the node cannot monitor any more resources (error 5076)".into(),
     }
 }
 
@@ -49,11 +55,13 @@ pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterCo
     let group = |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |it| &it.name);
     match *event {
         Key { event: KeyEvent::Restored, .. } => format!("a key was restored on {host}"),
-        Key { .. } => format!("a checkpointed key on {host}"),
-        Up => format!("the cluster service of {host} starts"),
-        Down(_) => format!("the cluster service of {host} ends"),
-        Observed(ClusterObservation::GroupTaken(id)) => format!("{host} takes {}", group(id)),
-        Observed(ClusterObservation::GroupGiven(id)) => format!("{host} gives {} away", group(id)),
+        Key { .. } => format!("a checkpointed key was accessed on {host}"),
+        Up => format!("the cluster service starts on {host}"),
+        Down(_) => format!("the cluster service stops on {host}"),
+        Observed(ClusterObservation::GroupTaken(id)) => {
+            format!("{host} takes ownership of {}", group(id))
+        }
+        Observed(ClusterObservation::GroupGiven(id)) => format!("{host} hands over {}", group(id)),
         Observed(ClusterObservation::Resource { resource, state }) => {
             let resource = config.resources.get(usize::from(resource.0));
             let name = resource.map_or("a resource", |resource| resource.name.as_str());
@@ -61,9 +69,9 @@ pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterCo
         }
         Observed(ClusterObservation::Formed) => format!("{host} forms the cluster"),
         Observed(ClusterObservation::Joined) => format!("{host} joins the cluster"),
-        Observed(ClusterObservation::Members(_)) => format!("{host} sees other members"),
-        Observed(_) => format!("the cluster service of {host}"),
-        _ => format!("something on {host}"),
+        Observed(ClusterObservation::Members(_)) => format!("{host} sees a membership change"),
+        Observed(_) => format!("a cluster service event on {host}"),
+        _ => format!("an event on {host}"),
     }
 }
 
@@ -71,9 +79,9 @@ pub(super) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterCo
 pub(crate) fn describe_state(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "is offline",
-        ResourceState::OnlinePending => "goes online",
+        ResourceState::OnlinePending => "is coming online",
         ResourceState::Online => "is online",
-        ResourceState::OfflinePending => "goes offline",
+        ResourceState::OfflinePending => "is going offline",
         ResourceState::Failed => "has failed",
     }
 }

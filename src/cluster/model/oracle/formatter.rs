@@ -62,9 +62,11 @@ impl EventFormatter for ClusterFormatter {
             ClusterProtocolEvent::Observed(observation) => known.observed(observation, node, now),
             ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
             ClusterProtocolEvent::ResourceRuns { resource, runs } => {
-                let does = if runs { "starts" } else { "stops" };
+                // A resource also stops when its host goes down, which is not an orderly offline.
+                let (does, state) =
+                    if runs { ("brings", " online") } else { ("no longer runs", "") };
                 let mut description =
-                    format!("{does} the code of {}", now.resource(node, resource));
+                    format!("{does} resource {}{state}", now.resource(node, resource));
                 for (.., key) in now.checkpoints(node).into_iter().filter(|it| it.0 == resource) {
                     let was_restored = known.restored.remove(&key_number(&key));
                     let is = if was_restored { "restored" } else { "not restored" };
@@ -75,7 +77,7 @@ impl EventFormatter for ClusterFormatter {
             ClusterProtocolEvent::ResourceError { resource, error } => {
                 let error = if error == 0 { String::new() } else { format!(" with error {error}") };
                 let description =
-                    format!("finds that {} has failed{error}", now.resource(node, resource));
+                    format!("detects that {} has failed{error}", now.resource(node, resource));
                 Some(Annotation::new(Decision, description, about(resource, node, now)))
             }
             ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
@@ -109,15 +111,18 @@ impl NodeMemory {
         let (kind, description) = match event {
             KeyEvent::Changed if !changes.is_empty() => {
                 let meanwhile = if self.writing.contains(&of) {
-                    ", while its last save is being written".into()
+                    ", while the previous save is still being written".into()
                 } else {
-                    format!("; saves wait {}", now.plan.config.profile.checkpoint_save_delay)
+                    format!(
+                        "; saves are delayed by {}",
+                        now.plan.config.profile.checkpoint_save_delay
+                    )
                 };
                 (Change, format!("has an unsaved change in {key}: {values}{meanwhile}"))
             }
             KeyEvent::Saved => (Change, format!("reads {key} for its checkpoint")),
             KeyEvent::Watched => (Routine, format!("watches {key} for changes")),
-            KeyEvent::Unwatched => (Change, format!("watches {key} no more")),
+            KeyEvent::Unwatched => (Change, format!("stops watching {key}")),
             _ => return None,
         };
         Some(Annotation::new(kind, description, vec![key.to_string()]))
@@ -137,16 +142,16 @@ impl NodeMemory {
         let (kind, description, subjects) = match observation {
             ClusterObservation::ReplayBegan { sequence } => {
                 let loads = format!("loads the database as of update {sequence}");
-                (Change, loads + ", and replays the quorum log", Vec::new())
+                (Change, loads + " and replays the quorum log", Vec::new())
             }
             ClusterObservation::Replayed { sequence, digest } => {
-                update(Decision, "replays from the quorum log", sequence, digest)
+                update(Decision, "replays logged", sequence, digest)
             }
             ClusterObservation::Applied { sequence, digest } => {
                 update(Change, "applies", sequence, digest)
             }
             ClusterObservation::Committed { sequence, digest } => {
-                update(Decision, "confirms", sequence, digest)
+                update(Decision, "commits", sequence, digest)
             }
             ClusterObservation::Repairs { newest, oldest } => {
                 let has = match newest == oldest {
@@ -157,23 +162,23 @@ impl NodeMemory {
                 };
                 let updates = (oldest..=newest.saturating_add(1)).take(4);
                 let subjects = updates.map(|n| format!("update {n}")).collect();
-                (Decision, format!("is the locker after the regroup: {has}"), subjects)
+                (Decision, format!("becomes the locker after the regroup: {has}"), subjects)
             }
             ClusterObservation::Members(members) => {
-                (Change, format!("goes on with the members {}", nodes(members)), Vec::new())
+                (Change, format!("continues with members {}", nodes(members)), Vec::new())
             }
             ClusterObservation::Silent(silent) => {
-                let why = "the deadline for a heartbeat has expired";
-                (Decision, format!("gives {} up: {why}", nodes(silent)), Vec::new())
+                let why = "the heartbeat timeout has expired";
+                (Decision, format!("considers {} down: {why}", nodes(silent)), Vec::new())
             }
             ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
-                (Change, format!("gives {name} away"), vec![name])
+                (Change, format!("hands over {name}"), vec![name])
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
                 let (name, is) = (now.resource(node, resource), describe_state(state));
-                (Routine, format!("notes that {name} {is}"), about(resource, node, now))
+                (Routine, format!("reports that {name} {is}"), about(resource, node, now))
             }
             ClusterObservation::CheckpointSaving { resource, .. } => {
                 self.writing.push(resource);
@@ -183,7 +188,7 @@ impl NodeMemory {
                 self.writing.retain(|other| *other != resource);
                 let mut all = now.checkpoints(node).into_iter();
                 let key = all.find(|it| (it.0, it.1) == (resource, number))?.2.to_string();
-                (Change, format!("has saved what it read of {key} to the quorum"), vec![key])
+                (Change, format!("has saved its checkpoint of {key} to the quorum"), vec![key])
             }
             ClusterObservation::DiskHeld { disk, held } => {
                 let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
@@ -191,18 +196,19 @@ impl NodeMemory {
                 let subjects = is_quorum.then(|| QUORUM.into()).into_iter().chain([name.clone()]);
                 let challenged = self.challenge_start.filter(|_| is_quorum);
                 let (kind, text) = match (held, challenged.map(|since| now.at.since(since))) {
-                    (true, Some(time)) => {
-                        (Decision, format!("reserves the disk {name}, {time} into its challenge"))
-                    }
-                    (true, None) => (Change, format!("reserves the disk {name}")),
-                    (false, _) => (Change, format!("holds the disk {name} no more")),
+                    (true, Some(time)) => (
+                        Decision,
+                        format!("reserves disk {name}, {time} after starting its challenge"),
+                    ),
+                    (true, None) => (Change, format!("reserves disk {name}")),
+                    (false, _) => (Change, format!("no longer holds disk {name}")),
                 };
                 (kind, text, subjects.collect())
             }
             ClusterObservation::ArbitrationBegan { challenge } => {
                 self.challenge_start = challenge.then_some(now.at);
                 let role = if challenge { "challenger" } else { "defender" };
-                let text = format!("begins an arbitration for the quorum, as {role}");
+                let text = format!("begins quorum arbitration as {role}");
                 (Decision, text, vec![QUORUM.into()])
             }
             ClusterObservation::ArbitrationEnded { .. } => {

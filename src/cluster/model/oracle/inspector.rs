@@ -71,7 +71,7 @@ pub struct ClusterViolation {
 impl ClusterViolation {
     /// Describes the violation, including its time and the node responsible.
     pub fn text(&self) -> String {
-        format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
+        format!("invariant {} violated at {}: {}", self.name, self.at, self.detail)
     }
 }
 

@@ -171,7 +171,11 @@ impl Invariants {
     fn down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
         let node = cx.node;
         if why == Some(HaltReason::UpdateFailed) {
-            cx.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
+            cx.blame(
+                rule::UPDATE_ORDER,
+                None,
+                "cannot apply an update that other nodes have applied",
+            );
         }
         self.last_applied.remove(&node);
         self.replayed.remove(&node);
@@ -259,7 +263,7 @@ impl Invariants {
                 continue;
             }
             let who = cluster.node(node);
-            let text = format!("{who} goes on without update {sequence}, which was confirmed");
+            let text = format!("{who} continues without committed update {sequence}");
             let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
             let quirk = unlogged.or(self.dispute(&plan.config.profile));
             cx.report(rule::NOTHING_COMMITTED_LOST, quirk, text);
@@ -366,7 +370,8 @@ impl Invariants {
         }
         let first = *self.updates.entry(sequence).or_insert(digest);
         if first != digest && cluster.is_up(node, at) {
-            let action = format!("applied another change as update {sequence} than the others");
+            let action =
+                format!("applied a different change as update {sequence} than the other nodes did");
             cx.blame(rule::UPDATE_ORDER, self.dispute(&plan.config.profile), &action);
         }
         while self.updates.len() > UPDATES_MAX {
@@ -387,7 +392,7 @@ impl Invariants {
         if newest > has {
             let action = format!(
                 "forms the cluster with its database as of update {has}, but update {newest} was \
-                 confirmed"
+                 committed"
             );
             let rebuilt = profile.bad_log == crate::BadLogPolicy::Rebuild;
             let quirk = unlogged.or(rebuilt.then_some("Q217147"));
@@ -397,12 +402,11 @@ impl Invariants {
             let lost = self.committed.range(from + 1..).find(is_lost);
             if let Some((&sequence, _)) = lost {
                 let instead = match changes.contains_key(&sequence) {
-                    true => ": its log has another change under that number",
+                    true => ": its log has a different change with that sequence number",
                     false => "",
                 };
-                let action = format!(
-                    "forms the cluster without update {sequence}, which was confirmed{instead}"
-                );
+                let action =
+                    format!("forms the cluster without committed update {sequence}{instead}");
                 // A change that does not fit into a full log is dropped (Q225081).
                 let dropped = profile.full_log_drops_change.then_some("Q225081");
                 cx.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &action);

@@ -38,8 +38,8 @@ impl PartPath {
         match &self.part {
             KeyPart::Key if key.is_empty() => "the key".to_string(),
             KeyPart::Key => key.to_string(),
-            KeyPart::Rights if key.is_empty() => "its rights".to_string(),
-            KeyPart::Rights => format!("the rights on {key}"),
+            KeyPart::Rights if key.is_empty() => "the key's permissions".to_string(),
+            KeyPart::Rights => format!("the permissions on {key}"),
             KeyPart::Value(name) => {
                 let name = if name.is_empty() { "the default value" } else { name };
                 if key.is_empty() { name.to_string() } else { format!("{key}\\{name}") }
@@ -59,7 +59,7 @@ impl PartPath {
             _ => {
                 let below = self.key.as_str();
                 let below = if below.is_empty() { String::new() } else { format!("\\{below}") };
-                let whose = if self.part == KeyPart::Key { "" } else { "the rights on " };
+                let whose = if self.part == KeyPart::Key { "" } else { "the permissions on " };
                 format!("{whose}{key}{below}")
             }
         }
@@ -68,10 +68,10 @@ impl PartPath {
     pub(super) fn text(&self, is: &PartContent) -> String {
         match is {
             PartContent::Value(value) => format!("{} = {}", self.name(), display_value(value)),
-            PartContent::Nothing if self.is_key_itself() => "its deletion".to_string(),
+            PartContent::Nothing if self.is_key_itself() => "key deleted".to_string(),
             PartContent::Nothing => format!("{} deleted", self.name()),
-            PartContent::Key if self.is_key_itself() => "the key is new".to_string(),
-            PartContent::Key => format!("{} made", self.name()),
+            PartContent::Key if self.is_key_itself() => "key created".to_string(),
+            PartContent::Key => format!("{} created", self.name()),
             PartContent::Rights(_) => format!("{} changed", self.name()),
         }
     }

@@ -154,11 +154,10 @@ impl KeyTracker {
             }
             KeyEvent::NotSaved => {
                 let why = match content(node, &key, now) {
-                    Some(_) => "the cluster service has no right to it",
-                    None => "it is not there",
+                    Some(_) => "the cluster service is denied access",
+                    None => "it does not exist",
                 };
-                self.notes
-                    .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
+                self.notes.push(format!("cannot save {key}: {why}; the checkpoint is unchanged"));
             }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key, now),
             _ => {}
@@ -197,7 +196,7 @@ impl KeyTracker {
                 let before = self.take_omitted_note(id);
                 self.notes.push(match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
-                        "cannot restore {key} for {name} (event 1024): the key stays as it is here"
+                        "cannot restore {key} for {name} (event 1024); the local key is unchanged"
                     ),
                     (_, None) => format!("restores {key} before {name} goes online{before}"),
                     (_, Some(saved)) => format!(
@@ -302,10 +301,10 @@ impl KeyTracker {
         self.saved.insert(id, read);
         let values = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
         let why = match cause {
-            SaveCause::Added => format!("it is new on the list of {resource}"),
-            SaveCause::Changed => format!("it has changed while {resource} is online"),
-            SaveCause::Offline => format!("{resource} goes offline"),
-            SaveCause::Recovered => "every checkpoint is made anew".to_string(),
+            SaveCause::Added => format!("the key was added to the checkpoints of {resource}"),
+            SaveCause::Changed => format!("the key changed while {resource} was online"),
+            SaveCause::Offline => format!("{resource} is going offline"),
+            SaveCause::Recovered => "all checkpoints are being recreated".to_string(),
         };
         let saves = self.saves.entry(id).or_default();
         if cause == SaveCause::Changed {
@@ -473,18 +472,18 @@ impl KeyLoss {
                 format!("{} in {key}, changed on {node} at {last}", place.text(&self.lost_content))
             }
             (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
-            (1, PartContent::Key) => format!("the new key {name}, made on {node} at {last}"),
+            (1, PartContent::Key) => format!("the new key {name}, created on {node} at {last}"),
             (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
             _ => format!(
-                "{count} changes of {name} on {node} from {first} to {last}, the last: {}",
+                "{count} changes to {name} on {node} from {first} to {last} (last change: {})",
                 place.text(&self.lost_content)
             ),
         };
         let is = match &self.current_content {
-            PartContent::Value(value) => format!("it is {}", display_value(value)),
-            PartContent::Nothing => "it is not there".to_string(),
-            PartContent::Key => "it is there".to_string(),
-            PartContent::Rights(_) => "they are others".to_string(),
+            PartContent::Value(value) => format!("the value is now {}", display_value(value)),
+            PartContent::Nothing => "it does not exist".to_string(),
+            PartContent::Key => "it exists".to_string(),
+            PartContent::Rights(_) => "the permissions now differ".to_string(),
         };
         match self.saved {
             Some(saved) => format!("{what}; {is}, as saved at {saved}"),

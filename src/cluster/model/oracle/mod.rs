@@ -249,8 +249,9 @@ impl ObservedCluster {
     fn on_event(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {
         match (event, event.protocol_event()) {
             (_, Some(&ClusterProtocolEvent::Down(why))) => {
-                self.notes
-                    .extend(why.map(|why| format!("cluster service ends: {}", describe_halt(why))));
+                self.notes.extend(
+                    why.map(|why| format!("cluster service halts: {}", describe_halt(why))),
+                );
                 self.update_groups(event, node, now);
             }
             (HostEventKind::Down(how), _) => {
@@ -264,9 +265,11 @@ impl ObservedCluster {
                 }
             }
             (HostEventKind::VolumeChecked { status }, _) => {
-                self.notes.push(format!("volume checked: chkdsk ends with {status}"));
+                self.notes.push(format!("checks a volume: chkdsk exits with status {status}"));
             }
-            (HostEventKind::ReservationLost, _) => self.notes.push("loses a reservation".into()),
+            (HostEventKind::ReservationLost, _) => {
+                self.notes.push("loses a disk reservation".into())
+            }
             (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes: [last, _] }), _) => {
                 self.notes.push(describe_overwrite(disk, now.node(NodeId(last.0 + 1))));
             }
@@ -296,7 +299,7 @@ impl ObservedCluster {
             ClusterObservation::Joined => self.notes.push("joins the cluster".into()),
             ClusterObservation::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
-                self.notes.push(format!("{how} the arbitration for the quorum"));
+                self.notes.push(format!("{how} the quorum arbitration"));
             }
             ClusterObservation::GroupTaken(group) => {
                 let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
@@ -322,9 +325,9 @@ impl ObservedCluster {
                 let group = group.and_then(|group| self.groups.get_mut(group));
                 if let Some(outage) = group.and_then(|group| group.down.as_mut()) {
                     let node = now.node(node);
-                    outage.gave_up = Some(format!("{node} gave up {text} (at {at})"));
+                    outage.gave_up = Some(format!("at {at}, {node} stopped restarting {text}"));
                 }
-                self.notes.push(format!("gives up {text}"));
+                self.notes.push(format!("stops restarting {text}"));
             }
             _ => {}
         }
@@ -356,7 +359,7 @@ impl ObservedCluster {
         self.pending_findings.push(ClusterFinding::Online(group, online));
         if !online {
             let why = outage_cause(event, now.node(node), now);
-            self.notes.push(format!("{} is not online any more", observed.name));
+            self.notes.push(format!("{} is no longer online", observed.name));
             observed.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
@@ -371,12 +374,14 @@ fn outage_cause(event: HostEventKind, node: &str, now: &ClusterStateView) -> Str
     use ClusterProtocolEvent::{Down, Observed};
     match (event, event.protocol_event()) {
         (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
-        (_, Some(Down(_))) => format!("the cluster service of {node} ends"),
+        (_, Some(Down(_))) => format!("the cluster service stops on {node}"),
         (_, Some(&Observed(ClusterObservation::Resource { resource, state }))) => {
             let does = if state == ResourceState::Failed { "has failed" } else { "goes offline" };
             format!("{} {does} on {node}", name_of(resource, now.site, now.world))
         }
-        (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => format!("{node} gives it away"),
-        _ => "it has other resources".into(),
+        (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => {
+            format!("{node} hands over the group")
+        }
+        _ => "the group's set of resources changes".into(),
     }
 }

@@ -23,13 +23,13 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
     let (world, me) = (view.world, view.me.id());
     let Some(site) = site_of(view) else { return };
     let Some(node) = service(me, world).filter(|node| node.is_member()) else {
-        let is = if service(me, world).is_some() { "no member" } else { "stopped" };
+        let is = if service(me, world).is_some() { "not a member" } else { "stopped" };
         return out.row(NODES, &[&is, &"-", &"-", &"-"]);
     };
     let name = |id: NodeId| site.host(id).map_or("?", |host| view.plan.name_of(HostRef(host.0)));
     let (members, database) =
         (Vec::from_iter(node.members().iter().map(name)).join(" "), node.database());
-    let quorum_owner = node.quorum_owner().map_or("nobody", name);
+    let quorum_owner = node.quorum_owner().map_or("none", name);
     out.row(NODES, &[&"member", &members, &quorum_owner, &database.sequence]);
     for (id, group) in database.groups() {
         let is_mine = site.owner(id) == Some(node.id());
@@ -46,7 +46,7 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
         let mut parts = Vec::new();
         differences(Some(&RegKey::default()), content, &KeyPath::root(), &mut parts);
         let values = Vec::from_iter(parts.iter().map(|(place, is)| place.text(is))).join(", ");
-        let content = content.map_or("not there", |_| &values);
+        let content = content.map_or("missing", |_| &values);
         out.row(KEYS, &[&name_of(resource, site, world), &key, &content]);
     }
 }

@@ -233,7 +233,11 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
     };
     assert_eq!(isolated(ClusterProfile::w2k(4), true), Some(0));
     assert_eq!(isolated(ClusterProfile::w2k3(1), true), Some(1));
-    assert_eq!(isolated(ClusterProfile::w2k3(1), false), Some(0), "nobody wanted it");
+    assert_eq!(
+        isolated(ClusterProfile::w2k3(1), false),
+        Some(0),
+        "no node challenged for the disk"
+    );
 }
 
 // cluster rule: quorum/announced

@@ -431,7 +431,7 @@ fn a_checkpoint_of_another_time_is_found_out() {
         cluster.form(1, SWITCHES)
     };
     assert_eq!(form(ClusterProfile::w2k(4)), Err(1067));
-    assert_eq!(form(ClusterProfile::nt40(4)), Ok(()), "nobody looks before SP5");
+    assert_eq!(form(ClusterProfile::nt40(4)), Ok(()), "the checksum is not verified before SP5");
 }
 
 /// Checks that versions without a checksum load a damaged checkpoint. Loading it destroys the local

@@ -53,7 +53,7 @@ struct Actors<'a>(&'a mut World);
 impl kernel::Actors for Actors<'_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let left = self.0.on_event(event, kernel);
-        assert!(left.is_none(), "nobody directs this world: {left:?}");
+        assert!(left.is_none(), "this world has no scenario driver: {left:?}");
     }
 }
 

@@ -49,7 +49,7 @@ fn it_is_named_by_address_network_name_group_and_resource() {
         let client = plan.nbt_of(plan.host("client").expect("it is in the file"));
         assert_eq!(client.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
     }
-    let errors = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
+    let errors = read(&scenario_text("naminq", "")).expect_err("the name is unknown");
     assert!(errors.contains("unknown host `naminq`"), "{errors}");
 }
 

@@ -66,7 +66,7 @@ fn master_goes(seed: u64, figures: &mut Figures) {
         figures.note(&what, Seconds([17.0, 18.0, 18.1], ELECTION), master - forced);
         let run = three.clone().at(table, sometime, end).run(800.0);
         let master = run.first(0, LocalMasterAnnouncement, sometime + 1.0);
-        let what = format!("{name}: to the new master if nobody asks");
+        let what = format!("{name}: to the new master if no client browses");
         figures.note(&what, Seconds([80.0, 200.0, 300.0], IDLE), master - sometime);
     }
 }
