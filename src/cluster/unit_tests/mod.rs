@@ -40,7 +40,11 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
         matches!(paths[..], [one] if one.starts_with(r"mscs\") && one.ends_with(".cpt")),
         "{paths:?}"
     );
-    assert_ne!(lab.get(1 - owner, &key_of(1)), Some(777), "the other node is not told");
+    assert_ne!(
+        lab.get(1 - owner, &key_of(1)),
+        Some(777),
+        "the change is not replicated to the other node"
+    );
     lab.control(owner, Control::MoveGroup { group: GroupId(1), to: None });
     lab.run(secs(30));
     assert_eq!((lab.online_at(3), lab.get(1 - owner, &key_of(1))), (vec![1 - owner], Some(777)));

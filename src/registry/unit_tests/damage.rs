@@ -145,24 +145,24 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
     const VALUE: &[u8] = b"V\x03\0\0\0\x01\0x\0\0\0\0";
     assert!(restore(&forged(&[ROOT, VALUE, ONE]), &CHECKED).is_ok());
     let cases: [(&[&[u8]], &str); 18] = [
-        (&[], "a record that goes beyond the end"),
-        (&[b"x"], "no record begins so"),
-        (&[b"E\0\0\0\0"], "another number of keys than there are"),
-        (&[ROOT, b"E\x02\0\0\0"], "another number of keys than there are"),
-        (&[ROOT, ONE, b"x"], "something after the end"),
-        (&[ROOT, ROOT], "a key at an impossible depth"),
-        (&[b"K\x01\0\x01\0A"], "a key at an impossible depth"),
-        (&[ROOT, b"K\x02\0\x01\0A"], "a key at an impossible depth"),
-        (&[b"K\0\0\0\0"], "a key with an impossible name"),
-        (&[b"K\0\0\x01\0\\"], "a key with an impossible name"),
-        (&[b"K\0\0\x01\0\xFF"], "a name that is not UTF-8"),
-        (&[VALUE], "a value without its key"),
+        (&[], "a record that extends past the end of the data"),
+        (&[b"x"], "unknown record type"),
+        (&[b"E\0\0\0\0"], "wrong key count"),
+        (&[ROOT, b"E\x02\0\0\0"], "wrong key count"),
+        (&[ROOT, ONE, b"x"], "data after the end record"),
+        (&[ROOT, ROOT], "invalid key depth"),
+        (&[b"K\x01\0\x01\0A"], "invalid key depth"),
+        (&[ROOT, b"K\x02\0\x01\0A"], "invalid key depth"),
+        (&[b"K\0\0\0\0"], "invalid key name"),
+        (&[b"K\0\0\x01\0\\"], "invalid key name"),
+        (&[b"K\0\0\x01\0\xFF"], "name is not valid UTF-8"),
+        (&[VALUE], "value without a key"),
         (&[ROOT, VALUE, VALUE], "values out of order"),
         (&[ROOT, b"K\x01\0\x01\0b", b"K\x01\0\x01\0B"], "keys out of order"),
-        (&[ROOT, VALUE, b"S\0\0"], "a descriptor without its key"),
+        (&[ROOT, VALUE, b"S\0\0"], "security descriptor without a key"),
         (&[ROOT, b"S\x01\0\x08\x01\0A"], "unknown rights"),
         (&[ROOT, b"S\x02\0\x01\x01\0A\x01\x01\0a"], "accounts out of order"),
-        (&[ROOT, b"V\x03\0\0\0\x01\0x\xFF\xFF\xFF\xFF"], "a value that is too long"),
+        (&[ROOT, b"V\x03\0\0\0\x01\0x\xFF\xFF\xFF\xFF"], "value too long"),
     ];
     for (records, expected) in cases {
         match error(&forged(records)) {

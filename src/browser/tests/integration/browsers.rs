@@ -20,7 +20,7 @@ host.files = { on = "north", nbt = { domain = "corp", role = "server" }, browser
 host.client = { on = "north", boot = "2min", nbt.domain = "corp", browser = {} }
 "#;
 const FAR: &str = r#"host.far={ on = "south", boot = "1min", nbt.domain = "corp", browser = {} }"#;
-const RULE: &str = "one master browser a subnet";
+const RULE: &str = "each subnet has at most one master browser";
 
 fn texts(sets: &[&str]) -> Vec<String> {
     sets.iter().map(ToString::to_string).collect()
@@ -110,7 +110,7 @@ fn forwarded_broadcasts_join_subnets_and_scopes_split_them() {
     assert!(lists("files", "far", &forwarded));
     let scoped = ["host.client.nbt.scope=LAB"];
     assert!(is("browsers", "master", &scoped) && !lists("files", "client", &scoped));
-    assert_eq!(run("", &scoped).verdict(), Verdict::Pass, "they are no rivals");
+    assert_eq!(run("", &scoped).verdict(), Verdict::Pass, "different scopes do not compete");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
         ("master-browser of south", "far"),
         ("master-browser of corp on north", "files"),
         ("backup-browsers of corp", "client"),
-        ("domain-master", "nobody"),
+        ("domain-master", "no hosts"),
     ] {
         let fault = format!(r#"fault.it={{ at = "50min", crash = "{who}" }}"#);
         assert_eq!(run("", &[FAR, &fault]).faults[0].hit, hit, "{who}");
@@ -137,7 +137,11 @@ fn administrators_stop_start_and_reset_browsers() {
     assert!(is("files", "non-browser", &[stop]) && lists("client", "files", &[stop]));
     assert!(is("client", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
     let needless = run("", &[start]);
-    assert!(timeline_has(&needless, "operator", "nothing comes of it: files runs it already"));
+    assert!(timeline_has(
+        &needless,
+        "operator",
+        "nothing comes of it: files is already running the browser service"
+    ));
     let result = run("", &[stop, start, elect]);
     for cause in ["no-master", "master-leaves", "forced"] {
         assert_eq!(figure(&result, &format!("browser.elections.{cause}")), 1.0, "{cause}");
@@ -153,7 +157,7 @@ fn registry_values_apply_from_the_next_start_and_keys_override_them() {
     let hidden = registry("LanmanServer", r#""Hidden"=dword:00000001"#);
     assert!(!lists("files", "client", &[&hidden]));
     assert!(lists("files", "client", &[&hidden, "host.client.browser.hidden=false"]));
-    assert!(explain(&office("", &[&hidden]).unwrap()).contains("os level 16, hidden"));
+    assert!(explain(&office("", &[&hidden]).unwrap()).contains("OS level 16, hidden"));
     let never = registry("Browser", r#""MaintainServerList"="No""#);
     let edit = r#"step.edit={ at = "5min", set_registry = { on = "client", value = "MaintainServerList", data = "Yes", key = 'System\CurrentControlSet\Services\Browser\Parameters' } }"#;
     let start = r#"step.start={ at = "50min", start_browser = "client" }"#;
@@ -168,9 +172,9 @@ fn the_time_without_a_master_is_measured_drawn_and_reported() {
     assert_eq!(count(&result, "browser.time_without_master"), 2, "the start, and the pause");
     let line = result.series.iter().find(|series| series.line == "north: files").expect("a lane");
     assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
-    let election = "forces an election of CORP on north: it finds no master";
+    let election = "forces an election for CORP on north: it cannot find a master browser";
     assert!(timeline_has(&result, "files", election));
-    assert!(timeline_has(&result, "files", "is master browser of CORP on north"));
+    assert!(timeline_has(&result, "files", "becomes master browser of CORP on north"));
     // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
     let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
     assert_eq!(figure(&result, &bytes) / figure(&result, &frames), 201.0);
@@ -190,7 +194,8 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
     near(&dead, "browser.list_completeness", 100.0);
     // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
-    let reports = apart.notable.iter().filter(|it| it.what.contains("finds no domain master"));
+    let reports =
+        apart.notable.iter().filter(|it| it.what.contains("cannot find the domain master"));
     assert_eq!(reports.count(), 1);
     near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
     near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);
@@ -215,7 +220,7 @@ fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let broken = run("", &sets);
     assert!(!holds(&broken, RULE) && figure(&broken, "browser.violations") == 1.0);
     let detail = &broken.expectations[0].detail;
-    assert!(detail.contains("files and client are both master of CORP on north"));
+    assert!(detail.contains("files and client are both master browser of CORP on north"));
     for harmless in
         ["block = { to = 'files', ports = [42] }", "loss = { on = 'north', odds = '1%' }"]
     {
@@ -287,7 +292,7 @@ fn samba_is_domain_master_without_being_a_controller() {
     let master = [&plain[..], &["host.files.browser.domain_master=true"]].concat();
     assert!(!lists("far", "client", &plain) && in_the_end("browse_lists_complete = true", &master));
     let modern = run("", &[&master[..], &["host.files.browser.smb1=false"]].concat());
-    assert!(timeline_has(&modern, "far", "cannot fetch the list of FILES"));
+    assert!(timeline_has(&modern, "far", "cannot fetch the browse list from FILES"));
     assert!(timeline_has(&modern, "far", "SMB1"));
 }
 
@@ -295,7 +300,7 @@ fn samba_is_domain_master_without_being_a_controller() {
 fn finding_no_master_of_another_domain_forces_an_election_there() {
     let ask = r#"step.ask={ at = "10min", browse = { host = "client", domain = "lab" } }"#;
     let result = run("domain.lab = \"LAB\"", &[ask]);
-    assert!(timeline_has(&result, "client", "forces an election of LAB on north"));
+    assert!(timeline_has(&result, "client", "forces an election for LAB on north"));
     assert!(timeline_has(&result, "operator", "error 6118"));
     assert_eq!(figure(&result, "browse.success"), 0.0);
 }
@@ -316,12 +321,15 @@ fn invalid_settings_are_rejected() {
     for (sets, description) in [
         (&[pdc, "host.client.nbt.role=pdc"][..], "`files` and `client` are both the PDC of CORP"),
         (&[pdc, samba, master], "both the domain master browser of CORP"),
-        (&[samba, master, "host.client.nbt={}"], "a domain master browser without a domain"),
+        (&[samba, master, "host.client.nbt={}"], "a domain master browser must belong to a domain"),
         (&[&format!("host.client.browser.comment={}", "x".repeat(256))], "too long"),
-        (&[master], "under Windows only the PDC"),
-        (&["host.client.nbt.local_master=true"], "`local_master` beside `browser`"),
-        (&["host.client.nbt=false"], "has no NetBIOS over TCP/IP"),
-        (&["host.client.browser=false", browse], "takes no part"),
+        (&[master], "on Windows, only the PDC"),
+        (
+            &["host.client.nbt.local_master=true"],
+            "`local_master` cannot be combined with `browser`",
+        ),
+        (&["host.client.nbt=false"], "NetBIOS over TCP/IP is disabled"),
+        (&["host.client.browser=false", browse], "does not take part"),
         (&[r#"fault.a={ at = "5min", crash = "master-browser of nrth" }"#], "did you mean `north`"),
     ] {
         let errors = office("", sets).err().unwrap_or_default();
@@ -336,19 +344,16 @@ fn ineffective_settings_cause_warnings() {
         ("host.client.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
     assert_eq!(office("", &[]).unwrap().notes, []);
     for (sets, description) in [
-        (&["host.client.browser.master_check=1min"][..], "only Samba has it"),
-        (
-            &["host.client.profile=samba", "host.client.browser.backup_delay=1s"],
-            "timers of its own",
-        ),
+        (&["host.client.browser.master_check=1min"][..], "applies only to Samba"),
+        (&["host.client.profile=samba", "host.client.browser.backup_delay=1s"], "its own timers"),
         (
             &[r#"host.client.browser={ maintain_server_list = "no", os_level = 64 }"#],
-            "never a browser",
+            "never acts as a browser",
         ),
-        (&[plain, "host.client.nbt.local_master=true"], "holds the 1D name that `files` needs"),
+        (&[plain, "host.client.nbt.local_master=true"], "holds the <1D> name that `files` needs"),
         (&[plain, "host.files.nbt.role=pdc", "host.client.nbt.role=pdc"], "both the PDC"),
-        (&[&short], "60 is not from 300"),
-        (&[&short, plain], "takes no part in browsing"),
+        (&[&short], "60 is outside the range 300"),
+        (&[&short, plain], "does not take part in browsing"),
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
     ] {
         let notes = office("", sets).unwrap_or_else(|errors| panic!("{errors}")).notes;
@@ -378,5 +383,5 @@ fn an_error_neither_hides_another_nor_causes_a_false_one() {
     let people = "workload.people.browsing = { hosts = 'client', every = '15 mn' }
         [[expect]]\nalways = 'it'\nbrowse_succeeds = { hosts = 'client' }";
     let errors = office(people, &[]).map(drop).expect_err("one error");
-    assert!(errors.contains("`15 mn`") && !errors.contains("ever asks"), "{errors}");
+    assert!(errors.contains("`15 mn`") && !errors.contains("ever requests"), "{errors}");
 }

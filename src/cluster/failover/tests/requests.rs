@@ -76,7 +76,7 @@ fn persistent_state_covers_dependencies_and_dependents_and_outlives_the_node() {
     assert_eq!(states(&lab), [on, on, off]);
     let updates = lab.updates;
     assert_eq!(lab.ask(B, Control::OnlineResource(MIDDLE)), Ok(()));
-    assert_eq!(lab.updates, updates, "what is wished already is no update");
+    assert_eq!(lab.updates, updates, "an unchanged state causes no update");
     lab.perform(B, Control::OnlineGroup(G));
     assert_eq!(states(&lab), [on, on, on]);
 }

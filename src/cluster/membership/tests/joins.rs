@@ -43,7 +43,7 @@ fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
 
 // cluster rule: member/interface
 #[test]
-fn one_network_lost_is_no_node_lost() {
+fn losing_one_network_does_not_remove_a_node() {
     let mut lab = two();
     lab.run(secs(10));
     lab.cut(0, 1, 2);

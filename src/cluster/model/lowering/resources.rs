@@ -210,6 +210,8 @@ fn check_resource_properties(
     let is_complete = missing.peek().is_none();
     for key in missing {
         let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
+        // The end of the help text only repeats that the key is required.
+        let doc = doc.split_once(" Required for").map_or(doc, |(meaning, _)| meaning);
         let diagnostic =
             Diagnostic::new(span, format!("{a_type} resource requires the key `{key}`"));
         builder.out.add(diagnostic.note(format!("`{key}`: {doc}")));

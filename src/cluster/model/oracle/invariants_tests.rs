@@ -557,7 +557,7 @@ fn a_crash_leaves_a_state_that_was_saved() {
 /// Restoring a key to contents that were never saved violates the `restored-was-saved` invariant.
 /// On NT 4.0, the violation is attributed to the known defect Q216064.
 #[test]
-fn a_mixture_is_no_saved_state() {
+fn a_mixture_is_not_a_saved_state() {
     for (profile, quirk) in
         [(ClusterProfile::w2k(4), None), (ClusterProfile::nt40(6), Some("Q216064"))]
     {

@@ -533,7 +533,7 @@ fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     cluster.lab.storage.capacity = Some(used + 50);
     assert_eq!(cluster.commit(200), Err(5033));
     assert!(cluster.lab.events(0).contains(&1021) && cluster.lab.events(0).contains(&1080));
-    assert!(cluster.alive(), "a refused change is no reason to stop");
+    assert!(cluster.alive(), "a refused change does not stop the service");
     cluster.lab.blackout();
     assert_eq!(cluster.form(0, SWITCHES), Err(112));
     let events = cluster.lab.events(0);

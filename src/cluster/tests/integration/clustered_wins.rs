@@ -54,14 +54,14 @@ fn it_is_named_by_address_network_name_group_and_resource() {
 }
 
 #[test]
-fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
+fn a_clustered_server_cannot_be_its_own_partner_or_share_a_node() {
     let own =
         scenario_text("names", "").replace("server = {}", "server = { partners = [\"naming\"] }");
     let errors = read(&own).expect_err("a server is its own partner");
     assert!(errors.contains("`names` cannot be its own partner"), "{errors}");
     let second = scenario_text("names", "").replace("nbt = { servers = [\"far\"] }", "wins = true");
     let errors = read(&second).expect_err("a machine runs one WINS server");
-    assert!(errors.contains("node `node-1` runs a WINS server of its own"), "{errors}");
+    assert!(errors.contains("node `node-1` already runs its own WINS server"), "{errors}");
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn put_record_needs_no_version_if_the_owner_is_the_virtual_address() {
     };
     assert_eq!([put("names"), put("10.1.0.50")], [None, None]);
     let errors = put("node-1").expect("a node's own address is another owner");
-    assert!(errors.contains("a record of another owner needs its `version`"), "{errors}");
+    assert!(errors.contains("a record owned by another server needs a `version`"), "{errors}");
 }
 
 /// Partners are stored under a checkpointed registry key, so a change on one node takes effect on
@@ -144,7 +144,7 @@ offline_group = "naming"
 fn its_service_is_started_and_stopped_by_its_cluster() {
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"NAMES\"\n";
     let errors = read(&scenario_text("10.1.0.50", step)).map(|_| ()).expect_err("refused");
-    assert!(errors.contains("the WINS server `names` is a resource of a cluster"), "{errors}");
+    assert!(errors.contains("the WINS server `names` is a cluster resource"), "{errors}");
     assert!(errors.contains("offline_resource"), "{errors}");
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"far\"\n";
     assert!(read(&scenario_text("10.1.0.50", step)).is_ok());

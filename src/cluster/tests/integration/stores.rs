@@ -263,5 +263,5 @@ fn a_scenario_chooses_the_store_and_a_cluster_has_the_file() {
     let text = text.replace("server\" = { ", "server\" = { store = \"table\", ");
     let (overrides, no_files) = (["vary.design=both".into()], |_: &str| Err(String::new()));
     let refused = winstorm_scenario::load(&lab::plugins(), file, &text, &overrides, &no_files);
-    assert!(refused.is_err_and(|why| why.to_string().contains("hand the database's file")));
+    assert!(refused.is_err_and(|why| why.to_string().contains("needs a database file")));
 }
