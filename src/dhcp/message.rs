@@ -31,19 +31,19 @@ const OPTIONS: usize = 240;
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum MessageError {
     /// The message, whose length is given, ends before the options field.
-    #[error("{0} bytes, a message has 240 at least")]
+    #[error("the message has {0} bytes, but the minimum is 240")]
     Short(usize),
     /// The `op` field is neither request nor reply.
-    #[error("operation {0} is neither request nor reply")]
+    #[error("operation {0} is neither a request nor a reply")]
     Operation(u8),
     /// The hardware address is longer than 16 bytes.
-    #[error("hardware address of {0} bytes, 16 fit")]
+    #[error("the hardware address has {0} bytes, but the maximum is 16")]
     HardwareLength(u8),
     /// The magic cookie is missing, as in BOOTP with other vendor extensions.
     #[error("no DHCP options: the magic cookie is missing")]
     Magic,
     /// The message type option is missing, as in plain BOOTP (RFC 951).
-    #[error("no message type: BOOTP")]
+    #[error("the message type option is missing, as in BOOTP")]
     NoType,
     /// An option is malformed.
     #[error(transparent)]

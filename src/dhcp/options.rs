@@ -9,13 +9,13 @@ use thiserror::Error;
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum OptionError {
     /// The option with this code extends past the end of its field.
-    #[error("option {0} is cut off")]
+    #[error("option {0} is truncated")]
     CutOff(u8),
     /// The end option, 255, is missing (RFC 2131 4.1).
-    #[error("the options have no end")]
+    #[error("the end option is missing")]
     NoEnd,
     /// An option has an invalid length.
-    #[error("option {code} has {length} bytes")]
+    #[error("option {code} has an invalid length of {length} bytes")]
     Length {
         /// The option code.
         code: u8,
@@ -23,7 +23,7 @@ pub enum OptionError {
         length: usize,
     },
     /// The option with this code has an invalid value.
-    #[error("option {0} has a value without meaning")]
+    #[error("option {0} has an invalid value")]
     Value(u8),
 }
 

@@ -16,7 +16,7 @@ pub struct DnsName(Arc<str>);
 
 /// An error from parsing a [`DnsName`]: the text, and the reason why it is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("`{0}` is no DNS name: {1}")]
+#[error("`{0}` is not a valid DNS name: {1}")]
 pub struct BadDnsName(String, &'static str);
 
 impl FromStr for DnsName {
@@ -29,9 +29,9 @@ impl FromStr for DnsName {
         let why = if name.len() > NAME_MAX {
             "it is longer than 253 bytes"
         } else if !name.split('.').all(|label| (1..=LABEL_MAX).contains(&label.len())) {
-            "each part between dots has 1 to 63 bytes"
+            "each label between dots must have 1 to 63 bytes"
         } else if !name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) {
-            "it may have letters, digits, hyphens and underscores"
+            "only letters, digits, hyphens and underscores are allowed"
         } else {
             return Ok(DnsName(name.into()));
         };

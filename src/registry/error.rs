@@ -13,7 +13,7 @@ pub enum RegistryError {
     #[error(transparent)]
     Path(#[from] PathError),
     /// The key does not exist (ERROR_FILE_NOT_FOUND).
-    #[error("there is no key `{0}`")]
+    #[error("key `{0}` does not exist")]
     KeyNotFound(KeyPath),
     /// The value does not exist (ERROR_FILE_NOT_FOUND).
     #[error("key `{path}` has no value `{name}`")]
@@ -26,10 +26,10 @@ pub enum RegistryError {
     #[error("value `{name}` of key `{path}`: {error}")]
     Value { path: KeyPath, name: String, error: ValueError },
     /// A security descriptor has too many entries or an invalid account name.
-    #[error("the descriptor of key `{0}` has too many entries or an impossible account")]
+    #[error("the security descriptor of key `{0}` has too many entries or an invalid account name")]
     BadSecurity(KeyPath),
     /// The account lacks rights (ERROR_ACCESS_DENIED, Q192493).
-    #[error("`{account}` has no right to key `{path}`")]
+    #[error("`{account}` is denied access to key `{path}`")]
     AccessDenied {
         /// The key that denied access, which may be a descendant of the requested key.
         path: KeyPath,
@@ -44,7 +44,7 @@ pub enum RegistryError {
         process: String,
     },
     /// The handle was closed, or never opened.
-    #[error("there is no handle {}", .0.0)]
+    #[error("handle {} is not open", .0.0)]
     NoSuchHandle(HandleId),
     /// The key was deleted while the handle was open (ERROR_KEY_DELETED).
     #[error("key `{0}` was deleted while it was open")]
@@ -53,16 +53,16 @@ pub enum RegistryError {
     #[error("more than {0} keys are open")]
     TooManyHandles(usize),
     /// The watch was removed, or never existed.
-    #[error("there is no watch {}", .0.0)]
+    #[error("watch {} does not exist", .0.0)]
     NoSuchWatch(WatchId),
     /// Too many keys are being watched. The field holds the maximum number of watches.
     #[error("more than {0} keys are watched")]
     TooManyWatches(usize),
     /// The specified hive is not mounted.
-    #[error("no hive `{0}` is mounted")]
+    #[error("hive `{0}` is not mounted")]
     NoSuchHive(String),
     /// A hive is already mounted under this name, or too many hives are mounted.
-    #[error("hive `{0}` cannot be mounted: it is already, or there are too many")]
+    #[error("hive `{0}` cannot be mounted: it is already mounted, or too many hives are mounted")]
     CannotMount(String),
     /// The hive is marked as corrupt (Q189061).
     #[error("hive `{0}` is corrupt")]

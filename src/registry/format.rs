@@ -56,13 +56,13 @@ pub enum Checks {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ImageError {
     /// The data does not start with the format's magic bytes.
-    #[error("these bytes are no saved registry key")]
+    #[error("the data is not a saved registry key")]
     Foreign,
     /// The data uses an unsupported version of the format.
-    #[error("the saved key has version {0} of the format; {VERSION} is known")]
+    #[error("the saved key has format version {0}, but only version {VERSION} is supported")]
     Version(u16),
     /// The data is truncated.
-    #[error("the saved key is cut: {actual} of {expected} bytes are there")]
+    #[error("the saved key is truncated: only {actual} of {expected} bytes are present")]
     Cut {
         /// The number of bytes that the header declares, or the size of the header if the header
         /// itself is incomplete.
@@ -71,7 +71,7 @@ pub enum ImageError {
         actual: usize,
     },
     /// Extra bytes follow the end of the data.
-    #[error("the saved key ends after {expected} of {actual} bytes")]
+    #[error("the saved key has trailing data: expected {expected} bytes, found {actual}")]
     Trailing {
         /// The number of bytes that the header declares.
         expected: usize,
@@ -89,7 +89,7 @@ pub enum ImageError {
         actual: u32,
     },
     /// The data is intact but violates a rule of the format.
-    #[error("the saved key has a bad record at byte {offset}: {why}")]
+    #[error("the saved key has an invalid record at byte {offset}: {why}")]
     Record {
         /// The byte offset of the invalid record.
         offset: usize,
@@ -272,24 +272,24 @@ fn read_record(reader: &mut LittleEndian, builder: &mut Builder) -> Result<bool,
         b'V' => {
             let kind = reader.u32()?;
             let name = read_text(reader)?;
-            check_value_name(name).map_err(|_| "a value with an impossible name")?;
+            check_value_name(name).map_err(|_| "invalid value name")?;
             let length = reader.u32()? as usize;
             if length > VALUE_DATA_MAX {
-                return Err("a value that is too long");
+                return Err("value too long");
             }
             let data = reader.take(length)?;
             builder.value(name, Value::from_raw(kind, data))?;
         }
         b'E' => {
             if reader.u32()? as usize != builder.keys || builder.keys == 0 {
-                return Err("another number of keys than there are");
+                return Err("wrong key count");
             }
             if reader.remaining() > 0 && builder.checks == Checks::All {
-                return Err("something after the end");
+                return Err("data after the end record");
             }
             return Ok(true);
         }
-        _ => return Err("no record begins so"),
+        _ => return Err("unknown record type"),
     }
     Ok(false)
 }
@@ -298,14 +298,14 @@ fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, Record
     let mut security = SecurityDescriptor::default();
     let count = usize::from(reader.u16()?);
     if count > GRANTS_MAX {
-        return Err("a descriptor with too many entries");
+        return Err("too many entries in a security descriptor");
     }
     let mut last = "";
     for _ in 0..count {
         let rights = Rights::from_bits(reader.u8()?).ok_or("unknown rights")?;
         let account = read_text(reader)?;
         if !is_valid_account(account) {
-            return Err("an impossible account");
+            return Err("invalid account name");
         }
         if cmp_names(last, account) != Ordering::Less {
             return Err("accounts out of order");
@@ -330,10 +330,10 @@ struct Builder {
 
 impl Builder {
     fn key(&mut self, depth: usize, name: &str) -> Result<(), RecordError> {
-        check_key_name(name).map_err(|_| "a key with an impossible name")?;
+        check_key_name(name).map_err(|_| "invalid key name")?;
         let is_first = self.keys == 0;
         if depth > self.stack.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
-            return Err("a key at an impossible depth");
+            return Err("invalid key depth");
         }
         self.close(depth);
         if self.checks == Checks::All
@@ -352,7 +352,7 @@ impl Builder {
     fn security(&mut self, security: SecurityDescriptor) -> Result<(), RecordError> {
         match self.stack.last_mut() {
             Some((_, key)) if self.accepts_security => key.set_security(Some(security)),
-            _ => return Err("a descriptor without its key"),
+            _ => return Err("security descriptor without a key"),
         }
         self.accepts_security = false;
         Ok(())
@@ -360,7 +360,7 @@ impl Builder {
 
     fn value(&mut self, name: &str, value: Value) -> Result<(), RecordError> {
         self.accepts_security = false;
-        let Some((_, key)) = self.stack.last_mut() else { return Err("a value without its key") };
+        let Some((_, key)) = self.stack.last_mut() else { return Err("value without a key") };
         if self.checks == Checks::All
             && let Some((last, _)) = key.values().next_back()
             && cmp_names(last, name) != Ordering::Less
@@ -389,5 +389,5 @@ impl Builder {
 
 fn read_text<'a>(reader: &mut LittleEndian<'a>) -> Result<&'a str, RecordError> {
     let length = usize::from(reader.u16()?);
-    std::str::from_utf8(reader.take(length)?).map_err(|_| "a name that is not UTF-8")
+    std::str::from_utf8(reader.take(length)?).map_err(|_| "name is not valid UTF-8")
 }

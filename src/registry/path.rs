@@ -58,7 +58,7 @@ struct PathText {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum PathError {
     /// The path is empty.
-    #[error("the path of a key is empty")]
+    #[error("the key path is empty")]
     Empty,
     /// The path starts with a backslash.
     #[error("`{0}` begins with a backslash; a path is relative to HKEY_LOCAL_MACHINE")]
@@ -74,7 +74,7 @@ pub enum PathError {
     #[error("`{0}` names its root; leave it out, a path is relative to HKEY_LOCAL_MACHINE")]
     RootNamed(String),
     /// The path starts with a root other than HKEY_LOCAL_MACHINE.
-    #[error("`{path}` is below {root}; only keys below HKEY_LOCAL_MACHINE can be named")]
+    #[error("`{path}` is under {root}; only keys under HKEY_LOCAL_MACHINE are supported")]
     OtherRoot {
         /// The path as written.
         path: String,
@@ -85,19 +85,19 @@ pub enum PathError {
     #[error("`{0}` does not begin with HKEY_LOCAL_MACHINE")]
     NoRoot(String),
     /// A name has more than [`KEY_NAME_MAX`] characters.
-    #[error("a key's name has {actual} characters; {KEY_NAME_MAX} are allowed")]
+    #[error("a key name has {actual} characters, but the maximum is {KEY_NAME_MAX}")]
     NameTooLong {
         /// The length of the name in characters.
         actual: usize,
     },
     /// The path has more than [`DEPTH_MAX`] components.
-    #[error("the path has {actual} names; {DEPTH_MAX} are allowed")]
+    #[error("the path has {actual} levels, but the maximum is {DEPTH_MAX}")]
     TooDeep {
         /// The number of components in the path.
         actual: usize,
     },
     /// A name contains a control character, such as NUL or a line break.
-    #[error("`{0}` has a control character in it")]
+    #[error("`{0}` contains a control character")]
     ControlCharacter(String),
 }
 

@@ -58,24 +58,24 @@ pub enum Value {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ValueError {
     /// The name is longer than [`VALUE_NAME_MAX`].
-    #[error("a value's name has {actual} characters; {VALUE_NAME_MAX} are allowed")]
+    #[error("a value name has {actual} characters, but the maximum is {VALUE_NAME_MAX}")]
     NameTooLong {
         /// The length of the name in characters.
         actual: usize,
     },
     /// The name contains a control character, such as NUL or a line break, which `.reg` files
     /// cannot represent.
-    #[error("a value's name has a control character in it")]
+    #[error("a value name contains a control character")]
     ControlInName,
     /// The data is longer than [`VALUE_DATA_MAX`].
-    #[error("a value has {actual} bytes; {VALUE_DATA_MAX} are allowed")]
+    #[error("a value has {actual} bytes, but the maximum is {VALUE_DATA_MAX}")]
     TooLong {
         /// The length of the data in bytes.
         actual: usize,
     },
     /// A string in a `REG_MULTI_SZ` is empty or contains a NUL, which would break the list's
     /// encoding.
-    #[error("a string of a REG_MULTI_SZ is empty or has a NUL in it")]
+    #[error("a string in a REG_MULTI_SZ is empty or contains a NUL")]
     BadListString,
 }
 

@@ -19,7 +19,7 @@ pub struct CodePage(usize);
 
 /// The error for an unsupported code page, holding the rejected text.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("`{0}` is no code page; there are {all}", all = CodePage::supported_numbers())]
+#[error("`{0}` is not a supported code page; the supported ones are {all}", all = CodePage::supported_numbers())]
 pub struct UnknownCodePage(pub String);
 
 impl CodePage {
@@ -291,7 +291,10 @@ mod tests {
     #[test]
     fn unknown_page_error_lists_supported_pages() {
         let error = "932".parse::<CodePage>().expect_err("two bytes a character").to_string();
-        assert!(error.starts_with("`932` is no code page; there are 437, "), "{error}");
+        assert!(
+            error.starts_with("`932` is not a supported code page; the supported ones are 437, "),
+            "{error}"
+        );
         assert!("".parse::<CodePage>().is_err() && "utf-8".parse::<CodePage>().is_err());
     }
 }

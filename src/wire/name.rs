@@ -48,17 +48,17 @@ struct ScopeText(Box<[u8]>);
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum NameError {
     /// The name has more than 15 bytes before the suffix.
-    #[error("`{0}` has {1} characters, a NetBIOS name has at most 15")]
+    #[error("`{0}` has {1} characters, but a NetBIOS name can have at most 15")]
     TooLong(String, usize),
     /// The text after `#`, or between `<` and `>`, is not a hexadecimal byte.
     #[error(
-        "`{0}` is no suffix: write two hexadecimal digits, such as 20 or 1C; a `#` of the name's \
-         own stands in quotes"
+        "`{0}` is not a valid suffix: write two hexadecimal digits, such as 20 or 1C; if `#` is \
+         part of the name, put the name in quotes"
     )]
     BadSuffix(String),
     /// The text includes a suffix in a place where only the bare name is allowed, because the
     /// suffix is implied.
-    #[error("`{0}` has a suffix, which has no place here: write the name alone")]
+    #[error("`{0}` has a suffix, which is not allowed here; write the name without it")]
     SuffixGiven(String),
     /// The name is empty apart from any suffix.
     #[error("the name is empty")]
@@ -67,17 +67,18 @@ pub enum NameError {
     #[error("`{0}` has no closing `\"`")]
     OpenQuote(String),
     /// A backslash does not start a valid byte escape.
-    #[error("`{0}`: a `\\` is followed by `x` and two hexadecimal digits, such as \\x1b")]
+    #[error("`{0}`: a `\\` must be followed by `x` and two hexadecimal digits, such as \\x1b")]
     BadEscape(String),
     /// The name contains a character that the code page lacks.
-    #[error("`{0}`: code page {2} has no `{1}`")]
+    #[error("`{0}`: code page {2} does not contain `{1}`")]
     NotInPage(String, char, CodePage),
     /// The name contains a non-ASCII character, but was parsed without a code page.
     #[error("`{0}`: `{1}` is not an ASCII character and needs a code page")]
     NotAscii(String, char),
     /// The scope has an empty label, a label over 63 bytes, or more than [`ScopeId::LEN_MAX`]
     /// bytes.
-    #[error("`{0}` is no scope: labels of 1 to 63 bytes joined by dots, {max} bytes at most", max = ScopeId::LEN_MAX)]
+    #[error("`{0}` is not a valid NetBIOS scope: use labels of 1 to 63 bytes separated by dots, at \
+         most {max} bytes in total", max = ScopeId::LEN_MAX)]
     BadScope(String),
 }
 

@@ -226,7 +226,7 @@ impl LookupOutcome {
     pub fn hint(before: &str, now: &str) -> &'static str {
         let had_it = before.split(' ').any(|word| word == LookupOutcome::Dns.description());
         if had_it && now == LookupOutcome::NotInDns.description() {
-            " (did its zone ask WINS?)"
+            " (did the DNS zone use WINS lookup?)"
         } else {
             ""
         }
@@ -246,13 +246,13 @@ impl LookupOutcome {
             LookupOutcome::Dns => "DNS",
             LookupOutcome::Llmnr => "LLMNR",
             LookupOutcome::Mdns => "mDNS",
-            LookupOutcome::Number => "reading it as an address",
-            LookupOutcome::DnsNotAsked => "DNS is not asked",
+            LookupOutcome::Number => "parsing the name as an address",
+            LookupOutcome::DnsNotAsked => "DNS is not queried",
             LookupOutcome::NoDnsServer => "no DNS server is set",
             LookupOutcome::NoDnsSuffix => "no DNS suffix is set",
-            LookupOutcome::NoDnsName => "it cannot be a DNS name",
-            LookupOutcome::DnsSilent => "DNS does not answer",
-            LookupOutcome::NotInDns => "DNS lacks it",
+            LookupOutcome::NoDnsName => "not a valid DNS name",
+            LookupOutcome::DnsSilent => "DNS does not respond",
+            LookupOutcome::NotInDns => "not in DNS",
         }
     }
 }

@@ -164,17 +164,20 @@ pub struct NamePacket<'a> {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DecodeError {
     /// The packet ends inside a field.
-    #[error("the packet ends at byte {0}, inside a field")]
+    #[error("the packet is truncated at byte {0}, inside a field")]
     Truncated(usize),
     /// The name at this offset is not validly encoded. An encoded name must consist of 32 letters
     /// from A to P, and none of its labels may be too long.
-    #[error("bad encoded name at byte {0}")]
+    #[error("invalid encoded name at byte {0}")]
     BadName(usize),
     /// A compression pointer refers to something other than the packet's first name.
-    #[error("name pointer at byte {0} does not point at the packet's first name")]
+    #[error("the name pointer at byte {0} does not point to the packet's first name")]
     BadPointer(usize),
     /// The header counts more questions or records than any name service message has.
-    #[error("{0} questions, {1} answers, {2} authority and {3} additional records")]
+    #[error(
+        "invalid record counts: {0} questions, {1} answers, {2} authority and {3} additional \
+         records"
+    )]
     Counts(u16, u16, u16, u16),
 }
 

@@ -388,20 +388,22 @@ mod tests {
 
     #[test]
     fn errors_suggest_a_correction() {
-        assert!(error("FILES#2").starts_with("`2` is no suffix: write two hexadecimal digits"));
-        assert!(error("C#DEV").contains("a `#` of the name's own stands in quotes"));
-        assert!(error("FILES<20").starts_with("`20` is no suffix"));
-        assert!(error("FILES#+1").starts_with("`+1` is no suffix"));
-        assert!(error("\"FILES\"20").starts_with("`20` is no suffix"));
+        assert!(
+            error("FILES#2").starts_with("`2` is not a valid suffix: write two hexadecimal digits")
+        );
+        assert!(error("C#DEV").contains("put the name in quotes"));
+        assert!(error("FILES<20").starts_with("`20` is not a valid suffix"));
+        assert!(error("FILES#+1").starts_with("`+1` is not a valid suffix"));
+        assert!(error("\"FILES\"20").starts_with("`20` is not a valid suffix"));
         assert!(error("\"FILES").contains("has no closing"));
-        assert!(error("A\\B").contains("is followed by `x`"));
-        assert_eq!(error("ŁÓDŹ"), "`ŁÓDŹ`: code page 850 has no `Ł`");
+        assert!(error("A\\B").contains("must be followed by `x`"));
+        assert_eq!(error("ŁÓDŹ"), "`ŁÓDŹ`: code page 850 does not contain `Ł`");
         assert!(error("A234567890123456").contains("has 16 characters"));
         for text in ["", "#20", "<20>", "\"\"", "\"  \""] {
             assert_eq!(error(text), "the name is empty", "{text}");
         }
         let given = NetbiosName::new("FILES#20", Suffix::SERVER).expect_err("a suffix");
-        assert!(given.to_string().contains("write the name alone"));
+        assert!(given.to_string().contains("write the name without it"));
     }
 
     proptest! {

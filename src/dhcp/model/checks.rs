@@ -54,16 +54,19 @@ fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
 pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagnostic {
     let (key, hint) = match error {
         ConfigError::NoSubnet(_) => ("subnet", None),
-        ConfigError::SubnetsOverlap(..) => {
-            ("subnet", Some("a subnet has one scope: write one range, and `exclude`"))
-        }
-        ConfigError::EmptyRange { .. } => ("range", Some("the lower address comes first")),
+        ConfigError::SubnetsOverlap(..) => (
+            "subnet",
+            Some(
+                "a subnet can have only one scope; write one range and use `exclude` for the gaps",
+            ),
+        ),
+        ConfigError::EmptyRange { .. } => ("range", Some("write the lower address first")),
         ConfigError::RangeOutside { .. } | ConfigError::NoHost { .. } => ("range", None),
         ConfigError::ExclusionOutside { .. } | ConfigError::ExclusionsOverlap { .. } => {
             ("exclude", None)
         }
         ConfigError::ReservationExcluded { .. } => {
-            ("reserve", Some("a reserved address needs no exclusion"))
+            ("reserve", Some("a reserved address does not need to be excluded"))
         }
         ConfigError::ReservationOutside { .. } | ConfigError::ReservedTwice { .. } => {
             ("reserve", None)
@@ -98,15 +101,21 @@ fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
         let Some((_, ClientFact(span))) = asks else { continue };
         if let Some(node) = table.get("address") {
             let diagnostic =
-                Diagnostic::new(node.span, "an address beside `dhcp`, which brings another one");
-            found.push(diagnostic.hint("remove one of them, or reserve the address at the server"));
+                Diagnostic::new(node.span, "a host cannot have both `address` and `dhcp`");
+            found.push(
+                diagnostic.hint("remove one of them, or reserve the address on the DHCP server"),
+            );
         }
         let is_server = builder.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
             || ServerFact::on(&builder.plan, host).is_some()
             || builder.plan.failover_set_of(host).is_some();
         if is_server {
-            let diagnostic = Diagnostic::new(*span, "a server whose address comes by DHCP");
-            found.push(diagnostic.hint("others know it by its address: give it one of its own"));
+            let diagnostic = Diagnostic::new(*span, "a server cannot get its address from DHCP");
+            found.push(
+                diagnostic.hint(
+                    "other hosts refer to a server by its address; give it a static `address`",
+                ),
+            );
         }
     }
     found
@@ -122,13 +131,17 @@ fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
         let odd = hosts.iter().find(|&&host| has_resource(host) != server.clustered.is_some())?;
         let name = plan.name_of(*odd);
         Some(match server.clustered {
-            Some(span) => {
-                Diagnostic::new(span, format!("`{name}` is in no cluster with a DHCP resource"))
-                    .hint("add one with `type = \"dhcp\"`, or remove `clustered`")
-            }
+            Some(span) => Diagnostic::new(
+                span,
+                format!("`{name}` is not in a cluster that has a DHCP resource"),
+            )
+            .hint("add a resource with `type = \"dhcp\"`, or remove `clustered`"),
             None => {
                 Diagnostic::new(server.span, format!("the cluster of `{name}` has a DHCP resource"))
-                    .hint("add `clustered = true`: else it serves wherever that is")
+                    .hint(
+                        "add `clustered = true`; otherwise this server runs regardless of which \
+                         node owns the resource",
+                    )
             }
         })
     };
@@ -140,15 +153,15 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (span, scope) in ServerFact::of(plan).flat_map(|(_, server)| &server.scopes) {
         if scope.is_active && shared_address(scope, scope).is_none() {
-            let warning = Diagnostic::new(*span, "all of this range is excluded");
-            found.push(warning.hint("exclude less"));
+            let warning = Diagnostic::new(*span, "every address in this range is excluded");
+            found.push(warning.hint("exclude fewer addresses"));
         }
     }
     let is_virtual = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
     for (_, RelayFact { span, servers }) in facts(plan) {
         for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_virtual(at)) {
-            let warning = Diagnostic::new(*span, format!("nobody has the address {at}"));
-            found.push(warning.hint("name a host with `dhcp_server`"));
+            let warning = Diagnostic::new(*span, format!("no host has the address {at}"));
+            found.push(warning.hint("specify a host that has `dhcp_server`"));
         }
     }
     found
@@ -160,9 +173,10 @@ fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
     let agents = facts::<RelayFact>(plan)
         .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
     let warning = |(_, relay): (_, &RelayFact)| {
-        let message = "the DHCP server beside this relay agent hears nothing (Q180557)";
+        let message =
+            "the DHCP server on the same host as this relay agent receives no requests (Q180557)";
         Diagnostic::new(relay.span, message)
-            .hint("the agent belongs on another machine, or on none")
+            .hint("move the relay agent to another host, or remove it")
     };
     agents.map(warning).collect()
 }
@@ -176,8 +190,11 @@ fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
             let Some(host) = host_at(plan, server) else { continue };
             if ServerFact::on(plan, host).is_none() {
                 let name = plan.name_of(host);
-                let diagnostic = Diagnostic::new(relay.span, format!("`{name}` is no DHCP server"));
-                found.push(diagnostic.hint("give it `dhcp_server`, or name another host"));
+                let diagnostic =
+                    Diagnostic::new(relay.span, format!("`{name}` is not a DHCP server"));
+                found.push(
+                    diagnostic.hint("add `dhcp_server` to that host, or specify another host"),
+                );
             }
         }
     }
@@ -213,10 +230,10 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
             for (other_host, other) in others {
                 let Some(address) = shared_address(scope, other) else { continue };
                 let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
-                let message = format!("`{one}` and `{two}` both give out {address}");
+                let message = format!("`{one}` and `{two}` can both lease {address}");
                 let hint = "split the range with `exclude`";
-                let note = "neither knows the other's leases: a client finds its new address in \
-                            use, and asks again";
+                let note = "the servers do not share their leases, so a client may find its new \
+                            address in use and have to request another";
                 found.push(Diagnostic::new(*span, message).hint(hint).note(note));
             }
         }
@@ -251,9 +268,11 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
         for (span, scope) in &server.scopes {
             let idle = scope.reservations.iter().filter(|r| !asking.contains(&r.client));
             found.extend(idle.map(|reservation| {
-                let message =
-                    format!("the host for which {} is reserved never asks", reservation.address);
-                Diagnostic::new(*span, message).hint("give it `dhcp = true`")
+                let message = format!(
+                    "{} is reserved for a host that does not use DHCP",
+                    reservation.address
+                );
+                Diagnostic::new(*span, message).hint("add `dhcp = true` to that host")
             }));
         }
     }
@@ -291,12 +310,12 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
         });
         let (message, hint) = if serving.is_empty() {
             let message = format!("no DHCP server has addresses for subnet `{}`", own.name);
-            (message, "add a scope for it to a `dhcp_server`")
+            (message, "add a scope for the subnet to a `dhcp_server`")
         } else if !forwards
             && !serving.iter().any(|(hosts, _)| is_on(hosts, subnet) || is_relayed(hosts))
         {
-            let message = format!("no DHCP server hears the clients of subnet `{}`", own.name);
-            (message, "broadcasts end at routers: give its router `dhcp_relay`")
+            let message = format!("requests from subnet `{}` cannot reach a DHCP server", own.name);
+            (message, "routers do not forward broadcasts; add `dhcp_relay` to the subnet's router")
         } else {
             continue;
         };
@@ -322,7 +341,7 @@ impl Setup for DhcpSetup {
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
-        let why = "a DHCP server has the scopes of its scenario; the values are kept";
+        let why = "a DHCP server takes its scopes from the scenario; the values are only stored";
         // In a cluster, checkpoints carry the registry values from node to node.
         let idle = IdleService { service: dhcp::SERVICE, why };
         Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))

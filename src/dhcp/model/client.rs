@@ -42,7 +42,7 @@ pub(super) fn install_client(
     releases_at_shutdown: bool,
     injected_bugs: Vec<DhcpClientInjectedBug>,
 ) -> InstalledService {
-    let description = "gets its address and WINS servers by DHCP".to_string();
+    let description = "gets its address and WINS servers from DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
         let version = profile_of(plan.group_of(host).profile);

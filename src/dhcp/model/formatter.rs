@@ -32,8 +32,7 @@ impl EventFormatter for DhcpFormatter {
             let lost =
                 Vec::from_iter(self.leased.extract_if(.., is_lost).map(|it| it.0.1.to_string()));
             let list = abbreviate_list(&lost);
-            let text =
-                format!("starts DHCP; the leases of {list} are not among those saved on its disk");
+            let text = format!("starts DHCP; the leases of {list} were not saved to disk");
             return (!lost.is_empty()).then_some(Annotation::new(Decision, text, lost));
         }
         if let Some(&ClientProtocolEvent::Has(address, server, origin)) =
@@ -41,8 +40,8 @@ impl EventFormatter for DhcpFormatter {
         {
             let server = host_name_at(&self.plan, world, server);
             let description = match origin {
-                LeaseOrigin::New => format!("has a lease of {address} from {server}"),
-                LeaseOrigin::Renewed => format!("has its lease of {address} renewed by {server}"),
+                LeaseOrigin::New => format!("obtains a lease of {address} from {server}"),
+                LeaseOrigin::Renewed => format!("renews its lease of {address} with {server}"),
                 LeaseOrigin::Kept => return None,
             };
             return Some(Annotation::new(Change, description, vec![address.to_string()]));
@@ -58,23 +57,25 @@ impl EventFormatter for DhcpFormatter {
                 let description = format!("leases {address} to {}", name(client));
                 match self.leased.insert((host, address), client).filter(|last| *last != client) {
                     Some(last) => {
-                        let conflict = format!("; it was leased to {} and not freed", name(last));
+                        let conflict = format!("; the address was still leased to {}", name(last));
                         (Decision, description + &conflict, address)
                     }
                     None => (if renewed { Routine } else { Change }, description, address),
                 }
             }
-            ServerEvent::Refused { address, client, .. } => {
-                (Decision, format!("refuses {} the address {address}", name(client)), address)
-            }
+            ServerEvent::Refused { address, client, .. } => (
+                Decision,
+                format!("refuses the request of {} for {address}", name(client)),
+                address,
+            ),
             ServerEvent::NotKnown { address, client } => {
                 let text =
-                    format!("knows no lease of {address}, and does not answer {}", name(client));
+                    format!("has no lease of {address} and does not respond to {}", name(client));
                 (Decision, text, address)
             }
             ServerEvent::Released { address } => {
                 self.leased.remove(&(host, address));
-                (Change, format!("takes {address} back: it was released"), address)
+                (Change, format!("frees {address}: the client released it"), address)
             }
             ServerEvent::Freed { address } => {
                 let why =
@@ -83,7 +84,7 @@ impl EventFormatter for DhcpFormatter {
             }
             ServerEvent::InUse { address, .. } => {
                 self.leased.remove(&(host, address));
-                (Decision, format!("finds {address} in use"), address)
+                (Decision, format!("detects that {address} is already in use"), address)
             }
             // The timeline already shows these events.
             ServerEvent::ChoseOther { .. }

@@ -17,24 +17,24 @@ use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 /// section 3.1).
 const LEASE_KEPT: Invariant = Invariant {
     name: "lease-kept",
-    description: "a DHCP server starts with every lease that it has given",
+    description: "a DHCP server still has every lease that it granted after a restart",
 };
 /// A DHCP server must not lease an address to two clients at once (RFC 2131 sections 1.6 and
 /// 4.3.2).
 const ONE_LEASE: Invariant = Invariant {
     name: "one-lease",
-    description: "a DHCP server leases an address to one client at a time",
+    description: "a DHCP server leases an address to only one client at a time",
 };
 /// A DHCP server must not offer an address that it recently found to be in use by another host (RFC
 /// 2131 section 4.3.3).
 const BAD_ADDRESS_RESTS: Invariant = Invariant {
     name: "bad-address-rests",
-    description: "a DHCP server offers no address that it has just found in use",
+    description: "a DHCP server does not offer an address that it recently found to be in use",
 };
 /// A host must stop using an address when its lease expires (RFC 2131 section 4.4.5).
 const LEASED_ONLY: Invariant = Invariant {
     name: "leased-only",
-    description: "no host uses an address beyond the end of its lease",
+    description: "no host uses an address after its lease has expired",
 };
 
 /// The tolerance for time comparisons, since leases are counted in whole seconds and clocks drift.
@@ -89,7 +89,9 @@ impl InvariantChecker for LeaseChecker {
             let lost = ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0));
             for (address, (to, then)) in lost {
                 let to = client_name(to, run);
-                let what = format!("{name} has lost {address}, which it gave to {to} at {then}");
+                let what = format!(
+                    "{name} has lost the lease of {address}, which it granted to {to} at {then}"
+                );
                 (run.report_violation)(LEASE_KEPT, at, what);
             }
         }
@@ -97,8 +99,10 @@ impl InvariantChecker for LeaseChecker {
             Some(ServerEvent::Leased { address, client, .. }) => {
                 if let Some((first, then)) = ledger.lease(server, address, client, at) {
                     let [first, second] = [first, client].map(|one| client_name(one, run));
-                    let what =
-                        format!("{name} has given {address} to {second}, and at {then} to {first}");
+                    let what = format!(
+                        "{name} leases {address} to {second}, but already leased it to \
+                             {first} at {then}"
+                    );
                     (run.report_violation)(ONE_LEASE, at, what);
                 }
             }
@@ -107,8 +111,10 @@ impl InvariantChecker for LeaseChecker {
                     && wall + SLACK < until
                 {
                     let to = client_name(client, run);
-                    let what =
-                        format!("{name} offers {to} {address}, known to be bad since {then}");
+                    let what = format!(
+                        "{name} offers {address} to {to}, although it found the address in \
+                             use at {then}"
+                    );
                     (run.report_violation)(BAD_ADDRESS_RESTS, at, what);
                 }
             }
@@ -202,7 +208,8 @@ impl InvariantChecker for ExpiryChecker {
                 && run.world.host(host).wall(now) >= by_clock + now.since(end)
             {
                 let name = run.name_of(host);
-                let what = format!("{name} still uses {address}, which was its own until {end}");
+                let what =
+                    format!("{name} still uses {address}, although its lease expired at {end}");
                 (run.report_violation)(LEASED_ONLY, end + SLACK, what);
             }
         }

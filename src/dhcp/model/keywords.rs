@@ -30,7 +30,8 @@ keyword_enum! { DhcpClientInjectedBug {
     "keeps-expired-address" => KeepsExpiredAddress,
 } }
 
-const INJECTED_BUGS_HELP: &str = "Mistakes no version made, for `invariants_hold` to find.";
+const INJECTED_BUGS_HELP: &str = "Bugs to inject that no real version had, to test that \
+                                  `invariants_hold` detects them. Default: none.";
 
 /// The DHCP keywords of a host entry.
 pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
@@ -38,9 +39,10 @@ pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
         key(
             "dhcp",
             Either(&[Switch, Table(&CLIENT)]),
-            "Whether its address, WINS servers and node type come by DHCP. Default false.",
+            "Whether the host gets its address, WINS servers and node type from DHCP. Default: \
+             `false`.",
         ),
-        "In the network settings of the machine \"Obtain an IP address automatically\" is chosen.",
+        "\"Obtain an IP address automatically\" is selected in the computer's network settings.",
         |_, entry| {
             let table = entry.node.table();
             let releases = table.and_then(|table| table.switch("release_at_shutdown"));
@@ -52,8 +54,13 @@ pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
         },
     ),
     keyword(
-        key("dhcp_server", Table(&SERVER), "The DHCP service, with its scopes."),
-        "The machine that gives all others their addresses, and tells them where WINS is.",
+        key(
+            "dhcp_server",
+            Table(&SERVER),
+            "Runs the DHCP service on this host, with the given scopes.",
+        ),
+        "The server that assigns addresses to other computers and supplies their WINS server \
+         addresses.",
         server,
     ),
     RELAY,
@@ -83,14 +90,14 @@ const RELAY: Keyword<InstalledService> = keyword(
     key(
         "dhcp_relay",
         List(&HostOrAddress),
-        "DHCP servers to which it relays what clients broadcast.",
+        "Runs a relay agent that forwards client broadcasts to these DHCP servers.",
     ),
-    "Broadcasts end at routers: an agent (\"IP helper\") carries the questions of a branch to the \
-     server at the head office, and its answers back.",
+    "Routers do not forward broadcasts, so a relay agent (\"IP helper\") passes requests from a \
+     branch office to the central server and returns the responses.",
     |builder, entry| {
         let servers = builder.addresses_of(entry.node.items());
         if servers.is_empty() {
-            builder.report_error(entry.node.span, "a relay agent needs a server");
+            builder.report_error(entry.node.span, "a relay agent needs at least one DHCP server");
             return None;
         }
         let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
@@ -102,9 +109,13 @@ const RELAY: Keyword<InstalledService> = keyword(
 
 /// The steps for administrator actions on DHCP servers.
 pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
-    key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
-    "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when \
-     they renew.",
+    key(
+        "set_dhcp_options",
+        Table(&CHANGE),
+        "Changes the options that a DHCP server sends to its clients.",
+    ),
+    "An administrator changes option 44 or 46 in DHCP Manager. Clients receive the change when \
+     they renew their leases.",
     set_options,
 )];
 
@@ -114,8 +125,8 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     let options = options(builder, table);
     let name = builder.plan.name_of(host).to_string();
     let Some(server) = ServerFact::on(&builder.plan, host) else {
-        let hint = "give it `dhcp_server`, or name another host";
-        builder.out.refuse(table.span("server"), format!("`{name}` is no DHCP server"), hint);
+        let hint = "add `dhcp_server` to that host, or specify another host";
+        builder.out.refuse(table.span("server"), format!("`{name}` is not a DHCP server"), hint);
         return None;
     };
     let cluster = server.clustered.and(builder.plan.failover_set_of(host));
@@ -130,11 +141,16 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
         let message = format!("`{name}` has no scope for this subnet");
         builder.report_error(table.span("subnet"), message);
     } else if scope.is_some() && is_clustered {
-        let message = "the options of a clustered server change for all scopes at once";
+        let message =
+            "the options of a clustered server can only be changed for all scopes at once";
         builder.report_error(table.span("subnet"), message);
     }
     if options.is_empty() {
-        builder.out.refuse(entry.key_span, "this changes no option", "add `wins` or `node_type`");
+        builder.out.refuse(
+            entry.key_span,
+            "this step changes no option",
+            "add `wins` or `node_type`",
+        );
         return None;
     }
     if let Some(error) = without_scopes(DhcpProfile::w2k(), &options).check().first() {
@@ -142,12 +158,12 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
         return None;
     }
     let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
-    let description = format!("{name}: DHCP says{there} {}", describe_options(table));
+    let description = format!("{name}: DHCP options{there} set to {}", describe_options(table));
     let step = Step::new(description, move |context| {
         let set =
             |it: &mut ServerService, cx: &mut HostContext<'_>| it.set_options(&options, scope, cx);
         if !hosts.iter().any(|on| context.world.with(on.id(), context.sched, set) == Some(true)) {
-            context.note("no server takes it");
+            context.note("no effect: the DHCP server is not running");
         }
     });
     Some(step.with_fact(PropagationDelay(renewal)))
@@ -166,32 +182,54 @@ static CLIENT: Spec = spec(
         key(
             "release_at_shutdown",
             Switch,
-            "Whether it gives its address back when it is shut down (Q271455). Default false.",
+            "Whether the client releases its lease when it shuts down (Q271455). Default: `false`.",
         ),
         key("injected_bugs", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
     ],
 );
 
 const OPTIONS: &[Key] = &[
-    key("wins", List(&HostOrAddress), "WINS servers, the primary first (option 44); [] for none."),
-    key("node_type", NodeType::KIND, "How names are resolved (option 46)."),
-    key("dns", List(&HostOrAddress), "DNS servers (option 6)."),
-    key("domain", Text, "The DNS domain (option 15)."),
-    key("netbios_scope", Text, "The NetBIOS scope (option 47)."),
+    key(
+        "wins",
+        List(&HostOrAddress),
+        "The WINS servers for clients, with the primary first, or `[]` for none (option 44). \
+         Default: not set here.",
+    ),
+    key(
+        "node_type",
+        NodeType::KIND,
+        "The NetBIOS node type for clients (option 46). Default: not set here.",
+    ),
+    key(
+        "dns",
+        List(&HostOrAddress),
+        "The DNS servers for clients (option 6). Default: not set here.",
+    ),
+    key("domain", Text, "The DNS domain name for clients (option 15). Default: not set here."),
+    key("netbios_scope", Text, "The NetBIOS scope for clients (option 47). Default: not set here."),
     key(
         "netbios",
         Switch,
-        "False switches NetBIOS off, from Windows 2000 on (vendor option 1, KB313314).",
+        "If `false`, clients with Windows 2000 or later disable NetBIOS (vendor option 1, \
+         KB313314). Default: not set here.",
     ),
 ];
 
 static CHANGE: Spec = Spec {
     more: OPTIONS,
     ..spec(
-        "a change of options",
+        "a change of DHCP options",
         &[
-            required_key("server", Ref("host"), "Which server; of a clustered one, any node."),
-            key("subnet", Ref("subnet"), "Only in the scope of this subnet. Default: in all."),
+            required_key(
+                "server",
+                Ref("host"),
+                "The DHCP server to change; for a clustered server, any of its nodes.",
+            ),
+            key(
+                "subnet",
+                Ref("subnet"),
+                "Changes only the scope of this subnet. Default: all scopes.",
+            ),
         ],
     )
 };
@@ -201,21 +239,26 @@ static SERVER: Spec = Spec {
     ..spec(
         "a DHCP server",
         &[
-            required_key("scopes", List(&Table(&SCOPE)), "The ranges of addresses it gives out."),
+            required_key(
+                "scopes",
+                List(&Table(&SCOPE)),
+                "The scopes from which the server leases addresses.",
+            ),
             key(
                 "lease",
                 Interval,
-                "How long a lease lasts. Default: that of the version, 3 or 8 days.",
+                "The duration of a lease. Default: 3 or 8 days, depending on the Windows version.",
             ),
             key(
                 "conflict_detection",
                 Number(0, 5),
-                "Pings before an address is offered. Default 0.",
+                "The number of pings sent to check that an address is unused before it is \
+                 offered. Default: 0.",
             ),
             key(
                 "clustered",
                 Switch,
-                "Whether it runs as a resource of its cluster. Default false.",
+                "Whether the server runs as a resource of its host's cluster. Default: `false`.",
             ),
             key("injected_bugs", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
         ],
@@ -227,17 +270,34 @@ static SCOPE: Spec = Spec {
     ..spec(
         "a scope",
         &[
-            required_key("subnet", Ref("subnet"), "For whom."),
+            required_key("subnet", Ref("subnet"), "The subnet whose clients this scope serves."),
             required_key("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
-            key("exclude", List(&Text), "Addresses or ranges in it that are not given out."),
+            key(
+                "exclude",
+                List(&Text),
+                "The addresses or ranges within `range` that are never leased. Default: none.",
+            ),
             key(
                 "reserve",
                 Named("host", &Either(&[Address, List(&Text)])),
-                "Addresses that always go to these hosts; for a template as in its `address`.",
+                "The addresses reserved for specific hosts. For a host template, write them as in \
+                 its `address` key. Default: none.",
             ),
-            key("router", HostOrAddress, "The default router (option 3). Default: the subnet's."),
-            key("lease", Interval, "How long a lease lasts. Default: that of the server."),
-            key("active", Switch, "Whether it gives out addresses. Default true."),
+            key(
+                "router",
+                HostOrAddress,
+                "The default gateway for clients (option 3). Default: the subnet's router.",
+            ),
+            key(
+                "lease",
+                Interval,
+                "The duration of a lease in this scope. Default: the server's `lease`.",
+            ),
+            key(
+                "active",
+                Switch,
+                "Whether the scope is active and leases addresses. Default: `true`.",
+            ),
         ],
     )
 };
@@ -277,7 +337,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
     }
     let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
-    let mut description = format!("gives out {} by DHCP", description.join(" and "));
+    let mut description = format!("DHCP server for {}", description.join(" and "));
     if !config.options.is_empty() {
         description += &format!(", with {}", describe_options(table));
     }
@@ -295,7 +355,8 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
         table.items("exclude").iter().filter_map(|n| self::range(builder, n)).collect();
     scope.options = options(builder, table);
     if scope.options.iter().any(|(_, value)| value.is_empty()) {
-        let hint = "leave it out here and at the server, and write it in the scopes that have it";
+        let hint = "remove the option here and from the server, and set it only in the scopes \
+                    that need it";
         builder.out.refuse(table.get("subnet")?.span, "this scope has an empty option", hint);
         return None;
     }
@@ -316,7 +377,11 @@ fn scope(builder: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> O
         for (host, address) in hosts.iter().zip(addresses) {
             if own.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
-                builder.out.refuse(entry.node.span, message, "widen the range");
+                builder.out.refuse(
+                    entry.node.span,
+                    message,
+                    "extend the range to include the address",
+                );
                 break;
             }
             let hardware = crate::HardwareAddress::ethernet(super::addressing::adapter_of(host.0));

@@ -14,8 +14,8 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
 
 metrics! {
     ADDRESS_TIME = each "dhcp.address_time", "s", Less, always,
-        "From the start of a host, or the loss of its address, until it had one that a server gave; if it never \
-         got one, until it went down or the run ended.";
+        "From the start of a host, or the loss of its address, until it had one that a server \
+         gave; if it never got one, until it went down or the run ended.";
     WITHOUT = latest "dhcp.hosts_without_address", "hosts", Less, always,
         "Hosts that were on at the end of the run and had no address from a server.";
     LEASES = "dhcp.leases", "1", Neither, always,
@@ -81,10 +81,10 @@ impl DhcpCollector {
 
 fn describe_loss(why: LossReason) -> &'static str {
     match why {
-        LossReason::Expired => "the lease is over",
-        LossReason::Refused => "a server refuses it",
-        LossReason::InUse => "somebody else uses it",
-        LossReason::Released => "it is given back",
+        LossReason::Expired => "the lease expired",
+        LossReason::Refused => "a DHCP server refused the lease",
+        LossReason::InUse => "another host is using the address",
+        LossReason::Released => "the lease was released",
         LossReason::Moved => "the host has moved",
     }
 }
@@ -112,13 +112,18 @@ impl Collector for DhcpCollector {
                     self.address_acquired(host, at);
                     *self.counts.entry(LEASES.name).or_default() +=
                         u64::from(how == LeaseOrigin::New);
-                    (how == LeaseOrigin::Kept)
-                        .then(|| format!("keeps {address} of {server}, which does not answer"))
+                    (how == LeaseOrigin::Kept).then(|| {
+                        format!(
+                            "keeps {address}, although its DHCP server {server} does not respond"
+                        )
+                    })
                 }
-                ClientProtocolEvent::Private(address) => Some(format!("gives itself {address}")),
+                ClientProtocolEvent::Private(address) => {
+                    Some(format!("assigns itself the private address {address}"))
+                }
                 ClientProtocolEvent::Lost(address, LossReason::Released) => {
                     self.address_lost(host, at);
-                    Some(format!("gives {address} back"))
+                    Some(format!("releases {address}"))
                 }
                 ClientProtocolEvent::Lost(address, why) => {
                     self.address_lost(host, at);
@@ -133,7 +138,7 @@ impl Collector for DhcpCollector {
             };
         }
         if what.protocol_event::<ServerStartFailed>().is_some() {
-            return Some("does not start DHCP: its lease file cannot be read".into());
+            return Some("cannot start DHCP: the lease file is unreadable".into());
         }
         let event = what.protocol_event::<ServerEvent>()?;
         self.seen = true;
@@ -141,28 +146,33 @@ impl Collector for DhcpCollector {
             ServerEvent::Leased { renewed: true, .. } => (RENEWALS.name, None),
             ServerEvent::Refused { address, reason: why, .. } => {
                 let why = match why {
-                    Refusal::WrongSubnet => "it is of another subnet",
-                    Refusal::Taken => "it is somebody else's",
-                    Refusal::NotGivenOut => "it is not given out here",
+                    Refusal::WrongSubnet => "the address belongs to another subnet",
+                    Refusal::Taken => "the address belongs to another client",
+                    Refusal::NotGivenOut => "this server does not lease that address",
                 };
-                (REFUSED.name, Some(format!("refuses {address}: {why}")))
+                (REFUSED.name, Some(format!("refuses a request for {address}: {why}")))
             }
-            ServerEvent::Exhausted { scope } => {
-                (EXHAUSTED.name, Some(format!("has no free address left in {}", scope.address)))
-            }
+            ServerEvent::Exhausted { scope } => (
+                EXHAUSTED.name,
+                Some(format!("has no free addresses left in scope {}", scope.address)),
+            ),
             ServerEvent::InUse { address, .. } => {
-                (CONFLICTS.name, Some(format!("finds {address} in use")))
+                (CONFLICTS.name, Some(format!("detects that {address} is already in use")))
             }
             ServerEvent::NearlyFull { scope, used, size } => {
-                let text = format!("has given out {used} of {size} addresses of {}", scope.address);
+                let text =
+                    format!("has leased {used} of the {size} addresses in scope {}", scope.address);
                 ("nearly full", Some(text))
             }
             ServerEvent::NoScope { at } => ("no scope", Some(format!("has no scope for {at}"))),
-            ServerEvent::TornFile { bytes } => {
-                ("torn", Some(format!("finds its lease file torn: {bytes} bytes are lost")))
-            }
+            ServerEvent::TornFile { bytes } => (
+                "torn",
+                Some(format!(
+                    "finds an incomplete write in its lease file: {bytes} bytes are lost"
+                )),
+            ),
             ServerEvent::WriteFailed => {
-                let text = "cannot write its lease file: that client gets no answer";
+                let text = "cannot write its lease file, so the client gets no response";
                 ("write failed", Some(text.into()))
             }
             // New leases are counted at the client, because a server repeats the event if its reply

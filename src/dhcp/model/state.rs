@@ -10,7 +10,7 @@ use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
 use winstorm_sim::HostEventKind;
 
-const GIVEN: StateTableHeader = ("leases given", &["address", "client", "expires"]);
+const GIVEN: StateTableHeader = ("leases granted", &["address", "client", "expires"]);
 const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "expires"]);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {

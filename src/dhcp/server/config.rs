@@ -76,7 +76,7 @@ pub struct AddressRange {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum ConfigError {
     /// The mask is not contiguous, or the address has bits set outside the mask.
-    #[error("{0} is no subnet")]
+    #[error("{0} is not a valid subnet")]
     NoSubnet(ScopeSubnet),
     /// The subnets of two scopes overlap.
     #[error("the subnets {0} and {1} overlap")]
@@ -109,14 +109,16 @@ pub enum ConfigError {
     #[error("scope {scope}: the reserved address {address} is excluded")]
     ReservationExcluded { scope: ScopeSubnet, address: Ipv4Addr },
     /// An address is reserved for two clients, or a client has two reservations.
-    #[error("scope {scope}: {address} is reserved, or its client has a reservation already")]
+    #[error(
+        "scope {scope}: {address} is already reserved, or its client already has a reservation"
+    )]
     ReservedTwice {
         scope: ScopeSubnet,
         /// The second reservation's address.
         address: Ipv4Addr,
     },
     /// Option 46 is not one of 1 (B), 2 (P), 4 (M) and 8 (H).
-    #[error("{place}: node type {value} does not exist: 1, 2, 4 or 8")]
+    #[error("{place}: node type {value} is invalid; expected 1, 2, 4 or 8")]
     NodeType {
         /// Where the option is set.
         place: OptionLevel,
@@ -124,7 +126,7 @@ pub enum ConfigError {
         value: u8,
     },
     /// An option has an invalid length.
-    #[error("{place}: option {code} cannot have {length} bytes")]
+    #[error("{place}: option {code} cannot be {length} bytes long")]
     OptionLength {
         /// Where the option is set.
         place: OptionLevel,
@@ -134,7 +136,7 @@ pub enum ConfigError {
         length: usize,
     },
     /// An option that the server generates itself is set in the configuration.
-    #[error("{place}: option {code} is not set by hand")]
+    #[error("{place}: option {code} is set by the server and cannot be configured")]
     OwnOption {
         /// Where the option is set.
         place: OptionLevel,

@@ -99,7 +99,8 @@ impl Bench {
 
     pub(super) fn new(config: DhcpConfig) -> Bench {
         let now = Now { time: SimTime::ZERO, wall: WallTime(BEGIN * 1_000_000_000) };
-        let server = DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes");
+        let server =
+            DhcpServer::new(config, LeaseFile::default(), now).expect("the configuration is valid");
         Bench {
             now,
             server: Some(server),
@@ -161,7 +162,8 @@ impl Bench {
     /// Cuts the server's power and restarts it from the lease file on disk.
     pub(crate) fn restart_server(&mut self, config: DhcpConfig) {
         let file = LeaseFile::open(&self.disk);
-        self.server = Some(DhcpServer::new(config, file, self.now).expect("no mistakes"));
+        self.server =
+            Some(DhcpServer::new(config, file, self.now).expect("the configuration is valid"));
     }
 
     pub(super) fn address(&self, n: usize) -> Option<Ipv4Addr> {

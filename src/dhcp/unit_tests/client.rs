@@ -254,7 +254,12 @@ fn windows_95_keeps_its_node_type_until_the_next_start() {
         bench.run(HOUR);
         let mut changed = config(DhcpProfile::w2k());
         changed.options.set(OptionCode::NetBiosNodeType, &[2]);
-        bench.server.as_mut().expect("it runs").configure(changed).expect("no mistakes");
+        bench
+            .server
+            .as_mut()
+            .expect("it runs")
+            .configure(changed)
+            .expect("the configuration is valid");
         let node_type =
             |bench: &Bench| bench.hosts[n].client.lease().and_then(|lease| lease.options.node_type);
         bench.run(HOUR * 4);

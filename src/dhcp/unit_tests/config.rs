@@ -38,7 +38,7 @@ fn every_error_describes_the_problem_and_its_location() {
     let found = error_messages(|c| c.scopes[1].subnet = ScopeSubnet::new(near(0), 23));
     assert_eq!(found, ["the subnets 10.0.0.0/24 and 10.0.0.0/23 overlap"]);
     let found = error_messages(|c| c.scopes[1].subnet.mask = Ipv4Addr::new(255, 0, 255, 0));
-    assert_eq!(found, ["10.0.1.0 with mask 255.0.255.0 is no subnet"]);
+    assert_eq!(found, ["10.0.1.0 with mask 255.0.255.0 is not a valid subnet"]);
     let outside = "the reserved address 10.0.1.5 is not in the subnet";
     assert_scope_error(|s| reserve(s, far(5), 1), outside);
     let reserve_excluded = |scope: &mut ScopeConfig| {
@@ -46,7 +46,7 @@ fn every_error_describes_the_problem_and_its_location() {
         reserve(scope, near(102), 1);
     };
     assert_scope_error(reserve_excluded, "the reserved address 10.0.0.102 is excluded");
-    let twice = "10.0.0.7 is reserved, or its client has a reservation already";
+    let twice = "10.0.0.7 is already reserved, or its client already has a reservation";
     assert_scope_error(|s| [1, 2].iter().for_each(|&n| reserve(s, near(7), n)), twice);
     assert_scope_error(|s| [6, 7].iter().for_each(|&n| reserve(s, near(n), 1)), twice);
     assert_eq!(
@@ -57,9 +57,9 @@ fn every_error_describes_the_problem_and_its_location() {
             c.scopes[0].reservations[0].options.set_number(OptionCode::AddressLeaseTime, 5);
         }),
         [
-            "server options: node type 3 does not exist: 1, 2, 4 or 8",
-            "reservation 10.0.0.7: option 51 is not set by hand",
-            "scope 10.0.1.0/24: option 3 cannot have 3 bytes",
+            "server options: node type 3 is invalid; expected 1, 2, 4 or 8",
+            "reservation 10.0.0.7: option 51 is set by the server and cannot be configured",
+            "scope 10.0.1.0/24: option 3 cannot be 3 bytes long",
         ]
     );
 }

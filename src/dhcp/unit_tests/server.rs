@@ -74,8 +74,8 @@ fn requests_are_granted_refused_or_ignored() {
                 |n, change: &dyn Fn(&mut DhcpMessage)| kind(authoritative, adopts, n, change);
             assert_eq!(kind(1, &requesting(near(100))), Some(Ack), "its own, after a reboot");
             assert_eq!(kind(1, &holding(near(100))), Some(Ack), "its own, renewed");
-            assert_eq!(kind(2, &requesting(near(100))), Some(Nak), "somebody else's");
-            assert_eq!(kind(2, &holding(near(100))), Some(Nak), "somebody else's");
+            assert_eq!(kind(2, &requesting(near(100))), Some(Nak), "leased to another client");
+            assert_eq!(kind(2, &holding(near(100))), Some(Nak), "leased to another client");
             assert_eq!(kind(2, &requesting(near(105))), adopted, "free");
             assert_eq!(kind(2, &holding(near(105))), adopted, "free");
             assert_eq!(kind(2, &requesting(near(9))), refused, "not in the range");
@@ -224,7 +224,7 @@ fn a_reservation_waits_until_the_address_is_left() {
     assert_eq!([lease(&mut bench, 1), lease(&mut bench, 2)], [near(100), near(101)]);
     let mut changed = config(DhcpProfile::w2k());
     changed.scopes[0].reservations.push(Reservation::new(near(100), hardware(2)));
-    bench.server.as_mut().expect("it runs").configure(changed).expect("no mistakes");
+    bench.server.as_mut().expect("it runs").configure(changed).expect("the configuration is valid");
     let mut renew = |n, address| {
         ask(&mut bench, MessageType::Request, n, holding(address)).map(|answer| answer.kind)
     };
@@ -285,8 +285,8 @@ fn a_changed_configuration_keeps_the_leases() {
     let mut wrong = changed.clone();
     wrong.options.set(OptionCode::NetBiosNodeType, &[5]);
     let server = bench.server.as_mut().expect("it runs");
-    assert_eq!(server.configure(wrong).expect_err("a mistake").len(), 1);
-    server.configure(changed).expect("no mistakes");
+    assert_eq!(server.configure(wrong).expect_err("the configuration is invalid").len(), 1);
+    server.configure(changed).expect("the configuration is valid");
     assert_eq!(lease(&mut bench, 2), near(102));
     let renewed = ask(&mut bench, MessageType::Request, 1, holding(near(100))).expect("an answer");
     assert_eq!(renewed.kind, MessageType::Ack);

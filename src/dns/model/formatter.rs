@@ -23,12 +23,14 @@ impl EventFormatter for DnsFormatter {
                 (Change, format!("learns from WINS that {name} is at {at}"))
             }
             DnsServerEvent::WinsAnswered(None) => {
-                (Routine, format!("learns that WINS does not know {name}"))
+                (Routine, format!("gets a negative response from WINS for {name}"))
             }
-            DnsServerEvent::WinsSilent => (Decision, format!("has asked WINS for {name} in vain")),
-            DnsServerEvent::Updated => (Change, format!("takes an update of {name}")),
+            DnsServerEvent::WinsSilent => {
+                (Decision, format!("gets no response from WINS for {name}"))
+            }
+            DnsServerEvent::Updated => (Change, format!("accepts a dynamic update of {name}")),
             DnsServerEvent::UpdateRefused(why) => {
-                (Decision, format!("refuses an update of {name}: {why}"))
+                (Decision, format!("refuses a dynamic update of {name}: {why}"))
             }
         };
         Some(Annotation::new(kind, description, super::packets::about(name)))

@@ -17,9 +17,14 @@ pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
         key(
             "dns",
             Either(&[Switch, Table(&CLIENT)]),
-            "Its resolver; true: as DHCP says. Default: none, so that only NetBIOS finds names.",
+            "The host's DNS resolver settings; `true` uses the settings from DHCP. Default: no \
+             resolver, so the host resolves names only by NetBIOS.",
         ),
-        key("dns_server", Table(&SERVER), "The DNS service, with its zones."),
+        key(
+            "dns_server",
+            Table(&SERVER),
+            "Runs the DNS service on this host, with the given zones. Default: no DNS service.",
+        ),
     ],
 }];
 
@@ -33,30 +38,41 @@ static CLIENT: Spec = Spec {
             key(
                 "servers",
                 List(&HostOrAddress),
-                "DNS servers, the preferred one first. Default: those of its lease.",
+                "The host's DNS servers, with the preferred server first. Default: the servers \
+                 from DHCP.",
             ),
-            key("domain", Text, "Its primary suffix. Default: that of its lease."),
+            key(
+                "domain",
+                Text,
+                "The host's primary DNS suffix. Default: the domain name from DHCP.",
+            ),
             key(
                 "search",
                 List(&Text),
-                "Suffixes that are tried instead; its own is not added (Q162844).",
+                "The suffix search list, which replaces the primary suffix in lookups (Q162844). \
+                 Default: none.",
             ),
-            key("hosts_file", List(&Text), "Lines of its hosts file: an address, then names."),
+            key(
+                "hosts_file",
+                List(&Text),
+                "The lines of the hosts file, each an address followed by names. Default: none.",
+            ),
             key(
                 "order",
                 ORDER,
-                "Where socket programs look, in turn; an inner list is asked at once. See \
-                 docs/dns.md.",
+                "The sources that socket programs query, in order. The sources in a nested array \
+                 are queried in parallel. Default: the order of the host's operating system.",
             ),
             key(
                 "smb_order",
                 ORDER,
-                "The same for file sharing; `sockets` stands for all of `order`.",
+                "The sources that file sharing queries, in order; `sockets` means all of `order`. \
+                 Default: the order of the host's operating system.",
             ),
             key(
                 "library",
                 Keyword(&["glibc", "musl", "resolved"]),
-                "Of a Samba host: what resolves there. Default glibc.",
+                "The resolver library that a Samba host uses. Default: `glibc`.",
             ),
         ],
     )
@@ -64,23 +80,35 @@ static CLIENT: Spec = Spec {
 
 pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
     ResolverProfile {
-        register: Switch, "Whether it registers by dynamic update. Default: from Windows 2000 on.";
-        llmnr: Switch, "Whether it asks and answers by LLMNR. Default: from Vista on.";
-        mdns: Switch, "The same for mDNS. Default: from Windows 10 on.";
-        netbios_last: Switch, "NetBIOS only when all else has failed (\"learning mode\"). Default false.";
-        netbios_for_dotted: Switch, "Whether NetBIOS is asked for names with a dot.";
-        locates_by_dns: Switch, "Whether domain controllers are looked for in DNS first.";
-        head_start: Duration, "After this long the next stage begins although DNS is silent.";
-        devolution: Number(0, 255), "How often its domain is shortened from the left (Q214467).";
-        asks_bare_name: Switch, "Whether DNS is asked for a short name without a suffix too.";
-        cache_life: Duration, "The longest that an address is kept (MaxCacheTtl).";
-        negative_cache_life: Duration, "The longest that a no is kept (MaxNegativeCacheTtl).";
-        multicast_tries: Number(1, 10), "Questions by LLMNR or mDNS.";
-        multicast_timeout: Interval, "The wait after each.";
+        register: Switch,
+            "Whether the host registers its addresses by dynamic update, as Windows 2000 and \
+             later do.";
+        llmnr: Switch,
+            "Whether the host sends and answers LLMNR queries, as Windows Vista and later do.";
+        mdns: Switch,
+            "Whether the host sends and answers mDNS queries, as Windows 10 and later do.";
+        netbios_last: Switch,
+            "Whether NetBIOS is queried only after all other sources have failed (\"learning \
+             mode\").";
+        netbios_for_dotted: Switch, "Whether NetBIOS is queried for names that contain a dot.";
+        locates_by_dns: Switch, "Whether domain controllers are looked up in DNS first.";
+        head_start: Duration,
+            "How long the resolver waits for DNS before it also queries the next source.";
+        devolution: Number(0, 255),
+            "How many times the resolver may retry after removing the first label of its DNS \
+             suffix (Q214467).";
+        asks_bare_name: Switch,
+            "Whether DNS is also queried for a single-label name without any suffix.";
+        cache_life: Duration,
+            "The maximum time for which a positive response is cached (MaxCacheTtl).";
+        negative_cache_life: Duration,
+            "The maximum time for which a negative response is cached (MaxNegativeCacheTtl).";
+        multicast_tries: Number(1, 10), "The number of times that an LLMNR or mDNS query is sent.";
+        multicast_timeout: Interval, "How long the resolver waits after each LLMNR or mDNS query.";
     }
     without {
-        order smb_order: "lists of lists, read beside these";
-        sockets_suffix retries: "the host's `profile`, or its `library`";
+        order smb_order: "nested arrays, which have their own keys";
+        sockets_suffix retries: "set by the host's `profile` or its `library`";
     }
 };
 
@@ -92,27 +120,31 @@ static SERVER: Spec = spec(
         key(
             "zones",
             List(&Table(&ZONE)),
-            "Its zones. Servers with a zone of the same name share its updates.",
+            "The zones of this server. Servers that have a zone of the same name share its \
+             updates. Default: none.",
         ),
         key(
             "forwarders",
             List(&HostOrAddress),
-            "Servers that it asks for other names. Default: there are no others.",
+            "The servers to which queries for names outside the zones are forwarded. Default: \
+             none.",
         ),
         key(
             "global_names",
             RECORDS,
-            "The GlobalNames zone, from Server 2008 on: single labels, as in `records`.",
+            "The single-label names of the GlobalNames zone (Server 2008 and later), written as \
+             in `records`. Default: none.",
         ),
         key(
             "global_names_first",
             Switch,
-            "Whether that goes before the zone that was asked. Default true.",
+            "Whether GlobalNames is searched before the zone of the queried name. Default: `true`.",
         ),
         key(
             "block_updates",
             Switch,
-            "Whether a host whose name is in it may not register. Default true.",
+            "Whether dynamic updates are refused for names that exist in GlobalNames. Default: \
+             `true`.",
         ),
     ],
 );
@@ -121,13 +153,14 @@ const CONTENT: &[Key] = &[
     key(
         "records",
         RECORDS,
-        "Names within the zone, each with addresses or with the name that it is an alias of; [] \
-         for none.",
+        "The names in the zone, each with its addresses or the name that it is an alias of; `[]` \
+         means no record. Default: no records are added.",
     ),
     key(
         "wins",
         List(&HostOrAddress),
-        "Its WINS record: servers that are asked for names that it lacks.",
+        "The WINS servers that are queried for names missing from the zone (the zone's WINS \
+         record). Default: none, or unchanged in `set_zone`.",
     ),
 ];
 
@@ -136,19 +169,33 @@ static ZONE: Spec = Spec {
     ..spec(
         "a zone",
         &[
-            required_key("name", Text, "Its name: corp.example."),
-            key("dynamic_update", Switch, "Whether hosts may register. Default true."),
+            required_key("name", Text, "The name of the zone, such as `corp.example`."),
+            key(
+                "dynamic_update",
+                Switch,
+                "Whether hosts may register their names by dynamic update. Default: `true` on \
+                 Windows 2000 and later.",
+            ),
             key(
                 "ttl",
                 Duration,
-                "How long its answers may be kept, negative ones too. Default 1h.",
+                "How long positive and negative responses from this zone may be cached. Default: \
+                 `1h`.",
             ),
-            key("wins_timeout", Interval, "How long each WINS server is waited for. Default 2s."),
-            key("wins_cache", Duration, "How long its answer is kept. Default 15min."),
+            key(
+                "wins_timeout",
+                Interval,
+                "How long the server waits for each WINS server. Default: `2s`.",
+            ),
+            key(
+                "wins_cache",
+                Duration,
+                "How long the server caches a response from WINS. Default: `15min`.",
+            ),
             key(
                 "forwarders",
                 List(&HostOrAddress),
-                "Makes it a conditional forwarder: these have the zone.",
+                "Makes the zone a conditional forwarder to these servers. Default: none.",
             ),
         ],
     )
@@ -157,10 +204,10 @@ static ZONE: Spec = Spec {
 pub(super) static CHANGE: Spec = Spec {
     more: CONTENT,
     ..spec(
-        "a change of a zone",
+        "a zone change",
         &[
-            required_key("server", Hosts, "At which DNS servers."),
-            required_key("zone", Text, "Its name, or GlobalNames."),
+            required_key("server", Hosts, "The DNS servers on which the zone is changed."),
+            required_key("zone", Text, "The name of the zone, or `GlobalNames`."),
         ],
     )
 };

@@ -16,19 +16,21 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let (label, description) = match &body {
         DnsBody::Query => ("query", format!("a query for {name}")),
         DnsBody::Answer(DnsAnswer { status: Done, addresses, .. }) => {
-            ("answer", format!("the answer that {name} is at {}", list(addresses)))
+            ("positive response", format!("a positive response: {name} is at {}", list(addresses)))
         }
         DnsBody::Answer(DnsAnswer { status: NoSuchName, .. }) => {
-            ("negative answer", format!("the answer that there is no {name}"))
+            ("negative response", format!("a negative response: {name} does not exist"))
         }
-        DnsBody::Answer(_) => ("failure", format!("a failure to find {name}")),
+        DnsBody::Answer(_) => ("failure", format!("a failure response for {name}")),
         DnsBody::Update(addresses, _) => {
-            ("update", format!("an update of {name} to {}", list(addresses)))
+            ("update", format!("a dynamic update of {name} to {}", list(addresses)))
         }
         DnsBody::Updated(Done) => {
-            ("confirmation", format!("a confirmation of an update in {name}"))
+            ("update response", format!("a positive response to an update in {name}"))
         }
-        DnsBody::Updated(_) => ("refusal", format!("a refusal of an update in {name}")),
+        DnsBody::Updated(_) => {
+            ("negative update response", format!("a negative response to an update in {name}"))
+        }
     };
     let is_request = matches!(body, DnsBody::Query | DnsBody::Update(..));
     let client = if is_request { header.source } else { header.destination };

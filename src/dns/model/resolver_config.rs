@@ -25,7 +25,7 @@ pub(super) fn dns_addresses(builder: &mut PlanBuilder<'_>, nodes: &[Item]) -> Ve
         let entry =
             node.text().and_then(|name| builder.entry_of(*builder.hosts_by_name.get(name)?));
         if let Some(entry) = entry.filter(|entry| entry.node.keys().get("dns_server").is_none()) {
-            let message = format!("`{}` has no `dns_server`: it never answers", entry.key);
+            let message = format!("`{}` has no `dns_server`, so it never responds", entry.key);
             builder.out.warn(Diagnostic::new(node.span, message));
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn read_resolver(
 ) -> ResolverConfig {
     let version = builder.plan.group_of(host).profile;
     if version != HostProfile::Samba {
-        builder.warn_no_effect(table, "library", "only a Samba host has the choice");
+        builder.warn_no_effect(table, "library", "the key applies only to Samba hosts");
     }
     let mut profile = PARAMETERS.read(Some(table), profile_of(version, table.text("library")));
     profile.order =
@@ -71,8 +71,8 @@ fn read_order(builder: &mut PlanBuilder<'_>, node: &Item, is_smb: bool) -> Sourc
     let read_stage = |node: &Item| {
         let sources = Vec::from_iter(node.items().iter().filter_map(NameSource::read));
         if sources.contains(&NameSource::Sockets) && (!is_smb || sources.len() > 1) {
-            let message =
-                "`sockets` stands for all of `order`: it can only be a stage of `smb_order`";
+            let message = "`sockets` means all of `order`, so it is allowed only as a separate \
+                           element of `smb_order`";
             builder.report_error(node.span, message);
         }
         sources
@@ -84,16 +84,16 @@ fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsNam
     let mut names = SortedMap::new();
     for line in lines {
         let text = line.text().and_then(|text| text.split('#').next()).unwrap_or_default();
-        let mut words = text.split_whitespace().peekable();
+        let mut fields = text.split_whitespace().peekable();
         // Skip blank lines and comments.
-        let Some(first) = words.next() else { continue };
-        if let (Ok(address), Some(_)) = (first.parse(), words.peek()) {
-            for name in words.filter_map(|word| dns_name(builder, word, line.span)) {
+        let Some(first) = fields.next() else { continue };
+        if let (Ok(address), Some(_)) = (first.parse(), fields.peek()) {
+            for name in fields.filter_map(|word| dns_name(builder, word, line.span)) {
                 names.entry(name).or_insert(address);
             }
         } else {
-            let hint = "write \"10.0.0.9 files\"";
-            builder.out.refuse(line.span, "this is no line of a hosts file", hint);
+            let hint = "write an address and a name, such as \"10.0.0.9 files\"";
+            builder.out.refuse(line.span, "this is not a valid hosts file line", hint);
         }
     }
     names
@@ -110,19 +110,19 @@ fn warn_unused_resolver_keys(
     let mut warn =
         |keys: &[&str], why| keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
     if !has_lease && servers.is_empty() {
-        warn(&SERVER_KEYS, "it has no DNS server");
+        warn(&SERVER_KEYS, "the host has no DNS server");
     }
     if !has_lease && domain.is_none() && search.is_empty() && !profile.asks_bare_name {
-        warn(&["servers"], "without `domain` or `search` no short name is asked there");
+        warn(&["servers"], "without `domain` or `search`, single-label names are not sent to DNS");
     }
     if !has_lease && domain.is_none() && profile.register {
-        warn(&["register"], "it has no `domain`");
+        warn(&["register"], "the host has no `domain`");
     }
     if !search.is_empty() {
-        warn(&["devolution"], "`search` takes its place");
+        warn(&["devolution"], "`search` overrides it");
     }
     if !profile.llmnr && !profile.mdns {
-        warn(&["multicast_tries", "multicast_timeout"], "it has neither LLMNR nor mDNS");
+        warn(&["multicast_tries", "multicast_timeout"], "the host uses neither LLMNR nor mDNS");
     }
 }
 

@@ -121,20 +121,20 @@ fn declare_dns_names(plan: &mut WorldPlan) {
 
 fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> String {
     let asks = |what: &str, servers: &[_]| {
-        (!servers.is_empty()).then(|| format!("asks {what}{}", describer.addresses(servers)))
+        (!servers.is_empty()).then(|| format!("forwards {what}{}", describer.addresses(servers)))
     };
     let zone = |zone: &Zone| {
         let own = [
             Some(pluralize(zone.records.len() as u64, "record")),
             zone.dynamic_update.then(|| "dynamic update".into()),
-            asks("WINS at ", &zone.wins.servers),
+            asks("unknown names to WINS at ", &zone.wins.servers),
         ];
         let own = Vec::from_iter(own.into_iter().flatten()).join(", ");
-        format!("zone {}: {}", zone.name, asks("", &zone.forwarders).unwrap_or(own))
+        format!("zone {}: {}", zone.name, asks("to ", &zone.forwarders).unwrap_or(own))
     };
     let global = Some(config.global_names.len() as u64).filter(|&count| count > 0);
     let global = global.map(|count| format!("GlobalNames: {}", pluralize(count, "record")));
-    let forwarders = asks("for other names ", &config.forwarders);
+    let forwarders = asks("other names to ", &config.forwarders);
     Vec::from_iter(config.zones.iter().map(zone).chain(global).chain(forwarders)).join("\n")
 }
 

@@ -18,8 +18,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// The steps that model administration of a DNS server.
 pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
-    key("set_zone", Kind::Table(&CHANGE), "Changes records of a DNS zone, or its WINS record."),
-    "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use \
+    key("set_zone", Kind::Table(&CHANGE), "Changes the records of a DNS zone, or its WINS record."),
+    "In DNS Manager, an administrator adds a host record or a GlobalNames alias, or clears \"Use \
      WINS forward lookup\".",
     set_zone,
 )];
@@ -39,7 +39,7 @@ pub(super) fn dns_server(
     }
     if builder.plan.hosts[host.index()].address.is_unspecified() && !builder.plan.subnets.is_empty()
     {
-        builder.report_error(node.span, "a DNS server needs an address of its own");
+        builder.report_error(node.span, "a DNS server needs a static address");
     }
     if let Some(span) = table.key_span("global_names") {
         needs_global_names(builder, host, span);
@@ -55,7 +55,7 @@ pub(super) fn dns_server(
         }
     }
     if table.items("zones").is_empty() {
-        let why = "it is asked only for names in the server's own zones";
+        let why = "GlobalNames is searched only for names in the server's own zones";
         builder.warn_no_effect(table, "global_names", why);
     }
     DnsServerConfig {
@@ -72,19 +72,26 @@ fn needs_global_names(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) 
     let version = builder.plan.group_of(host).profile;
     if !matches!(version, HostProfile::Later(_)) {
         let message = format!("{version} has no GlobalNames zone");
-        builder.out.refuse(span, message, "it came with Server 2008 (cc731744)");
+        builder.out.refuse(
+            span,
+            message,
+            "GlobalNames was introduced in Windows Server 2008 (cc731744)",
+        );
     }
 }
 
 fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
     let mut zone = Zone::new(dns_name(builder, table.text("name")?, table.span("name"))?);
     if is_global(&zone.name) {
-        let hint = "write `global_names` beside `zones`";
-        builder.out.refuse(table.span("name"), "GlobalNames is no zone like others", hint);
+        let hint = "use the server's `global_names` key instead";
+        builder.out.refuse(table.span("name"), "GlobalNames cannot be listed in `zones`", hint);
     }
     let takes_updates = builder.plan.group_of(host).profile >= HostProfile::W2k;
     if table.is_on("dynamic_update") && !takes_updates {
-        builder.report_error(table.span("dynamic_update"), "dynamic update came with Windows 2000");
+        builder.report_error(
+            table.span("dynamic_update"),
+            "dynamic update requires Windows 2000 or later",
+        );
     }
     zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
     zone.records = without_deleted(read_records(builder, table.inner("records"), Some(&zone.name)));
@@ -98,7 +105,7 @@ fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Opt
     }
     if !zone.forwarders.is_empty() {
         for key in ["records", "wins", "ttl", "dynamic_update"] {
-            builder.warn_no_effect(table, key, "the zone is at its `forwarders`");
+            builder.warn_no_effect(table, key, "the zone is forwarded to its `forwarders`");
         }
     }
     Some(zone)
@@ -119,7 +126,7 @@ fn read_records(
     for entry in &table.entries {
         let Some(name) = dns_name(builder, &entry.key, entry.key_span) else { continue };
         if zone.is_none() && !name.is_short() {
-            builder.report_error(entry.key_span, "GlobalNames has single labels only");
+            builder.report_error(entry.key_span, "names in GlobalNames must be single labels");
         }
         let node = &entry.node;
         let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
@@ -129,14 +136,15 @@ fn read_records(
             Some(text) => {
                 let Some(to) = dns_name(builder, text, node.span) else { continue };
                 if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
-                    let message = format!("`{text}` is neither an address nor a whole name");
+                    let message =
+                        format!("`{text}` is neither an address nor a fully qualified name");
                     builder.report_error(node.span, message);
                 }
                 ZoneData::Alias(if to.is_short() { qualify(to) } else { to })
             }
         };
         if records.insert(qualify(name), data).is_some() {
-            builder.report_error(entry.key_span, "this name has a record already");
+            builder.report_error(entry.key_span, "this name already has a record");
         }
     }
     records
@@ -176,15 +184,14 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let mut changes = Vec::from_iter(records.iter().map(describe));
     match &wins {
         Some(_) if zone.is_none() => {
-            builder.report_error(table.span("wins"), "GlobalNames has no WINS record")
+            builder.report_error(table.span("wins"), "GlobalNames cannot have a WINS record")
         }
-        Some(all) if all.is_empty() => changes.push("no WINS record".into()),
-        Some(all) => {
-            changes.push(format!("a WINS record for {}", builder.describer().addresses(all)))
-        }
+        Some(all) if all.is_empty() => changes.push("the WINS record is removed".into()),
+        Some(all) => changes
+            .push(format!("the WINS record is set to {}", builder.describer().addresses(all))),
         None if table.get("records").is_none() => {
             let hint = "add `records` or `wins`";
-            builder.out.refuse(table.span("zone"), "this changes nothing", hint);
+            builder.out.refuse(table.span("zone"), "this step changes nothing", hint);
         }
         None => {}
     }

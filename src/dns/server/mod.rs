@@ -131,7 +131,7 @@ impl DnsServer {
             Authority::Forwarders(all) => {
                 let servers = eligible_forwarders(all, &client);
                 if servers.is_empty() {
-                    return refuse(client, "it has no such zone", out);
+                    return refuse(client, "the server has no such zone", out);
                 }
                 let (kind, timeout) = (UpstreamKind::Forward(update), FORWARDER_TIMEOUT);
                 let request =
@@ -144,11 +144,13 @@ impl DnsServer {
         let zone = &mut self.config.zones[index];
         let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
         match zone.records.get(&name) {
-            _ if !zone.dynamic_update => return refuse(client, "the zone takes no updates", out),
-            _ if is_blocked && !is_replica => {
-                return refuse(client, "GlobalNames has that name", out);
+            _ if !zone.dynamic_update => {
+                return refuse(client, "the zone does not allow dynamic updates", out);
             }
-            Some(ZoneData::Alias(_)) => return refuse(client, "it is an alias", out),
+            _ if is_blocked && !is_replica => {
+                return refuse(client, "the name exists in GlobalNames", out);
+            }
+            Some(ZoneData::Alias(_)) => return refuse(client, "the name is an alias", out),
             None if zone.records.len() >= RECORDS_MAX => {
                 return refuse(client, "the zone is full", out);
             }

@@ -32,7 +32,7 @@ macro_rules! values {
             match name {
                 $( Names::$value => profile.$field = $read(number)?, )*
                 Names::NODE_TYPE | Names::DHCP_NODE_TYPE if NodeType::from_number(number).is_none() => {
-                    return Err("it is 1 (B), 2 (P), 4 (M) or 8 (H)");
+                    return Err("the value must be 1 (B), 2 (P), 4 (M) or 8 (H)");
                 }
                 _ => {}
             }
@@ -76,7 +76,7 @@ values! {
 }
 
 fn tries(number: u32) -> Result<u8, &'static str> {
-    u8::try_from(number).ok().filter(|&tries| tries > 0).ok_or("1 to 255 are allowed")
+    u8::try_from(number).ok().filter(|&tries| tries > 0).ok_or("the value must be from 1 to 255")
 }
 
 fn time(number: u32) -> Result<SimDuration, &'static str> {
@@ -84,11 +84,11 @@ fn time(number: u32) -> Result<SimDuration, &'static str> {
 }
 
 fn wait(number: u32) -> Result<SimDuration, &'static str> {
-    if number == 0 { Err("it must be longer than 0") } else { time(number) }
+    if number == 0 { Err("the value must be greater than 0") } else { time(number) }
 }
 
 fn is_opcode_9(number: u32) -> Result<bool, &'static str> {
-    if matches!(number, 8 | 9) { Ok(number == 9) } else { Err("it is 8 or 9") }
+    if matches!(number, 8 | 9) { Ok(number == 9) } else { Err("the value must be 8 or 9") }
 }
 
 fn is_on(number: u32) -> Result<bool, &'static str> {

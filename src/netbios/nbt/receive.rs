@@ -109,7 +109,7 @@ impl NbtClient {
         } else if !accepted {
             self.on_refused(index, rcode, from, now, out);
         } else if self.names[index].is_claimed_by_broadcast() {
-            return false; // nobody on the subnet grants names
+            return false; // hosts on the subnet cannot grant names
         } else {
             let ttl = packet.answer.as_ref().map_or(0, |record| record.ttl);
             self.on_granted(index, ttl, now, out);

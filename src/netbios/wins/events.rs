@@ -47,74 +47,87 @@ macro_rules! events {
 }
 
 events! {
-    (4102, 4102) ConnectionAborted: "a remote WINS ended the connection: this server may be no partner there";
-    (4114, 4119) MalformedPacket: "a malformed name packet came";
-    (4116, 4121) NoRecordsInRange: "a pull brought no records for the range it asked for";
-    (4117, _) ListFull: "the list of a group is full";
+    (4102, 4102) ConnectionAborted:
+        "a remote WINS server aborted the connection; this server may not be configured as its \
+         partner";
+    (4114, 4119) MalformedPacket: "a malformed name service packet was received";
+    (4116, 4121) NoRecordsInRange: "a pull returned no records for the requested version range";
+    (4117, _) ListFull: "the member list of a group is full";
     (4118, _) MultihomedListFull: "the address list of a multihomed name is full";
-    (4119, 4124) NotificationRefused: "a notification from a server that is no partner was refused";
-    (4120, 4125) NotificationAccepted: "a notification of a partner was accepted";
-    (4121, 4126) PullRefused: "a pull request from a server that is no partner was refused";
-    (4129, 4134) AskedToRaise: "the owner of a record was asked to raise its version";
-    (4130, 4135) WasAskedToRaise never: "a partner asked for a higher version of a record";
-    (4131, _) RaiseNotFound never: "the record whose version should be raised is not here";
-    (4132, 4137) SameVersionOtherName: "two names stand under one version of one owner";
+    (4119, 4124) NotificationRefused:
+        "a push notification from a server that is not a partner was refused";
+    (4120, 4125) NotificationAccepted: "a push notification from a partner was accepted";
+    (4121, 4126) PullRefused: "a pull request from a server that is not a partner was refused";
+    (4129, 4134) AskedToRaise:
+        "the owner of a record was asked to increase the record's version ID";
+    (4130, 4135) WasAskedToRaise never:
+        "a partner asked this server to increase the version ID of a record";
+    (4131, _) RaiseNotFound never: "the record whose version ID should be increased was not found";
+    (4132, 4137) SameVersionOtherName: "two names have the same owner and version ID";
     (4134, 4139) ConfigurationChanged: "the configuration was changed";
     (4137, 4150) ExtinctionIntervalAdjusted: "the extinction interval was adjusted";
     (4138, 4151) ExtinctionTimeoutAdjusted: "the extinction timeout was adjusted";
-    (4141, _) TooManyAddresses: "a registration named more than 25 addresses";
-    (4144, _) NotificationSkipped: "a partner was not notified: it failed too often just now";
+    (4141, _) TooManyAddresses: "a registration contained more than 25 addresses";
+    (4144, _) NotificationSkipped:
+        "a partner was not notified because of too many recent communication failures";
     (_, 4141) RecordsPulled: "records were pulled from a partner";
-    (_, 4142) ConsistencyChecked: "a consistency check has ended";
+    (_, 4142) ConsistencyChecked: "a consistency check has finished";
     (4140, 4153) NotVerified: "a replica could not be verified with its owner";
-    (4142, 4155) StaticClash: "a replica clashes with a static record";
+    (4142, 4155) StaticClash: "a replica conflicts with a static record";
     /// The ID is 4137 in 3.51 (Q149318).
-    (_, 4143) OwnScavenged: "own records were scavenged";
+    (_, 4143) OwnScavenged: "the records owned by this server were scavenged";
     (_, 4144) TombstonesScavenged: "tombstones of other owners were scavenged";
     /// Caused by the `ReplicationType` setting.
-    (_, 4161) PartialReplication: "only part of the records is pulled from a partner";
-    (_, 4162) PartialReplicationPush never: "only part of the records is sent to a partner";
-    (_, 4163) CheckMaximumAdjusted: "the maximum of a consistency check was raised to its least";
-    (_, 4164) TombstonesForced: "tombstones of other owners were deleted by force";
-    (4145, 4165) ShuttingDown: "the server stops";
+    (_, 4161) PartialReplication:
+        "only some of the records are pulled from a partner (partial replication)";
+    (_, 4162) PartialReplicationPush never:
+        "only some of the records are sent to a partner (partial replication)";
+    (_, 4163) CheckMaximumAdjusted:
+        "the record limit for consistency checks was raised to its minimum";
+    (_, 4164) TombstonesForced: "tombstones of other owners were forcibly deleted";
+    (4145, 4165) ShuttingDown: "the WINS server is shutting down";
     /// Refers to the `SpTime` value.
-    (4162, 4183) BadStartTime: "a start time of replication cannot be read";
+    (4162, 4183) BadStartTime: "a replication start time is invalid";
     /// The message lacks the bits that identify it as a WINS message.
-    (4196, _) NotWinsMessage: "a replication message is none of WINS";
-    (4197, _) PortTaken never: "the port is taken by another program";
-    (4203, 4224) DatabaseError: "the database failed";
-    (4206, 4227) RangeEmpty: "a partner asked for a range of versions of which nothing is here";
+    (4196, _) NotWinsMessage: "a message on the replication port is not a WINS message";
+    (4197, _) PortTaken never: "the port is in use by another program";
+    (4203, 4224) DatabaseError: "a database error occurred";
+    (4206, 4227) RangeEmpty: "a partner requested a version range that contains no records";
     (4230, 4251) PullFailed: "a pull failed after all retries";
-    (4236, _) StrayChallengeAnswer: "an answer to a challenge matched nothing and was thrown away";
-    (4237, _) OwnerTableInconsistent never: "the table of owners does not agree with the records";
+    (4236, _) StrayChallengeAnswer: "a response matched no pending challenge and was discarded";
+    (4237, _) OwnerTableInconsistent never: "the owner table is inconsistent with the records";
     (4239, 4260) GroupReplicaFailed: "a replica of a group could not be stored";
     /// A second variant of `GroupReplicaFailed`.
     (4240, 4261) ListReplicaFailed never: "a replica with a list of addresses could not be stored";
     (4241, 4262) UniqueReplicaFailed never: "a replica of a unique name could not be stored";
-    (4247, 4268) BadReplica: "a replica came in a state that no replica may have";
-    (4249, _) ReleaseTypeMismatch: "a release named a record of another type";
-    (4250, _) ReleaseAddressMismatch: "a release came from an address that the record does not have";
-    (4265, _) ConnectionLimit never: "as many connections are open as can be";
-    (4266, _) AcceptLimit never: "a partner's connection found no room";
-    (4267, 4288) OwnerRemoved: "an owner without records was forgotten";
+    (4247, 4268) BadReplica: "a replica was received in an invalid state";
+    (4249, _) ReleaseTypeMismatch: "a release request did not match the type of the record";
+    (4250, _) ReleaseAddressMismatch:
+        "a release request came from an address that is not in the record";
+    (4265, _) ConnectionLimit never: "the maximum number of connections is open";
+    (4266, _) AcceptLimit never:
+        "a connection from a partner was rejected because of the connection limit";
+    (4267, 4288) OwnerRemoved: "an owner without records was removed from the owner table";
     (4268, 4289) NotOwnedHere never: "a record is not owned by this server";
-    (4273, 4294) NoPermission never: "somebody without permission tried to administer the server";
-    (4274, 4295) CounterRaised: "the version counter was raised above what partners know";
-    (4278, _) LmhostsNameSkipped: "a name of an LMHOSTS file was skipped";
-    (4279, _) LmhostsAddressSkipped: "an address of an LMHOSTS file was skipped";
+    (4273, 4294) NoPermission never: "a user without permission tried to administer the server";
+    (4274, 4295) CounterRaised:
+        "the version counter was raised above the highest version ID known to partners";
+    (4278, _) LmhostsNameSkipped: "a name in an LMHOSTS file was skipped";
+    (4279, _) LmhostsAddressSkipped: "an address in an LMHOSTS file was skipped";
     /// This event is described in Q156204.
     (_, 4280) WrongOwnAddress: "the server cannot be reached at its own address";
     /// This event is described in Q155040.
     (4281, 4288) BackupFailed: "a backup of the database failed";
-    (4285, _) MessageTooLong: "a message was too long and its connection was dropped";
+    (4285, _) MessageTooLong: "a message was too long, so its connection was closed";
     /// The ID is 4294 in 3.51.
     (4290, 4318) DatabaseDamaged never: "the database is missing or damaged";
-    (_, 4312) StopHangs never: "a part of the service did not stop in time";
-    (_, 4328) ScavengeStarted: "a scavenging pass began";
-    (_, 4329) ScavengeOwnProgress: "a scavenging pass has gone through some own records";
-    (_, 4330) ScavengeReplicaProgress: "a scavenging pass has gone through some replicas";
-    (_, 5001) RangeToScavenge: "the versions that a scavenging pass goes through are known";
-    (_, 5002) RangeScavenged: "a range of versions was scavenged";
+    (_, 4312) StopHangs never: "a component of the service did not stop in time";
+    (_, 4328) ScavengeStarted: "a scavenging pass has started";
+    (_, 4329) ScavengeOwnProgress:
+        "a scavenging pass has processed some of the records owned by this server";
+    (_, 4330) ScavengeReplicaProgress: "a scavenging pass has processed some replicas";
+    (_, 5001) RangeToScavenge: "the version range for a scavenging pass has been determined";
+    (_, 5002) RangeScavenged: "a version range was scavenged";
 }
 
 impl WinsEvent {

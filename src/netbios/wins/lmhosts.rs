@@ -140,25 +140,26 @@ mod tests {
         let numbers: Vec<_> = skips.iter().map(|s| (s.line(), s.event().numbers().0)).collect();
         let (name, address) = (Some(4278), Some(4279));
         assert_eq!(numbers, [(1, name), (2, address), (4, address), (5, address)]);
-        let why = "line 1: `NAMEOFSIXTEENCHR` has 16 characters, a NetBIOS name has at most 15";
+        let why = "line 1: `NAMEOFSIXTEENCHR` has 16 characters, but a NetBIOS name can have at \
+                   most 15";
         assert_eq!(skips[0].to_string(), why);
     }
 
     #[test]
     fn errors_name_their_line() {
-        assert_eq!(error("\n\n10.0.0.1"), "line 3: no name follows the address");
-        assert_eq!(error("10.0.0.1 # none"), "line 1: no name follows the address");
+        assert_eq!(error("\n\n10.0.0.1"), "line 3: expected a name after the address");
+        assert_eq!(error("10.0.0.1 # none"), "line 1: expected a name after the address");
         assert_eq!(error("10.0.0.1 \"OPEN"), "line 1: `\"OPEN` has no closing `\"`");
         assert_eq!(error("10.0.0.1 \"  \""), "line 1: the name is empty");
         for (line, name) in [(2, "A\\0xG1"), (1, "A\\n"), (1, "A\\0x1")] {
             let text = format!("{}10.0.0.1 \"{name}\"", "\n".repeat(line - 1));
-            let why = format!("line {line}: `\"{name}\"`: a `\\` is followed by");
+            let why = format!("line {line}: `\"{name}\"`: a `\\` must be followed by");
             assert!(error(&text).starts_with(&why), "{}", error(&text));
         }
-        assert!(error("10.0.0.1 A junk").starts_with("line 1: `junk` follows the name"));
+        assert!(error("10.0.0.1 A junk").starts_with("line 1: unexpected `junk` after the name"));
         assert!(error("10.0.0.1 A #DOM:").starts_with("line 1: `#DOM:` needs a name"));
         assert!(error("10.0.0.1 A #DOM:SIXTEENCHARACTER").contains("1 to 15 characters"));
-        assert!(error("10.0.0.1 A #MH #DOM:B").contains("#MH cannot stand together"));
+        assert!(error("10.0.0.1 A #MH #DOM:B").contains("#MH cannot be combined"));
         assert!(error("10.0.0.1 A\n#INCLUDE \\\\S\\lmhosts").starts_with("line 2: #INCLUDE"));
     }
 
@@ -219,7 +220,7 @@ mod tests {
         }
         let (entries, skips) = parse("10.0.0.1 ŁÓDŹ\n10.0.0.2 B");
         assert_eq!(entries.len(), 1);
-        assert_eq!(skips[0].to_string(), "line 1: `ŁÓDŹ`: code page 850 has no `Ł`");
+        assert_eq!(skips[0].to_string(), "line 1: `ŁÓDŹ`: code page 850 does not contain `Ł`");
     }
 
     #[test]

@@ -45,7 +45,10 @@ pub struct StaticMapping {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum StaticError {
     /// A record of another type has the name (Q146053).
-    #[error("{name} exists as {stored:?}, which a static {wanted:?} cannot replace")]
+    #[error(
+        "{name} already exists with type {stored:?} and cannot be replaced by a static mapping of \
+         type {wanted:?}"
+    )]
     TypeConflict {
         name: NetbiosName,
         /// The kind of the stored record.
@@ -55,7 +58,7 @@ pub enum StaticError {
     },
     /// The mapping has the wrong number of addresses: none at all, several for a unique name, or
     /// more than a record can hold.
-    #[error("{name} was given {count} addresses, allowed are {low} to {high}")]
+    #[error("{name} was given {count} addresses, but needs {low} to {high}")]
     AddressCount {
         name: NetbiosName,
         /// Number of addresses given.
@@ -66,11 +69,11 @@ pub enum StaticError {
         high: u8,
     },
     /// There is no static record of this name with this address.
-    #[error("{name} has no static address {address} here")]
+    #[error("{name} has no static mapping to {address} on this server")]
     NoSuchMember { name: NetbiosName, address: Ipv4Addr },
     /// A single address cannot be deleted from a static multihomed record (Q150731). The mapping
     /// must be deleted and entered again.
-    #[error("{name} is multihomed: its addresses cannot be deleted one by one")]
+    #[error("{name} is multihomed, so its addresses cannot be deleted individually")]
     NotOneByOne { name: NetbiosName },
 }
 

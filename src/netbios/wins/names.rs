@@ -86,7 +86,7 @@ impl NameTable {
     ///
     /// Panics if the table has ever held a record.
     pub fn sharing(self, pool: &RecordPool) -> NameTable {
-        assert!(self.is_empty() && self.free.is_empty(), "only a new table can begin to share");
+        assert!(self.is_empty() && self.free.is_empty(), "only an unused table can share a pool");
         NameTable { slots: RecordSlots::Shared(Vec::new(), pool.clone()), ..self }
     }
 

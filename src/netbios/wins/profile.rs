@@ -403,7 +403,7 @@ pub enum ProfileError {
         maximum: SimDuration,
     },
     /// A number in the profile is outside its allowed range.
-    #[error("{field} is {value}, allowed are {low} to {high}")]
+    #[error("{field} is {value}, but must be from {low} to {high}")]
     OutOfRange {
         /// The name of the profile field.
         field: &'static str,
@@ -622,7 +622,7 @@ mod tests {
                 "renewal_interval is 39min, below its minimum of 40min",
                 "extinction_timeout is 23h, below its minimum of 1d",
                 "verification_interval is 416d 16h, above its maximum of 416d 15h",
-                "burst_queue_size is 49, allowed are 50 to 5000",
+                "burst_queue_size is 49, but must be from 50 to 5000",
             ]
         );
     }

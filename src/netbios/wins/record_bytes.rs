@@ -19,10 +19,10 @@ use winstorm_wire::{NetbiosName, ScopeId};
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum RecordBytesError {
     /// The bytes end before the record is complete.
-    #[error("the stored record ends early")]
+    #[error("the stored record is truncated")]
     Truncated,
     /// The given number of bytes follow the end of the record.
-    #[error("{0} bytes follow the stored record")]
+    #[error("{0} extra bytes follow the stored record")]
     TooLong(usize),
     /// The scope is malformed.
     #[error("the stored record has a malformed scope")]
@@ -31,7 +31,7 @@ pub enum RecordBytesError {
     #[error("the stored record has the reserved state 3")]
     BadState,
     /// The member count exceeds the maximum for a record.
-    #[error("the stored record has {0} members, a record holds at most {MEMBERS_MAX}")]
+    #[error("the stored record has {0} members, but the maximum is {MEMBERS_MAX}")]
     TooManyMembers(u8),
 }
 

@@ -39,10 +39,10 @@ pub struct Announcement {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DiscoveryError {
     /// The input is too short to hold the signature and opcode.
-    #[error("{0} bytes are too few for an announcement, it has 8 at least")]
+    #[error("an announcement needs at least 8 bytes, but only {0} were received")]
     Truncated(usize),
     /// The signature is outside the accepted range.
-    #[error("signature {0:#010x} is not that of an announcement")]
+    #[error("{0:#010x} is not a valid announcement signature")]
     Signature(u32),
 }
 

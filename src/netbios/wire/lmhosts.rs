@@ -108,22 +108,24 @@ pub struct LmhostsError {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum LmhostsErrorKind {
     /// No name follows the address.
-    #[error("no name follows the address")]
+    #[error("expected a name after the address")]
     NoName,
     /// The text after the address is not a valid name.
     #[error("{0}")]
     Name(NameError),
     /// The name is followed by text that is neither a keyword nor a comment.
-    #[error("`{0}` follows the name; write a keyword such as #MH, or a comment after `#`")]
+    #[error(
+        "unexpected `{0}` after the name; write a keyword such as #MH, or start a comment with `#`"
+    )]
     Trailing(String),
     /// `#DOM:` or `#SG:` lacks a valid name.
     #[error("`{0}` needs a name of 1 to 15 characters after the colon: {1}")]
     BadGroup(String, NameError),
     /// `#MH` is combined with `#DOM:` or `#SG:`.
-    #[error("#MH cannot stand together with #DOM: or #SG:")]
+    #[error("#MH cannot be combined with #DOM: or #SG:")]
     MultihomedGroup,
     /// The file uses `#INCLUDE`, which an import does not follow.
-    #[error("#INCLUDE is not followed by an import: import that file by itself")]
+    #[error("an import does not follow #INCLUDE; import that file separately")]
     Include,
     /// The file has too many lines, so none of it is imported.
     #[error("the file has more than {LMHOSTS_LINES_MAX} lines")]
@@ -135,7 +137,7 @@ impl LmhostsSkip {
     pub fn reason(&self) -> String {
         match self {
             LmhostsSkip::Name { error, .. } => error.to_string(),
-            LmhostsSkip::Address { word, .. } => format!("`{word}` is no address"),
+            LmhostsSkip::Address { word, .. } => format!("`{word}` is not a valid IP address"),
             LmhostsSkip::Other(error) => error.kind.to_string(),
         }
     }

@@ -143,10 +143,10 @@ pub struct Notification {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum ReplicationError {
     /// The message ends inside a field.
-    #[error("the message ends at byte {0}, inside a field")]
+    #[error("the message is truncated at byte {0}, inside a field")]
     Truncated(usize),
     /// The length field does not match the actual length.
-    #[error("the length field says {claimed} bytes, {actual} are there")]
+    #[error("the length field specifies {claimed} bytes, but {actual} are present")]
     Length {
         /// The value of the length field.
         claimed: u32,
@@ -154,7 +154,7 @@ pub enum ReplicationError {
         actual: usize,
     },
     /// A name is shorter than 17 bytes, lacks its terminating zero, or has an invalid scope.
-    #[error("bad name at byte {0}")]
+    #[error("invalid name at byte {0}")]
     BadName(usize),
 }
 

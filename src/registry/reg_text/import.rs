@@ -67,17 +67,20 @@ pub struct RegParseError {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum RegParseErrorKind {
     /// The first line is not a valid header.
-    #[error("the first line is `REGEDIT4` or `Windows Registry Editor Version 5.00`, not `{0}`")]
+    #[error(
+        "the first line must be `REGEDIT4` or `Windows Registry Editor Version 5.00`, not `{0}`"
+    )]
     Header(String),
     /// A `[` has no closing `]`.
-    #[error("`]` is expected at the end of a key's line")]
+    #[error("expected `]` at the end of the key path")]
     OpenBracket,
     /// The key path between the brackets is invalid.
     #[error("{0}")]
     Path(#[from] PathError),
     /// A key path lacks its hive, as in the output of `hivexregedit --export` without `--prefix`.
     #[error(
-        "`{0}` names no hive; hivexregedit writes one with `--prefix 'HKEY_LOCAL_MACHINE\\SYSTEM'`"
+        "`{0}` does not include a hive; run hivexregedit with `--prefix \
+         'HKEY_LOCAL_MACHINE\\SYSTEM'`"
     )]
     NoHive(String),
     /// The file attempts to delete HKEY_LOCAL_MACHINE.
@@ -85,60 +88,57 @@ pub enum RegParseErrorKind {
     RootDeleted,
     /// A value appears before the first key.
     #[error(
-        "a value stands below no key; a line such as `[HKEY_LOCAL_MACHINE\\Software]` is expected \
+        "this value is not inside a key; expected a line such as `[HKEY_LOCAL_MACHINE\\Software]` \
          first"
     )]
     NoKey,
     /// A value appears in a section that deletes its key.
-    #[error("a value stands below a key that is deleted")]
+    #[error("this value belongs to a key that is being deleted")]
     DeletedKey,
     /// A value appears directly in HKEY_LOCAL_MACHINE.
-    #[error("HKEY_LOCAL_MACHINE itself holds no values")]
+    #[error("HKEY_LOCAL_MACHINE itself cannot contain values")]
     RootValue,
     /// A line starts with an unexpected character.
-    #[error("`[`, `@`, `\"` or `;` is expected at the beginning of a line, not `{0}`")]
+    #[error("expected `[`, `@`, `\"` or `;` at the start of the line, found `{0}`")]
     Beginning(char),
     /// A string has no closing quote.
-    #[error("`\"` is expected at the end of a text")]
+    #[error("expected `\"` at the end of the string")]
     OpenQuote,
     /// A backslash is followed by something other than a backslash or a quote.
-    #[error("`\\\\` or `\\\"` is expected in a text, not `\\{0}`")]
+    #[error("expected `\\\\` or `\\\"` in a string, found `\\{0}`")]
     Escape(char),
     /// A value's name is not followed by `=`.
-    #[error("`=` is expected after the name of a value")]
+    #[error("expected `=` after the value name")]
     NoEquals,
     /// A value's data is in an unrecognised format.
-    #[error("a text in quotes, `dword:`, `hex:`, `hex(N):` or `-` is expected, not `{0}`")]
+    #[error("expected a quoted string, `dword:`, `hex:`, `hex(N):` or `-`, found `{0}`")]
     Data(String),
     /// The number after `dword:` is invalid.
-    #[error("1 to 8 hexadecimal digits are expected after `dword:`, not `{0}`")]
+    #[error("expected 1 to 8 hexadecimal digits after `dword:`, found `{0}`")]
     Dword(String),
     /// The type code in parentheses is invalid.
-    #[error(
-        "the number of a kind in 1 to 8 hexadecimal digits is expected between the brackets, not \
-         `{0}`"
-    )]
+    #[error("expected a type code of 1 to 8 hexadecimal digits in the parentheses, found `{0}`")]
     Kind(String),
     /// A hexadecimal byte is invalid.
-    #[error("a byte in 1 or 2 hexadecimal digits is expected, not `{0}`")]
+    #[error("expected a byte of 1 or 2 hexadecimal digits, found `{0}`")]
     Byte(String),
     /// The comma before a line continuation is missing.
-    #[error("`,` is expected before the `\\` that goes on in the next line")]
+    #[error("expected `,` before the `\\` that continues the line")]
     NoComma,
     /// A line continuation is not followed by a line of bytes.
-    #[error("another line of bytes is expected after `\\`")]
+    #[error("expected another line of bytes after `\\`")]
     NoContinuation,
     /// Unexpected text follows the data.
-    #[error("the end of the line or `;` is expected after the data, not `{0}`")]
+    #[error("expected the end of the line or `;` after the data, found `{0}`")]
     Trailing(String),
     /// A value's name or data exceeds its limits.
     #[error("{0}")]
     Value(#[from] ValueError),
     /// The file has more than [`REG_LINES_MAX`] lines.
-    #[error("the text has more than {REG_LINES_MAX} lines")]
+    #[error("the file has more than {REG_LINES_MAX} lines")]
     TooLong,
     /// The file has more than [`REG_ERRORS_MAX`] errors.
-    #[error("there are more than {REG_ERRORS_MAX} mistakes; the rest is not read")]
+    #[error("more than {REG_ERRORS_MAX} errors; the rest of the file is not read")]
     TooMany,
 }
 

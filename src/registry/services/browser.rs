@@ -67,7 +67,7 @@ impl Parameter for TextSwitch {
             Some("yes" | "true") => Ok(TextSwitch::Yes),
             Some("no" | "false") => Ok(TextSwitch::No),
             Some("auto") => Ok(TextSwitch::Auto),
-            _ => Err("a text such as Yes or No"),
+            _ => Err("a string such as Yes or No"),
         }
     }
     fn to_value(&self) -> Value {

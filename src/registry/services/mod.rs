@@ -32,14 +32,14 @@ pub struct ParsedSettings<T> {
 
 /// The text that `ParameterDiagnostic::expected` holds when the key of a replication partner is not
 /// named after an IP address.
-pub const ADDRESS_KEY: &str = "a key named after an address";
+pub const ADDRESS_KEY: &str = "a key whose name is an IP address";
 
 /// A report that a service cannot use one of its registry entries.
 ///
 /// The entry is either a value with unsuitable data, or a subkey whose name should be an IP address
 /// but is not.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("`{name}` of key `{path}` is {found}, where {expected} is expected")]
+#[error("`{name}` of key `{path}` is {found}; expected {expected}")]
 pub struct ParameterDiagnostic {
     /// The key that contains the value or subkey.
     pub path: KeyPath,
@@ -192,9 +192,9 @@ fn subkeys(registry: &Registry, path: &KeyPath) -> Vec<KeyPath> {
 /// Describes `value` for use in a diagnostic.
 fn describe_value(value: &Value) -> String {
     match value {
-        Value::Sz(text) | Value::ExpandSz(text) => format!("the text `{text}`"),
+        Value::Sz(text) | Value::ExpandSz(text) => format!("the string `{text}`"),
         Value::Dword(number) => format!("the number {number}"),
-        other => format!("of kind {}", other.kind()),
+        other => format!("of type {}", other.kind()),
     }
 }
 

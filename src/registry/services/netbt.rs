@@ -142,14 +142,16 @@ impl NetBtSettings {
             match text.trim().parse() {
                 Ok(address) if servers.contains(&address) => {}
                 Ok(address) => servers.push(address),
-                Err(_) => reader.report(&key, name, "an address", format!("the text `{text}`")),
+                Err(_) => {
+                    reader.report(&key, name, "an IP address", format!("the string `{text}`"))
+                }
             }
         }
         let text = parameters.scope_id.as_ref().filter(|text| !text.is_empty());
         let scope = text.and_then(|text| parse_scope(text).ok());
         if let (Some(text), None) = (text, &scope) {
-            let found = format!("the text `{text}`");
-            reader.report(&path, NetBtParameters::SCOPE_ID, "a scope", found);
+            let found = format!("the string `{text}`");
+            reader.report(&path, NetBtParameters::SCOPE_ID, "a NetBIOS scope", found);
         }
         reader.finish(NetBtSettings { parameters, servers, scope })
     }

@@ -288,7 +288,7 @@ fn read_partners<T>(
     for subkey in subkeys(reader.registry, path) {
         match subkey.name().parse() {
             Ok(address) => _ = partners.insert(address, read(reader, &subkey)),
-            Err(_) => reader.report(path, subkey.name(), ADDRESS_KEY, "no address".into()),
+            Err(_) => reader.report(path, subkey.name(), ADDRESS_KEY, "not an IP address".into()),
         }
     }
     partners

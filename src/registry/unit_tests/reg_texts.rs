@@ -127,34 +127,34 @@ value=1
 "good"=dword:1
 "#;
     let expected = r#"
-line 3: a value stands below no key; a line such as `[HKEY_LOCAL_MACHINE\Software]` is expected first
-line 6: `\Software` names no hive; hivexregedit writes one with `--prefix 'HKEY_LOCAL_MACHINE\SYSTEM'`
-line 7: `]` is expected at the end of a key's line
+line 3: this value is not inside a key; expected a line such as `[HKEY_LOCAL_MACHINE\Software]` first
+line 6: `\Software` does not include a hive; run hivexregedit with `--prefix 'HKEY_LOCAL_MACHINE\SYSTEM'`
+line 7: expected `]` at the end of the key path
 line 8: `\Software` begins with a backslash; a path is relative to HKEY_LOCAL_MACHINE
-line 9: the end of the line or `;` is expected after the data, not `more`
+line 9: expected the end of the line or `;` after the data, found `more`
 line 10: HKEY_LOCAL_MACHINE itself cannot be deleted
-line 12: HKEY_LOCAL_MACHINE itself holds no values
-line 14: a value stands below a key that is deleted
-line 16: `[`, `@`, `"` or `;` is expected at the beginning of a line, not `v`
-line 17: `"` is expected at the end of a text
-line 18: `\\` or `\"` is expected in a text, not `\b`
-line 19: `=` is expected after the name of a value
-line 20: 1 to 8 hexadecimal digits are expected after `dword:`, not `123456789`
-line 21: 1 to 8 hexadecimal digits are expected after `dword:`, not ``
-line 22: 1 to 8 hexadecimal digits are expected after `dword:`, not `xyz`
-line 23: the number of a kind in 1 to 8 hexadecimal digits is expected between the brackets, not `zz`
-line 26: a byte in 1 or 2 hexadecimal digits is expected, not `0g`
-line 28: `,` is expected before the `\` that goes on in the next line
-line 30: another line of bytes is expected after `\`
-line 32: another line of bytes is expected after `\`
-line 34: a text in quotes, `dword:`, `hex:`, `hex(N):` or `-` is expected, not `text`
-line 35: the end of the line or `;` is expected after the data, not `text`
-line 36: the end of the line or `;` is expected after the data, not `-`
-line 37: a text in quotes, `dword:`, `hex:`, `hex(N):` or `-` is expected, not `hex 00`
-line 38: a byte in 1 or 2 hexadecimal digits is expected, not ``
-line 39: a byte in 1 or 2 hexadecimal digits is expected, not ``
-line 40: `"` is expected at the end of a text
-line 41: `\\` or `\"` is expected in a text, not `\u`
+line 12: HKEY_LOCAL_MACHINE itself cannot contain values
+line 14: this value belongs to a key that is being deleted
+line 16: expected `[`, `@`, `"` or `;` at the start of the line, found `v`
+line 17: expected `"` at the end of the string
+line 18: expected `\\` or `\"` in a string, found `\b`
+line 19: expected `=` after the value name
+line 20: expected 1 to 8 hexadecimal digits after `dword:`, found `123456789`
+line 21: expected 1 to 8 hexadecimal digits after `dword:`, found ``
+line 22: expected 1 to 8 hexadecimal digits after `dword:`, found `xyz`
+line 23: expected a type code of 1 to 8 hexadecimal digits in the parentheses, found `zz`
+line 26: expected a byte of 1 or 2 hexadecimal digits, found `0g`
+line 28: expected `,` before the `\` that continues the line
+line 30: expected another line of bytes after `\`
+line 32: expected another line of bytes after `\`
+line 34: expected a quoted string, `dword:`, `hex:`, `hex(N):` or `-`, found `text`
+line 35: expected the end of the line or `;` after the data, found `text`
+line 36: expected the end of the line or `;` after the data, found `-`
+line 37: expected a quoted string, `dword:`, `hex:`, `hex(N):` or `-`, found `hex 00`
+line 38: expected a byte of 1 or 2 hexadecimal digits, found ``
+line 39: expected a byte of 1 or 2 hexadecimal digits, found ``
+line 40: expected `"` at the end of the string
+line 41: expected `\\` or `\"` in a string, found `\u`
 "#;
     assert_eq!(messages(text), Vec::from_iter(expected.lines().skip(1)));
     // A file with errors changes nothing.
@@ -223,8 +223,9 @@ fn what_other_tools_write_is_read() {
 #[test]
 fn values_without_data_share_their_line_with_the_next() {
     // reged 0.1, from the chntpw package, writes empty values this way.
-    let text = "Windows Registry Editor Version 5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\
-        \"None\"=hex(0):\"Empty\"=hex:@=hex(0):\"Raw\"=hex:01,02,\\\r\n  03\r\n\"Last\"=dword:00000007\r\n";
+    let text = "Windows Registry Editor Version \
+                5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"None\"=hex(0):\"Empty\"=hex:@=hex(0):\"Raw\"=hex:01,02,\\\r\n  \
+                03\r\n\"Last\"=dword:00000007\r\n";
     let registry = read(text.as_bytes());
     let data = |name| registry.get(&path(APP), name).map(|value| (value.kind(), value.data()));
     assert_eq!(data("None"), Some((0, Vec::new())));
@@ -243,8 +244,9 @@ fn strings_with_their_kind_may_lack_escapes() {
     // The output of `hivexregedit --export --unsafe-printable-strings`, and Wine's equivalent.
     for folder in [r"C:\WINNT\wins", r"C:\\WINNT\\wins"] {
         let text = format!(
-            "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\]\n\n\
-             [HKEY_LOCAL_MACHINE\\SOFTWARE\\App]\n\"A\"=str(1):\"{folder}\"\n\"B\"=str(2):\"%windir%\"\n"
+            "Windows Registry Editor Version \
+             5.00\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\]\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\App]\n\"A\"=str(1):\"{folder}\"\n\"B\"=str(2):\"%windir%\"\n\
+             "
         );
         let registry = read(text.as_bytes());
         assert_eq!(registry.get(&path(APP), "A"), Some(&Value::sz(r"C:\WINNT\wins")));
@@ -277,7 +279,7 @@ fn keys_without_a_hive_yield_one_error() {
 
 #[test]
 fn the_first_line_must_be_a_known_header() {
-    let header = "the first line is `REGEDIT4` or `Windows Registry Editor Version 5.00`";
+    let header = "the first line must be `REGEDIT4` or `Windows Registry Editor Version 5.00`";
     assert_eq!(messages(""), [format!("line 1: {header}, not ``")]);
     assert_eq!(messages("regedit4\nx"), [format!("line 1: {header}, not `regedit4`")]);
     assert_eq!(messages("REGEDIT4"), [""; 0]);
@@ -286,19 +288,19 @@ fn the_first_line_must_be_a_known_header() {
 #[test]
 fn exceeded_limits_are_errors() {
     let long = format!("REGEDIT4\n[HKLM\\{}]\n", "x".repeat(256));
-    assert_eq!(messages(&long), ["line 2: a key's name has 256 characters; 255 are allowed"]);
+    assert_eq!(messages(&long), ["line 2: a key name has 256 characters, but the maximum is 255"]);
     let long = format!("REGEDIT4\n[HKLM\\x]\n\"{}\"=-\n", "x".repeat(16_384));
-    let message = "line 3: a value's name has 16384 characters; 16383 are allowed";
+    let message = "line 3: a value name has 16384 characters, but the maximum is 16383";
     assert_eq!(messages(&long), [message]);
     let long = format!("REGEDIT4\n[HKLM\\x]\n\"x\"=\"{}\"\n", "x".repeat(VALUE_DATA_MAX / 2));
-    assert_eq!(messages(&long), ["line 3: a value has 1048578 bytes; 1048576 are allowed"]);
+    assert_eq!(messages(&long), ["line 3: a value has 1048578 bytes, but the maximum is 1048576"]);
     let many = "REGEDIT4".to_string() + &"\nx".repeat(REG_ERRORS_MAX + 100);
     let found = messages(&many);
     assert_eq!(found.len(), REG_ERRORS_MAX + 1);
-    let last = "line 1002: there are more than 1000 mistakes; the rest is not read";
+    let last = "line 1002: more than 1000 errors; the rest of the file is not read";
     assert_eq!(found.last().map(String::as_str), Some(last));
     let many = "REGEDIT4".to_string() + &"\n".repeat(REG_LINES_MAX);
-    assert_eq!(messages(&many), ["line 2000001: the text has more than 2000000 lines"]);
+    assert_eq!(messages(&many), ["line 2000001: the file has more than 2000000 lines"]);
 }
 
 #[test]
@@ -314,7 +316,8 @@ proptest! {
 
     #[test]
     fn any_text_is_taken_without_a_panic(
-        text in "(\\[-?HKLM(\\\\[a-c]{0,2}){0,3}\\]?|@|\"[a\\\\\"]{0,3}\"?|=|-|dword:|hex(\\([0-9a-f]{0,3}\\))?:|[0-9a-f]{1,2}|,|\\\\|;|\n|[ -~ä]){0,40}",
+        text in "(\\[-?HKLM(\\\\[a-c]{0,2}){0,3}\\]?|@|\"[a\\\\\"]{0,3}\"?|=|-|dword:|hex(\\([0-9a-f]{0,3}\\))?:|[0-9a-f]{1,2}|,|\\\\|;|\n|[ \
+                 -~ä]){0,40}",
         regedit4 in any::<bool>(),
     ) {
         let header = if regedit4 { RegDialect::Regedit4 } else { RegDialect::Version5 }.header();

@@ -85,12 +85,11 @@ fn wins_reads_what_an_administrator_wrote() {
     let key = r"System\CurrentControlSet\Services\Wins";
     let errors = parsed.diagnostics.iter().map(|it| it.to_string().replace(key, "KEY"));
     let expected = [
-        "`VerifyInterval` of key `KEY\\Parameters` is the text `soon`, where a REG_DWORD is \
-         expected",
-        "`SpTime` of key `KEY\\Partners\\Pull\\10.1.0.2` is the text `25:00:00`, where a time of \
-         day such as 02:00:00 is expected",
-        "`wins-2` of key `KEY\\Partners\\Pull` is no address, where a key named after an address \
-         is expected",
+        "`VerifyInterval` of key `KEY\\Parameters` is the string `soon`; expected a REG_DWORD",
+        "`SpTime` of key `KEY\\Partners\\Pull\\10.1.0.2` is the string `25:00:00`; expected a \
+         time of day such as 02:00:00",
+        "`wins-2` of key `KEY\\Partners\\Pull` is not an IP address; expected a key whose name \
+         is an IP address",
     ];
     assert_eq!(Vec::from_iter(errors), expected);
 }

@@ -114,10 +114,10 @@ fn errors_are_reported() {
     write("one", "#INCLUDE C:\\ETC\\TWO");
     write("two", "10.2.0.20 FILES\n#INCLUDE one");
     for (keys, description) in [
-        ("nbt.lmhosts = 'one'", "the includes loop: `one` includes `two` includes `one`"),
+        ("nbt.lmhosts = 'one'", "circular #INCLUDE: `one` includes `two` includes `one`"),
         ("nbt.lmhosts = 'one'", "two:2"),
-        (r"nbt.lmhosts = ['#INCLUDE etc\three']", "there is no `etc/three` or `three`"),
-        ("nbt.scope = 'a..b'", "is no scope"),
+        (r"nbt.lmhosts = ['#INCLUDE etc\three']", "cannot find `etc/three` or `three`"),
+        ("nbt.scope = 'a..b'", "is not a valid NetBIOS scope"),
         ("profile = 'xp', wins = true", "Windows XP has no WINS server"),
         ("profile = 'w11', wins = true", "Windows 11 has no WINS server"),
     ] {
@@ -134,18 +134,25 @@ fn errors_are_reported() {
 #[test]
 fn ineffective_settings_cause_warnings() {
     for (keys, description) in [
-        ("lmhosts = ['10.2.0.20 FILES #pre']", "`#pre` begins a comment: the keyword is `#PRE`"),
+        (
+            "lmhosts = ['10.2.0.20 FILES #pre']",
+            "`#pre` is treated as a comment; the keyword is `#PRE`",
+        ),
         (
             r#"lmhosts = ['10.2.0.20 "CORP  \0x1b"']"#,
-            r"`\0x1b` is no suffix here: pad the name to 15 characters",
+            r"`\0x1b` is not treated as a suffix here; pad the name to 15 characters",
         ),
-        ("swaps_for_each_name = true", "`swaps_for_each_name` has no effect: it is no M-node"),
+        (
+            "swaps_for_each_name = true",
+            "`swaps_for_each_name` has no effect: the host is not an \
+                                        M-node",
+        ),
         (
             "static_servers_make_h = true",
-            "`static_servers_make_h` has no effect: it takes no lease",
+            "`static_servers_make_h` has no effect: the host does not use DHCP",
         ),
-        ("proxy = true", "`proxy` has no effect: it has no WINS server"),
-        ("preloads_max = 3", "`preloads_max` has no effect: it has no `lmhosts`"),
+        ("proxy = true", "`proxy` has no effect: the host has no WINS server"),
+        ("preloads_max = 3", "`preloads_max` has no effect: the host has no `lmhosts`"),
     ] {
         let plan = plan(&format!("{SITE}host.client = {{ on = 'office', nbt = {{ {keys} }} }}"));
         assert!(plan.notes.iter().any(|note| note.message == description), "{keys}");

@@ -130,10 +130,14 @@ fn without_a_server_some_versions_give_themselves_an_address() {
         let dead = format!("{served}[[step]]\nat = \"1s\"\nshut_down = \"dhcp\"\n");
         let (served, dead) = (run(&served), run(&dead));
         assert!(timeline_has(&dead, "client", "finds no DHCP server"), "{profile}");
-        assert_eq!(timeline_has(&dead, "client", "gives itself 169.254."), private, "{profile}");
+        assert_eq!(
+            timeline_has(&dead, "client", "assigns itself the private address 169.254."),
+            private,
+            "{profile}"
+        );
         assert_eq!(figure(&dead, "dhcp.hosts_without_address"), 1.0, "{profile}");
         assert!(!timeline_has(&served, "client", "finds no"));
-        assert!(!timeline_has(&served, "client", "gives itself"));
+        assert!(!timeline_has(&served, "client", "assigns itself"));
         assert_eq!(figure(&served, "dhcp.hosts_without_address"), 0.0, "{profile}");
     }
 }
@@ -148,7 +152,7 @@ fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
         );
         // Both clients share a pool of one address.
         let result = run(&text.replace("10.1.0.50..10.1.0.149", "10.1.0.50..10.1.0.50"));
-        assert_eq!(timeline_has(&result, "first", "gives 10.1.0.50 back"), gives_back);
+        assert_eq!(timeline_has(&result, "first", "releases 10.1.0.50"), gives_back);
         let left_out = if gives_back { 0.0 } else { 1.0 };
         assert_eq!(figure(&result, "dhcp.hosts_without_address"), left_out);
     }
@@ -158,9 +162,9 @@ fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
 fn a_renewal_brings_another_node_type() {
     for (profile, at_once) in [("nt40", true), ("w95", false)] {
         let text = format!(
-            "{SITES}[host.client]\non = \"north\"\nboot = \"1min\"\nprofile = \"{profile}\"\ndhcp = \
-             true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ server = \"dhcp\", node_type = \
-             \"H\" }}\n{}",
+            "{SITES}[host.client]\non = \"north\"\nboot = \"1min\"\nprofile = \
+             \"{profile}\"\ndhcp = true\n[[step]]\nat = \"10min\"\nset_dhcp_options = {{ server \
+             = \"dhcp\", node_type = \"H\" }}\n{}",
             known_as("CLIENT", "10.1.0.50", "32min")
         );
         let result = run(&text.replacen("node_type = \"H\"", "node_type = \"B\"", 1));
@@ -250,14 +254,14 @@ fn errors_in_scopes_are_shown_at_their_location() {
 #[test]
 fn what_concerns_a_host_without_the_service_is_refused() {
     let relay = "dhcp_relay = [\"dhcp\"]";
-    expect(relay, "dhcp_relay = [\"wins\"]", "`wins` is no DHCP server", "[\"wins\"]");
-    expect(relay, "dhcp_relay = []", "a relay agent needs a server", "[]");
+    expect(relay, "dhcp_relay = [\"wins\"]", "`wins` is not a DHCP server", "[\"wins\"]");
+    expect(relay, "dhcp_relay = []", "a relay agent needs at least one DHCP server", "[]");
     let client = "dhcp = true\n";
     let both = "dhcp = true\naddress = \"10.1.0.7\"\n";
-    expect(client, both, "an address beside `dhcp`", "\"10.1.0.7\"");
+    expect(client, both, "cannot have both `address` and `dhcp`", "\"10.1.0.7\"");
     for (to, message, marked) in [
-        ("{ server = \"wins\", node_type = \"P\" }", "`wins` is no DHCP server", "\"wins\""),
-        ("{ server = \"dhcp\" }", "this changes no option", "set_dhcp_options"),
+        ("{ server = \"wins\", node_type = \"P\" }", "`wins` is not a DHCP server", "\"wins\""),
+        ("{ server = \"dhcp\" }", "this step changes no option", "set_dhcp_options"),
     ] {
         let step = format!("{client}[[step]]\nat = \"1h\"\nset_dhcp_options = {to}\n");
         expect(client, &step, message, marked);
@@ -269,7 +273,7 @@ fn ineffective_or_harmful_settings_cause_warnings() {
     let client = "dhcp = true\n";
     let second = "dhcp = true\n[host.dhcp-2]\non = \"north\"\n[host.dhcp-2.dhcp_server]\nscopes = \
                   [{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\" }]\n";
-    expect(client, second, "`dhcp` and `dhcp-2` both give out 10.1.0.100", "");
+    expect(client, second, "`dhcp` and `dhcp-2` can both lease 10.1.0.100", "");
     let split = "range = \"10.1.0.150..10.1.0.199\"";
     let apart = format!(
         "{SITES}{}",
@@ -281,9 +285,9 @@ fn ineffective_or_harmful_settings_cause_warnings() {
     let far = "dhcp = true\n[host.far]\non = \"south\"\ndhcp = true\n";
     let deaf = format!("{SITES}[host.client]\non = \"north\"\n{far}")
         .replace(", dhcp_relay = [\"dhcp\"]", "");
-    assert!(diagnostics(&deaf).contains("no DHCP server hears the clients of subnet `south`"));
+    assert!(diagnostics(&deaf).contains("requests from subnet `south` cannot reach a DHCP server"));
     let reserving = format!("{RANGE}, reserve = {{ wins = \"10.1.0.60\" }}");
-    expect(RANGE, &reserving, "the host for which 10.1.0.60 is reserved never asks", "");
+    expect(RANGE, &reserving, "10.1.0.60 is reserved for a host that does not use DHCP", "");
 }
 
 #[test]
@@ -328,7 +332,7 @@ power_cut = "node-1"
     let without = |text: &str| figure(&run(text), "dhcp.hosts_without_address");
     assert_eq!(without(cluster), 0.0);
     let both = "[[fault]]\nat = \"12min\"\npower_cut = \"node-2\"\n";
-    assert!(without(&format!("{cluster}{both}")) > 0.0, "with nobody to take over");
+    assert!(without(&format!("{cluster}{both}")) > 0.0, "with no node to take over");
 }
 
 #[test]
@@ -463,12 +467,12 @@ fn unused_or_duplicate_service_is_reported() {
                 range = \"10.1.0.200..10.1.0.210\" }]\n[host.wins]";
     for (text, old, new, description) in [
         (CLUSTERED, "clustered = true", "", "the cluster of `node-1` has a DHCP resource"),
-        (CLUSTERED, "dhcp = { type", "# ", "`node-1` is in no cluster with a DHCP resource"),
-        (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is in no cluster"),
-        (SITES, "[\"dhcp\"]", "[\"10.1.0.9\"]", "nobody has the address 10.1.0.9"),
+        (CLUSTERED, "dhcp = { type", "# ", "`node-1` is not in a cluster that has a DHCP resource"),
+        (SITES, "lease = \"1h\"", "clustered = true", "`dhcp` is not in a cluster"),
+        (SITES, "[\"dhcp\"]", "[\"10.1.0.9\"]", "no host has the address 10.1.0.9"),
         (SITES, RANGE, &format!("{RANGE}, exclude = [\"10.1.0.50..10.1.0.149\"]"), "is excluded"),
         (SITES, RANGE, &format!("{RANGE}, wins = []"), "an empty option"),
-        (SITES, "[host.wins]", pair, "`d1` and `d2` both give out 10.1.0.200"),
+        (SITES, "[host.wins]", pair, "`d1` and `d2` can both lease 10.1.0.200"),
     ] {
         let outcome = messages(&text.replace(old, new));
         assert!(outcome.contains(description), "{description}: {outcome}");

@@ -48,11 +48,12 @@ fn with_client(profile: &str, more: &str) -> String {
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
-    let results =
-        result.notable.iter().filter_map(|it| match it.what.split_once("client finds ") {
+    let results = result.notable.iter().filter_map(|it| {
+        match it.what.split_once("client resolves the name to ") {
             Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
-            None => it.what.contains("does not find it").then_some("-"),
-        });
+            None => it.what.contains("cannot resolve the name").then_some("-"),
+        }
+    });
     Vec::from_iter(results).join(" ")
 }
 
@@ -94,7 +95,7 @@ fn a_samba_host_takes_the_times_that_were_measured() {
         ("BOTH", "", ["2 0", "2 0", "1 0", "1 0.1"]),
         ("BOTH", "'wins'", ["2 0", "2 0", "2 2.3", "2 2.1"]),
         ("BOTH", "'wins', 'dns'", ["- 20", "- 22.3", "- 22.3", "- 22.6"]),
-        ("NOBODY", "", ["- 0", "- 0.3", "- 0.3", "- 0.6"]),
+        ("ABSENT", "", ["- 0", "- 0.3", "- 0.3", "- 0.6"]),
     ];
     for (name, dead, row) in measured {
         let dies = (!dead.is_empty()).then(|| step("10min", &format!("shut_down = [{dead}]")));

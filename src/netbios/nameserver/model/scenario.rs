@@ -119,29 +119,48 @@ static KEYS: &[ContributedKeys] = &[
         keys: &[key(
             "domain",
             Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
-            "Domains, workgroups.",
+            "The Windows domains and workgroups that hosts can belong to. Default: none.",
         )],
     },
     ContributedKeys {
         to: "a host",
         after: "on",
         keys: &[
-            key("nbt", Either(&[Switch, Table(&CLIENT)]), "NetBIOS over TCP/IP. Default: on."),
-            key("wins", Either(&[Switch, Table(&SERVER)]), "The WINS service. Default: none."),
+            key(
+                "nbt",
+                Either(&[Switch, Table(&CLIENT)]),
+                "The host's NetBIOS over TCP/IP (NetBT) settings, or `false` to disable NetBT. \
+                 Default: `true`.",
+            ),
+            key(
+                "wins",
+                Either(&[Switch, Table(&SERVER)]),
+                "Runs the WINS service on this host; a table configures the service. Default: \
+                 `false`.",
+            ),
         ],
     },
     ContributedKeys {
         to: "a host",
         after: "computer",
         keys: &[
-            key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
+            key(
+                "names",
+                List(&Text),
+                "Additional unique names that the host registers, such as `SQL{n}#20`. Default: \
+                 none.",
+            ),
             key(
                 "user",
                 Either(&[Text, Named("host", &Text)]),
-                "Who logs on at boot; {n} stands for the host's number. Or hosts of the entry, \
-                 each with its user.",
+                "The user who logs on at boot, where `{n}` is replaced by the host's number; or a \
+                 table that maps hosts of this entry to users. Default: no user.",
             ),
-            key("group_names", List(&Text), "Group names it registers too."),
+            key(
+                "group_names",
+                List(&Text),
+                "Additional group names that the host registers. Default: none.",
+            ),
         ],
     },
 ];
@@ -222,11 +241,11 @@ impl Setup for NameSetup {
         let mut idle = Vec::new();
         // A cluster node is exempt, because checkpoints carry the values from node to node.
         if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
-            let why = "the host runs no WINS; add `wins = true`";
+            let why = "the host does not run WINS; add `wins = true`";
             idle.push(IdleService { service: wins::SERVICE, why });
         }
         if plan.nbt_of(host).is_none() {
-            let why = "the host has no NetBIOS over TCP/IP";
+            let why = "NetBIOS over TCP/IP is disabled on the host";
             idle.push(IdleService { service: netbt::SERVICE, why });
         }
         idle
@@ -264,7 +283,7 @@ impl Setup for NameSetup {
         for (host, hosts) in plan.by_group() {
             if let Some(wins) = plan.own_wins(host) {
                 let mut lines = server_lines(describer, wins);
-                lines.extend(client_lines(describer, host, "its client has"));
+                lines.extend(client_lines(describer, host, "its NetBT client has"));
                 servers.push(host_row(plan, host, lines));
             } else {
                 let lines = text.host_lines.entry(hosts[0].group).or_default();

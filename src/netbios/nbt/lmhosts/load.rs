@@ -86,8 +86,9 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
                 self.errors.push(error_at(line, message));
             }
         }
-        self.errors
-            .extend(block.map(|(line, _)| error_at(line, "no #END_ALTERNATE follows".into())));
+        self.errors.extend(
+            block.map(|(line, _)| error_at(line, "this block has no #END_ALTERNATE".into())),
+        );
         self.include_stack.pop();
         Lmhosts(parts)
     }
@@ -123,14 +124,14 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
                 }
             }
             LmhostsLine::BeginAlternate if block.is_some() => {
-                return Err("the block above has no #END_ALTERNATE".into());
+                return Err("the previous block has no #END_ALTERNATE".into());
             }
             LmhostsLine::BeginAlternate => {
                 *block = Some((line, parts.len()));
                 parts.push(LmhostsPart::Alternates(Vec::new()));
             }
             LmhostsLine::EndAlternate => {
-                _ = block.take().ok_or("no #BEGIN_ALTERNATE goes before")?
+                _ = block.take().ok_or("#END_ALTERNATE has no matching #BEGIN_ALTERNATE")?
             }
         }
         Ok(())
@@ -141,16 +142,18 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
             return Err("#INCLUDE needs the path of a file".into());
         }
         if self.files >= FILES_MAX {
-            return Err(format!("the table is made of more than {FILES_MAX} files"));
+            return Err(format!("the LMHOSTS table includes more than {FILES_MAX} files"));
         }
         if self.lines > LMHOSTS_LINES_MAX {
-            return Err(format!("the table has more than {LMHOSTS_LINES_MAX} lines already"));
+            return Err(format!(
+                "the LMHOSTS table already has more than {LMHOSTS_LINES_MAX} lines"
+            ));
         }
         self.files += 1;
         let file = (self.open)(path)?;
         if let Some(first) = self.include_stack.iter().position(|name| *name == file.name) {
             let cycle = self.include_stack[first..].join("` includes `");
-            return Err(format!("the includes loop: `{cycle}` includes `{}`", file.name));
+            return Err(format!("circular #INCLUDE: `{cycle}` includes `{}`", file.name));
         }
         Ok(self.table(&file))
     }

@@ -32,7 +32,8 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
 /// Resolves the domain that `node` names.
 pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainRef> {
     let names = Vec::from_iter(builder.plan.domains().iter().map(|domain| domain.name.clone()));
-    let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
+    let none =
+        "the scenario has no domains; add a [domain] table with a line such as corp = \"CORP\"";
     builder.one_of(node, "domain", &names, none).map(DomainRef)
 }
 
@@ -91,8 +92,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
     if nbt.server_addresses.len() > limit
         && let Some(node) = table.get("servers")
     {
-        let message = format!("{} WINS servers are too many", nbt.server_addresses.len());
-        let hint = format!("this version takes {limit} (Q870623)");
+        let message = format!("too many WINS servers: {} are listed", nbt.server_addresses.len());
+        let hint = format!("this Windows version uses at most {limit} (Q870623)");
         builder.out.refuse(node.span, message, hint);
     }
     nbt.plain.servers.clone_from(&nbt.server_addresses);
@@ -115,7 +116,8 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
         && (in_workgroup || table.get("domain").is_none())
     {
         let message = "a domain controller needs a domain";
-        let hint = if in_workgroup { "a workgroup has none" } else { "add `domain`" };
+        let hint =
+            if in_workgroup { "a workgroup has no domain controllers" } else { "add `domain`" };
         builder.out.refuse(node.span, message, hint);
     }
     nbt.local_master = table.is_on("local_master");
@@ -154,11 +156,11 @@ fn client_from_registry(
             continue;
         };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == scenario_key) {
-            let message = format!("`{scenario_key}` goes before `{name}` of the host's registry");
+            let message = format!("`{scenario_key}` overrides `{name}` in the host's registry");
             builder.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
             if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
-                let message = format!("`{name}` is {number}");
+                let message = format!("`{name}` has the invalid value {number}");
                 let diagnostic =
                     builder.registry_diagnostic(RegistryOrigin::Host(host), &key, name, message);
                 builder.out.add(diagnostic.hint(allowed));
@@ -188,7 +190,7 @@ pub(crate) fn check_client_edit(
         if let Some(number) = written.get(&key, name).and_then(Value::as_dword)
             && let Err(allowed) = set_netbt(&mut profile, name, number)
         {
-            let message = format!("`{name}` is {number}");
+            let message = format!("`{name}` has the invalid value {number}");
             let warning = builder.registry_diagnostic(origin, &key, name, message);
             builder.out.warn(warning.hint(allowed).note(KEEPS_OLD_VALUE));
         }
@@ -199,7 +201,7 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
     let text = node.text()?;
     let suffix = Suffix::from_hex(text);
     if suffix.is_none() {
-        let message = format!("`{text}` is no suffix");
+        let message = format!("`{text}` is not a valid NetBIOS suffix");
         builder.out.refuse(node.span, message, "write two hexadecimal digits");
     }
     suffix
@@ -218,7 +220,7 @@ pub(crate) fn scope_of_name(builder: &mut PlanBuilder<'_>, table: &Table) -> (Sc
 pub fn needs_netbt(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     if builder.plan.nbt_of(host).is_none() {
         let name = builder.plan.hosts[host.index()].name.clone();
-        builder.report_error(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
+        builder.report_error(span, format!("NetBIOS over TCP/IP is disabled on host `{name}`"));
     }
 }
 

@@ -32,7 +32,7 @@ const WINDOW_MIN: SimDuration = SimDuration::from_secs(1);
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     table_keyword(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
-        "Lookups of the machine return its current address.",
+        "Users who look up the computer get its current address.",
         |builder, table| {
             let target = table.get("name").and_then(|n| lookup_target(builder, n));
             let address = table.get("address").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
@@ -41,7 +41,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let address =
                 address.or(server.map(|it| builder.plan.virtual_servers()[it.index()].address));
             let right = address.map(|address| address.to_string());
-            let right = right.unwrap_or("the address its holder then has".to_string());
+            let right = right.unwrap_or("the current address of its owner".to_string());
             let description =
                 format!("{} resolve {name} to {right}", builder.describer().hosts(&hosts));
             Some(lookup_condition(description, hosts, Some(name), move |ended| match address {
@@ -51,9 +51,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of lookups that succeed."),
-        "What users would call \"the network works\": nearly every time somebody looks for \
-         something, it is found.",
+        key(
+            "lookup_success",
+            Table(&LOOKUP_SUCCESS),
+            "At least a given percentage of lookups succeeds.",
+        ),
+        "Users consider the network to be working if nearly every lookup succeeds.",
         |builder, table| {
             let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds)?;
@@ -61,7 +64,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             if let Some(node) =
                 table.get("window").filter(|_| window.is_some_and(|w| w < WINDOW_MIN))
             {
-                builder.report_error(node.span, "a window is a second long at least");
+                builder.report_error(node.span, "`window` must be at least 1 s");
                 return None;
             }
             let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
@@ -79,17 +82,21 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 },
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
-                none: "no lookup that could succeed ended in that time",
+                none: "no lookup that could have succeeded finished in that period",
             };
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
         },
     ),
     table_keyword(
-        key("lookup_time", Table(&LOOKUP_TIME), "How long lookups take, whatever they come to."),
-        "How long people stare at an hourglass before a folder opens, or an error appears.",
+        key(
+            "lookup_time",
+            Table(&LOOKUP_TIME),
+            "The duration of every lookup, successful or not, is within limits.",
+        ),
+        "How long users wait before a folder opens or an error message appears.",
         |builder, table| {
             let name = table.optional("name", |node| Some(lookup_target(builder, node)?.name))?;
-            let within = builder.bounds(table, "the time of a lookup", table.start());
+            let within = builder.bounds(table, "the duration of a lookup", table.start());
             let hosts = querying_hosts(builder, table);
             let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
             let who = builder.describer().hosts(&hosts);
@@ -102,30 +109,38 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     ),
     table_keyword(
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
-        "The server still remembers where the machine was last week.",
+        "The server still returns the address that a computer had last week.",
         |builder, table| {
             let limited =
                 |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
-            answer_limit(builder, table, "are out of date", limited)
+            answer_limit(builder, table, "are stale", limited)
         },
     ),
     table_keyword(
-        key("wrong_answers", Table(&ANSWERS), "Answers with an address never right."),
-        "Somebody is sent to a machine that never had this name.",
+        key(
+            "wrong_answers",
+            Table(&ANSWERS),
+            "Limits the lookups that return an address that never belonged to the name.",
+        ),
+        "A user is directed to a computer that never had this name.",
         |builder, table| {
             let limited = |answer| (answer == LookupResult::Wrong, true);
-            answer_limit(builder, table, "were never right", limited)
+            answer_limit(builder, table, "are wrong", limited)
         },
     ),
     keyword(
-        key("one_holder", Either(NAME_OR_ALL), "No two live hosts hold a unique name."),
-        "\"A duplicate name exists on the network\" appears on nobody's screen.",
+        key(
+            "one_holder",
+            Either(NAME_OR_ALL),
+            "No two running hosts own the given unique name (any unique name, if `true`).",
+        ),
+        "No user sees the message \"A duplicate name exists on the network\".",
         |builder, entry| {
             let name = match entry.node.text() {
                 Some(_) => Some(held_name(builder, &entry.node)?),
                 None => None,
             };
-            let what = name.map_or("a unique name".to_string(), |n| n.to_string());
+            let what = name.map_or("the same unique name".to_string(), |n| n.to_string());
             let concerns = move |what: &HostEventKind| match what.protocol_event() {
                 Some(NbtProtocolEvent::Name(changed, _)) => {
                     name.is_none_or(|name| name == *changed)
@@ -141,20 +156,24 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                     None => Some(!held.any_contested(view.world)),
                 }
             };
-            let description = format!("no two live hosts hold {what}");
+            let description = format!("no two running hosts own {what}");
             Some(Condition::level(description, Vec::new(), concerns, now, move |view| {
                 let held = &view.seen::<NbtOracle>()?.held;
                 let mut names =
                     held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
                 let name = names.find(|name| held.is_contested(name, view.world))?;
-                Some(format!("{name} is held by {}", hosts_by_name(view.plan, held.of(name))))
+                Some(format!("{name} is owned by {}", hosts_by_name(view.plan, held.of(name))))
             }))
         },
     ),
     table_keyword(
-        key("current_server", Table(&CURRENT_SERVER), "The server hosts use."),
-        "Which of its WINS servers a machine turns to at present; after an outage that may be the \
-         second one.",
+        key(
+            "current_server",
+            Table(&CURRENT_SERVER),
+            "The hosts are currently using a given WINS server.",
+        ),
+        "The WINS server to which a computer currently sends its requests. After an outage, this \
+         may be the secondary.",
         |builder, table| {
             let hosts = querying_hosts(builder, table);
             let server = table.get("server").and_then(|n| wins_host(builder, n))?;
@@ -189,13 +208,18 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         },
     ),
     table_keyword(
-        key("registered", Table(&REGISTERED), "Share of hosts with all names registered."),
-        "How many machines have come up properly after they were switched on.",
+        key(
+            "registered",
+            Table(&REGISTERED),
+            "At least a given percentage of hosts is running with all names registered.",
+        ),
+        "The share of computers that have started correctly after being turned on.",
         |builder, table| {
             let hosts = querying_hosts(builder, table);
             let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
             let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
-            let description = format!("at least {share} of {who} are on with all names registered");
+            let description =
+                format!("at least {share} of {who} are running with all names registered");
             let concerns = |what: &HostEventKind| {
                 matches!(what.protocol_event(), Some(NbtProtocolEvent::Name(..)))
                     || is_power_or_move(what)
@@ -205,80 +229,124 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let found = move |host, view: &View<'_>| {
                 let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
                 let first = describe_missing_names(host, view);
-                format!("{there} of {} have all their names, {first}", all.len())
+                format!("{there} of {} have registered all their names; {first}", all.len())
             };
             Some(per_host_condition(description, hosts, at_least, concerns, holds, found))
         },
     ),
     table_keyword(
-        key("answer", Table(&ANSWER), "What lookups of a name are answered."),
-        "The very list of addresses that a client gets, such as the domain controllers of a logon.",
+        key(
+            "answer",
+            Table(&ANSWER),
+            "Every lookup of a name returns a matching list of addresses.",
+        ),
+        "The exact list of addresses that a client receives, such as the domain controllers for a \
+         logon.",
         answer,
     ),
 ];
 
-const RESOLVE_DOC: &str = "Every lookup of a name gives the right address.";
-const STALE_DOC: &str = "Answers with a former address, or of a holder that is down.";
+const RESOLVE_DOC: &str = "Every lookup of a name returns the correct address.";
+const STALE_DOC: &str =
+    "Limits the lookups that return a former address, or the address of a host that is down.";
 const NAME_OR_ALL: &[Kind] = &[Switch, Text];
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 
 static HOSTS_RESOLVE: Spec = spec(
-    "a resolution",
+    "an expected name resolution",
     &[
         QUERIED_NAME,
         QUERYING_HOSTS,
-        key("address", HostOrAddress, "Default: the address its holder has at that moment."),
+        key(
+            "address",
+            HostOrAddress,
+            "The address that lookups must return. Default: the current address of the name's \
+             owner.",
+        ),
     ],
 );
 static LOOKUP_SUCCESS: Spec = spec(
     "a success rate",
     &[
-        required_key("at_least", Odds, "The share."),
+        required_key("at_least", Odds, "The minimum percentage of lookups that must succeed."),
         key(
             "window",
             Interval,
-            "In each window of this length; half of them may not be without lookups. Default: \
-             the whole period.",
+            "Checks the percentage separately in each window of this length. The result is \
+             inconclusive if half or more of the windows have no lookups. Default: the whole \
+             period.",
         ),
         QUERYING_HOSTS,
     ],
 );
 static LOOKUP_TIME: Spec = spec(
-    "a time of lookups",
+    "a limit on lookup time",
     &[
-        key("at_most", Duration, "Not more than this."),
-        key("at_least", Duration, "Not less."),
-        key("name", Text, "A host, or a NetBIOS name with its suffix. Default: any."),
+        key("at_most", Duration, "The longest time that a lookup may take. Default: no limit."),
+        key("at_least", Duration, "The shortest time that a lookup may take. Default: no limit."),
+        key(
+            "name",
+            Text,
+            "Checks only lookups of this host, or of this NetBIOS name with its suffix. Default: \
+             all names.",
+        ),
         QUERYING_HOSTS,
     ],
 );
 static ANSWERS: Spec = spec(
     "a limit on answers",
-    &[required_key("at_most", Amount, "How many, or which share of all lookups."), QUERYING_HOSTS],
+    &[
+        required_key(
+            "at_most",
+            Amount,
+            "The maximum number of such answers, or their maximum percentage of all lookups.",
+        ),
+        QUERYING_HOSTS,
+    ],
 );
 static CURRENT_SERVER: Spec = spec(
     "a server in use",
     &[
-        required_key("hosts", Hosts, "Which hosts."),
-        required_key("server", Ref("WINS server"), "The server."),
+        required_key("hosts", Hosts, "The hosts whose current WINS server is checked."),
+        required_key("server", Ref("WINS server"), "The WINS server that the hosts must be using."),
     ],
 );
 static REGISTERED: Spec = spec(
-    "a share of hosts",
+    "a percentage of registered hosts",
     &[
-        key("at_least", Odds, "The share. Default 100%."),
-        key("hosts", Hosts, "Which hosts. Default: every client."),
+        key(
+            "at_least",
+            Odds,
+            "The minimum percentage of hosts that must be registered. Default: `100%`.",
+        ),
+        key("hosts", Hosts, "The hosts whose names are checked. Default: all clients."),
     ],
 );
 static ANSWER: Spec = spec(
-    "an answer",
+    "an expected answer",
     &[
         QUERIED_NAME,
         QUERYING_HOSTS,
-        key("contains", List(&HostOrAddress), "Among the answer."),
-        key("lacks", List(&HostOrAddress), "Not in the answer."),
-        key("starts_with", List(&HostOrAddress), "The answer begins so."),
-        key("count", Number(0, 25), "How many addresses."),
+        key(
+            "contains",
+            List(&HostOrAddress),
+            "The addresses that the answer must contain. Default: none.",
+        ),
+        key(
+            "lacks",
+            List(&HostOrAddress),
+            "The addresses that the answer must not contain. Default: none.",
+        ),
+        key(
+            "starts_with",
+            List(&HostOrAddress),
+            "The addresses that the answer must start with, in order. Default: none.",
+        ),
+        key(
+            "count",
+            Number(0, 25),
+            "The exact number of addresses in the answer. Default: any number.",
+        ),
     ],
 );
 
@@ -351,7 +419,7 @@ fn answer_limit(
             Amount::Count(_) => true,
             Amount::Share(share) => share.is_never(),
         },
-        none: "no lookup ended in that time",
+        none: "no lookup finished in that period",
     };
     Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
 }
@@ -365,17 +433,20 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = querying_hosts(builder, table);
     let keys = ["contains", "lacks", "starts_with", "count"];
     if !keys.iter().any(|key| table.get(key).is_some()) {
-        let message = "nothing is said about the answer";
+        let message = "this condition checks nothing about the answer";
         builder.out.refuse(table.start(), message, format!("add one of: {}", keys.join(", ")));
     }
     let (name, describer) = (name?.name, builder.describer());
-    let lists = [("begins with", &starts_with), ("has", &contains), ("lacks", &lacks)];
+    let lists = [("starts with", &starts_with), ("contains", &contains), ("omits", &lacks)];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
     let lists = lists.map(|(what, list)| format!("{what} {}", describer.addresses(list)));
-    let counts = count.map(|count| format!("counts {}", amounts::plural(count, "address")));
+    let counts = count.map(|count| format!("has {}", amounts::plural(count, "address")));
     let parts: Vec<String> = lists.chain(counts).collect();
-    let description =
-        format!("the answer for {name} to {} {}", describer.hosts(&hosts), parts.join(", "));
+    let description = format!(
+        "the answer for {name} received by {} {}",
+        describer.hosts(&hosts),
+        parts.join(", ")
+    );
     Some(lookup_condition(description, hosts, Some(name), move |ended| {
         let found = ended.found;
         contains.iter().all(|a| found.contains(a))
@@ -389,12 +460,13 @@ fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
     let there = view.world.host(host.id());
     let Some(nbt) = there.nbt().filter(|_| there.is_up()) else {
-        let why = if there.is_up() { "has no address of its subnet" } else { "is not up" };
+        let why =
+            if there.is_up() { "has no valid address for its subnet" } else { "is not running" };
         return format!("{name} {why}");
     };
     let open = |state| !matches!(state, NameState::Registered { .. });
     match nbt.owned_names().find(|own| open(own.state)) {
         Some(own) => format!("{name} has not registered {}", own.name),
-        None => format!("{name} among them"),
+        None => format!("{name} is one of them"),
     }
 }

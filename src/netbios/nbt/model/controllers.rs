@@ -14,19 +14,19 @@ use winstorm_sim::World;
 use winstorm_wire::Suffix;
 
 pub(super) const PROMOTE: Keyword<Step> = keyword(
-    key("promote", Ref("host"), "A backup controller becomes the primary one."),
-    "An administrator promotes it in Server Manager. The primary becomes a backup, unless it is \
-     off, stands still or is out of reach: then it comes back as a second primary.",
+    key("promote", Ref("host"), "Promotes a backup domain controller to primary."),
+    "An administrator promotes the controller in Server Manager. The old primary is demoted, \
+     unless it is off, paused or unreachable; in that case it comes back as a second primary.",
     |builder, entry| {
         let host = controller(builder, &entry.node)?;
         let members = builder.plan.members_of(builder.plan.nbt_of(host)?.domain?);
         let others = Vec::from_iter(members.filter(|&other| other != host));
         let name = builder.plan.identity(host).ok()?.domain.with_suffix(Suffix::DOMAIN_MASTER);
         let description =
-            format!("{} becomes the primary controller", builder.describer().host(host));
+            format!("{} becomes the primary domain controller", builder.describer().host(host));
         let why = |host, world: &World| {
             netbios_unavailable(host, world)
-                .or(is_primary(host, world).then_some("is the primary already"))
+                .or(is_primary(host, world).then_some("is already the primary domain controller"))
         };
         let step = Step::at_each(&[host], description, why, move |host, context| {
             for &other in &others {
@@ -45,14 +45,15 @@ pub(super) const PROMOTE: Keyword<Step> = keyword(
 );
 
 pub(super) const DEMOTE: Keyword<Step> = keyword(
-    key("demote", Ref("host"), "A primary controller becomes a backup."),
-    "The old primary is back from repair, and another has its place.",
+    key("demote", Ref("host"), "Demotes a primary domain controller to backup."),
+    "The old primary returns from repair after another controller has been promoted.",
     |builder, entry| {
         let host = controller(builder, &entry.node)?;
-        let description = format!("{} becomes a backup controller", builder.describer().host(host));
+        let description =
+            format!("{} becomes a backup domain controller", builder.describer().host(host));
         let why = |host, world: &World| {
             netbios_unavailable(host, world)
-                .or((!is_primary(host, world)).then_some("is a backup already"))
+                .or((!is_primary(host, world)).then_some("is already a backup domain controller"))
         };
         Some(Step::at_each(&[host], description, why, |host, context| {
             context.world.set_primary_controller(host.id(), false, context.sched);
@@ -71,7 +72,7 @@ fn controller(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
     if matches!(role, Some(Role::BackupController | Role::PrimaryController)) {
         return Some(host);
     }
-    let message = format!("`{}` is no domain controller", builder.plan.name_of(host));
-    builder.out.refuse(node.span, message, "give it `nbt.role = \"bdc\"`");
+    let message = format!("`{}` is not a domain controller", builder.plan.name_of(host));
+    builder.out.refuse(node.span, message, "add `nbt.role = \"bdc\"` to the host");
     None
 }

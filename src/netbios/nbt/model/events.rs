@@ -10,8 +10,8 @@ use winstorm_wire::name_calls::LookupOutcome;
 
 /// The event log entries that NetBT can write (Q120752).
 pub const EVENTS: [LogEntry; 2] = [
-    LogEntry::new(4319, "a name is in conflict: another host on the network has it"),
-    LogEntry::new(4320, "a name is in conflict: another host demanded that it be given up"),
+    LogEntry::new(4319, "a name is in conflict: another host on the network owns it"),
+    LogEntry::new(4320, "a name is in conflict: another host demanded its release"),
 ];
 
 /// An event that concerns a host's names or lookups.

@@ -36,7 +36,7 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 /// that introduces the list of parameters that the scenario overrides.
 pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
     let Some(nbt) = describer.plan.nbt_of(host) else {
-        return vec!["without NetBIOS over TCP/IP".to_string()];
+        return vec!["NetBIOS over TCP/IP disabled".to_string()];
     };
     [client(describer, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
 }
@@ -45,21 +45,21 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
     if !nbt.config().keeps_node_type && describer.plan.hosts[host.index()].address.is_unspecified()
     {
-        text.push_str(" unless its lease says otherwise");
+        text.push_str(" unless DHCP sets another node type");
     }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);
     let servers = Vec::from_iter(
         all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(describer, h))),
     );
     if !servers.is_empty() {
-        text.push_str(&format!(", asks {}", servers.join(", then ")));
+        text.push_str(&format!(", uses WINS on {}", servers.join(", then ")));
     }
     let role = match nbt.role {
-        Role::Minimal => "workstation that shares nothing",
+        Role::Minimal => "workstation without file sharing",
         Role::Workstation => "workstation",
         Role::Server => "server",
-        Role::BackupController => "backup controller",
-        Role::PrimaryController => "primary controller",
+        Role::BackupController => "backup domain controller",
+        Role::PrimaryController => "primary domain controller",
     };
     text.push_str(&format!(", {role}"));
     if let Some(domain) = nbt.domain {

@@ -18,31 +18,29 @@ impl EventFormatter for NbtFormatter {
         let who = |address| host_name_at(&self.0, world, address);
         let (kind, description, name) = match *host_event.kind.protocol_event()? {
             NbtProtocolEvent::LookupStarted(_, target) => {
-                (Routine, format!("looks {} up", target.name), Some(target.name))
+                (Routine, format!("looks up {}", target.name), Some(target.name))
             }
             NbtProtocolEvent::Name(name, state) => {
                 let (kind, description) = match state {
-                    NameState::Registering => (Routine, format!("claims {name}")),
+                    NameState::Registering => (Routine, format!("starts registering {name}")),
                     NameState::Registered { by: Registrar::Wins(server) } => {
-                        (Change, format!("holds {name}, registered with {}", who(server)))
+                        (Change, format!("has registered {name} with {}", who(server)))
                     }
                     NameState::Registered { by: Registrar::Broadcast } => (
                         Change,
-                        format!("holds {name}: nobody has defended it against its broadcast"),
+                        format!("has registered {name} by broadcast: no other host objected"),
                     ),
-                    NameState::Conflict => {
-                        (Decision, format!("gives {name} up: it is in conflict"))
-                    }
+                    NameState::Conflict => (Decision, format!("marks {name} as in conflict")),
                     NameState::Released => (Change, format!("releases {name}")),
                 };
                 (kind, description, Some(name))
             }
-            NbtProtocolEvent::HasServer(true) => (Change, "is given a WINS server".into(), None),
+            NbtProtocolEvent::HasServer(true) => (Change, "is assigned a WINS server".into(), None),
             NbtProtocolEvent::HasServer(false) => {
-                (Change, "has no WINS server any more".into(), None)
+                (Change, "no longer has a WINS server".into(), None)
             }
             NbtProtocolEvent::ServerSwitched { from, to } => {
-                (Decision, format!("turns from the server {} to {}", who(from), who(to)), None)
+                (Decision, format!("switches from WINS server {} to {}", who(from), who(to)), None)
             }
             // This event is reported later, once it is known whether the answer is correct.
             NbtProtocolEvent::Resolved { .. } => return None,

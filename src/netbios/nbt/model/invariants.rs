@@ -23,18 +23,19 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// 5.1.1.5).
 const UNIQUE_ON_SUBNET: Invariant = Invariant {
     name: "unique-on-subnet",
-    description: "no host wins a name by broadcast that a neighbour holds",
+    description: "no host registers a name by broadcast that another host on its subnet owns",
 };
 /// The invariant that an H-node tries its WINS servers before it claims a name by broadcast
 /// (Q155501).
 const SERVERS_FIRST: Invariant = Invariant {
     name: "servers-first",
-    description: "no H-node starts with broadcasts while one of its WINS servers would answer",
+    description: "no H-node falls back to broadcast registration while one of its WINS servers \
+                  would respond",
 };
 /// The invariant that a host does not use a name that its WINS server refused (RFC 1002 5.1.2.1).
 const GRANTED_ONLY: Invariant = Invariant {
     name: "granted-only",
-    description: "no host uses a name that its WINS server has denied it",
+    description: "no host uses a name whose registration its WINS server rejected",
 };
 
 pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
@@ -96,7 +97,7 @@ impl InvariantChecker for ClaimChecker {
             (NameState::Registered { by }, Some(claim)) => {
                 let won = WonClaim { at, host, name, nbt, claim };
                 if let Some((invariant, clause)) = self.violation(&won, by, run) {
-                    let what = format!("{} holds {name}{clause}", run.name_of(host));
+                    let what = format!("{} owns {name}{clause}", run.name_of(host));
                     (run.report_violation)(invariant, at, what);
                 }
                 self.holders.entry(name).or_default().insert(host, at);
@@ -150,7 +151,10 @@ impl ClaimChecker {
             let server = host_of(server, run)
                 .filter(|one| won.claim.received_by.get(one) == Some(&false))?;
             let server = run.name_of(server);
-            return Some((GRANTED_ONLY, format!(", which {server} has not given it")));
+            return Some((
+                GRANTED_ONLY,
+                format!(", although {server} did not accept the registration"),
+            ));
         }
         if run.world.net.disturbance_count() != won.claim.disturbances
             || !self.was_available(won.host, won, run)
@@ -158,10 +162,13 @@ impl ClaimChecker {
             return None;
         }
         if let Some(rival) = self.rival(won, run).map(|rival| run.name_of(rival)) {
-            return Some((UNIQUE_ON_SUBNET, format!(", and so does its neighbour {rival}")));
+            return Some((UNIQUE_ON_SUBNET, format!(", and so does {rival} on the same subnet")));
         }
         let server = run.name_of(self.idle_server(won, run)?);
-        Some((SERVERS_FIRST, format!(" by broadcast only, though its server {server} runs")))
+        Some((
+            SERVERS_FIRST,
+            format!(" by broadcast only, although its WINS server {server} is running"),
+        ))
     }
 
     /// Returns whether `host` was running throughout a claim and is reachable from the claimant.

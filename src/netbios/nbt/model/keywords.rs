@@ -33,62 +33,124 @@ keyword_enum! { NamedService {
 /// The client profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     NbtProfile {
-        server_timeout: Interval, "Wait for a server (NameSrvQueryTimeout).";
-        server_tries: Number(1, 255), "Requests before a server is silent (NameSrvQueryCount).";
-        broadcast_timeout: Interval, "Wait after a broadcast (BcastQueryTimeout).";
-        broadcast_tries: Number(1, 255), "Broadcasts of one request (BcastNameQueryCount).";
-        answers_twice: Switch, "Whether a broadcast is answered twice, as nmbd does.";
-        trusts_broadcast_answers: Switch, "A 1C found by broadcast gets broadcasts only (Q233517).";
-        sends_to_one_member: Switch, "A datagram to a group goes to one member (Q136458).";
-        cache_life: Duration, "Life of a cached answer (CacheTimeout).";
-        cache_capacity: Number(0, 65_535), "Names in the cache.";
-        initial_refresh: Interval, "Refresh timeout before a server has granted one.";
-        sweep: Interval, "Period of the refresh sweep.";
-        refresh_every: Interval, "Refresh so often whatever is granted (Q153713).";
-        failure_refreshes_all: Switch, "One failed name has all refreshed (Q164308).";
-        swaps_at_refresh: Switch, "A refresh goes to the other server (Q164309).";
-        forgets_server_name: Switch, "20 is not claimed again after a stop (Q139932).";
-        ttl_min: Duration, "Smallest time to live accepted.";
-        wins_down: Duration, "Pause after all servers were silent (WinsDownTimeout).";
-        wack_max: Duration, "Longest wait a WACK can ask for.";
-        service_spacing: Duration, "Between the starts of two services at boot.";
-        overwrite_demand: Switch, "Whether a broadcast claim ends with an overwrite demand.";
-        repeats_broadcast_claim: Switch, "Whether a broadcast claim is repeated.";
-        asks_next_on_negative: Switch, "Whether the next server is asked after a no (Q137780).";
-        negative_wait: Duration, "Wait after a no (Q219357).";
-        servers_max: Number(1, 12), "Servers of the list that are used (Q870623).";
-        refreshes_all_on_return: Switch, "Whether all names are refreshed at a found primary.";
-        reclaims_after_ttl: Switch, "Whether expired names are claimed afresh.";
-        releases_all_at_shutdown: Switch, "Whether 00, 03, 1C are released too (Q140419).";
-        refresh_opcode_9: Switch, "Refresh with opcode 9 (RefreshOpCode).";
-        releases_on_address_change: Switch, "Whether names are released before a move.";
-        ignores_foreign_demands: Switch, "Ignore demands of strangers (Q269239).";
-        single_server_stays_b: Switch, "Never ask a single silent server again (Q155501).";
-        ands_subnets: Switch, "Take other subnets' addresses for near ones (Q139985).";
-        uses_lmhosts: Switch, "Whether LMHOSTS is read (EnableLMHOSTS).";
-        lmhosts_timeout: Interval, "Reading LMHOSTS ends after twice this (LmhostsTimeout).";
-        preloads_max: Number(0, 100_000), "Lines with #PRE that are loaded (Q126263).";
-        domain_lines_max: Number(1, 25), "Lines with #DOM that count for one domain (Q130273).";
-        reads_all_alternates: Switch, "All files of a #BEGIN_ALTERNATE block are read (Q247682).";
-        joins_multihomed_lines: Switch, "Lines with #MH make one answer (Q249866).";
-        preloads_before_network: Switch, "At the start no file of a server can be included (Q120896).";
-        proxy: Switch, "Whether it answers for WINS to B-nodes (EnableProxy). Default false.";
-        proxy_checks_claims: Switch, "A proxy refuses names that WINS has (EnableProxyRegCheck).";
-        capitalizes_scope: Switch, "The dialog turns a typed scope into capitals (Q163112).";
-        static_servers_make_h: Switch, "With servers of its own it ignores option 46 (Q142042).";
-        swaps_for_each_name: Switch, "An M-node swaps its servers for each unanswered name (Q151472).";
-        skips_multihomed_refresh: Switch, "Names with several addresses are not refreshed (Q150144).";
-        releases_first_adapter: Switch, "Shutting down releases the first address only (Q184832).";
-        reregisters_first_adapter: Switch, "nbtstat -RR registers the first address only (Q304559).";
-        injected_bugs, "Mistakes no version made, for `invariants_hold` to find.";
+        server_timeout: Interval,
+            "How long the client waits for a response from a WINS server (NameSrvQueryTimeout).";
+        server_tries: Number(1, 255),
+            "The number of requests sent to a WINS server before it counts as unresponsive \
+             (NameSrvQueryCount).";
+        broadcast_timeout: Interval,
+            "How long the client waits after each broadcast (BcastQueryTimeout).";
+        broadcast_tries: Number(1, 255),
+            "The number of times that a request is broadcast (BcastNameQueryCount).";
+        answers_twice: Switch,
+            "Whether the host answers each broadcast request twice, as Samba's nmbd does.";
+        trusts_broadcast_answers: Switch,
+            "Whether datagrams to a 1C name that was resolved by broadcast are sent by broadcast \
+             only (Q233517).";
+        sends_to_one_member: Switch,
+            "Whether a datagram to a group goes only to the first member that answered (Q136458).";
+        cache_life: Duration, "How long a resolved name stays in the name cache (CacheTimeout).";
+        cache_capacity: Number(0, 65_535), "The maximum number of names in the name cache.";
+        initial_refresh: Interval,
+            "The refresh interval that applies until a WINS server has granted a TTL.";
+        sweep: Interval,
+            "The interval at which the client refreshes the names that are due and retries failed \
+             refreshes.";
+        refresh_every: Interval,
+            "A fixed refresh interval that ignores the granted TTL (Q153713). If unset, names are \
+             refreshed at half the TTL.";
+        failure_refreshes_all: Switch,
+            "Whether one failed registration makes the client refresh all its names in every \
+             sweep (Q164308).";
+        swaps_at_refresh: Switch,
+            "Whether the client switches to its other WINS server at each refresh (Q164309).";
+        forgets_server_name: Switch,
+            "Whether a restarted Server service fails to register the computer's 20 name again \
+             (Q139932).";
+        ttl_min: Duration, "The smallest TTL that the client accepts from a WINS server.";
+        wins_down: Duration,
+            "How long the client contacts no WINS server after all have failed to respond \
+             (WinsDownTimeout).";
+        wack_max: Duration,
+            "The longest time that the client waits after a WACK (wait for acknowledgment) \
+             response.";
+        service_spacing: Duration,
+            "The time between the starts of two consecutive services at boot.";
+        overwrite_demand: Switch,
+            "Whether a broadcast registration ends with a name overwrite demand.";
+        repeats_broadcast_claim: Switch,
+            "Whether a name held only by broadcast is broadcast again each time the WINS servers \
+             fail to respond.";
+        asks_next_on_negative: Switch,
+            "Whether a query goes to the next WINS server after a negative response (Q137780).";
+        negative_wait: Duration,
+            "How long the client waits after a negative response before it continues the query \
+             (Q219357).";
+        servers_max: Number(1, 12),
+            "The maximum number of listed WINS servers that the client uses (Q870623).";
+        refreshes_all_on_return: Switch,
+            "Whether the client refreshes all its names as soon as its primary WINS server is \
+             back.";
+        reclaims_after_ttl: Switch,
+            "Whether names that were not refreshed within their TTL are registered again.";
+        releases_all_at_shutdown: Switch,
+            "Whether shutting down also releases the 00, 03 and 1C names (Q140419).";
+        refresh_opcode_9: Switch,
+            "Whether refresh requests use opcode 9 instead of 8 (RefreshOpCode).";
+        releases_on_address_change: Switch,
+            "Whether the client releases its names at the old address when its address changes.";
+        ignores_foreign_demands: Switch,
+            "Whether release and conflict demands are ignored unless they come from a configured \
+             WINS server (Q269239).";
+        single_server_stays_b: Switch,
+            "Whether a client with only one WINS server stops using it for good after an \
+             unanswered registration (Q155501).";
+        ands_subnets: Switch,
+            "Whether the client wrongly treats some addresses of other subnets as local (Q139985).";
+        uses_lmhosts: Switch, "Whether the client reads its LMHOSTS file (EnableLMHOSTS).";
+        lmhosts_timeout: Interval,
+            "The client stops reading LMHOSTS after twice this time (LmhostsTimeout).";
+        preloads_max: Number(0, 100_000),
+            "The maximum number of #PRE lines that are loaded (Q126263).";
+        domain_lines_max: Number(1, 25),
+            "The maximum number of #DOM lines that are used for one domain (Q130273).";
+        reads_all_alternates: Switch,
+            "Whether all files of a #BEGIN_ALTERNATE block are read (Q247682).";
+        joins_multihomed_lines: Switch,
+            "Whether the #MH lines of a name are combined into one answer (Q249866).";
+        preloads_before_network: Switch,
+            "Whether preloading happens before the network is up, so that no remote file can be \
+             included (Q120896).";
+        proxy: Switch, "Whether the host acts as a WINS proxy for B-nodes (EnableProxy).";
+        proxy_checks_claims: Switch,
+            "Whether a proxy rejects broadcast registrations of names that are registered in WINS \
+             (EnableProxyRegCheck).";
+        capitalizes_scope: Switch,
+            "Whether the configuration dialog converts a manually entered scope to uppercase \
+             (Q163112).";
+        static_servers_make_h: Switch,
+            "Whether a client with manually configured WINS servers ignores the node type in DHCP \
+             option 46 (Q142042).";
+        swaps_for_each_name: Switch,
+            "Whether an M-node switches WINS servers each time a request for one of its names \
+             goes unanswered (Q151472).";
+        skips_multihomed_refresh: Switch,
+            "Whether names with several addresses are never refreshed (Q150144).";
+        releases_first_adapter: Switch,
+            "Whether a multihomed host releases only its first address when it shuts down \
+             (Q184832).";
+        reregisters_first_adapter: Switch,
+            "Whether `nbtstat -RR` registers only the first address (Q304559).";
+        injected_bugs,
+            "Bugs to inject that no real version had, to test that `invariants_hold` detects them.";
     }
     without {
-        label: "the host's `profile`";
+        label: "set by the host's `profile`";
         broadcasts_in_pairs master_names_by_broadcast broadcasts_at_shutdown broadcast_ttl name_ttl
         status_padding daemon claims_on_subnet_too refresh_max:
-            "what tells one system from another on the wire";
+            "a detail of the packets that distinguishes one operating system from another";
         return_rule release_refresh pings_addresses:
-            "as the version has it: no scenario was in need of another value";
+            "fixed by the Windows version; no scenario has needed another value";
     }
 };
 
@@ -98,28 +160,59 @@ pub static CLIENT: Spec = Spec {
     ..spec(
         "a NetBT client",
         &[
-            key("servers", List(&HostOrAddress), "WINS servers, the primary first."),
-            key("domain", Ref("domain"), "Its domain or workgroup."),
-            key("role", Role::KIND, "Default workstation."),
-            key("node_type", NodeType::KIND, "Default H with a WINS server, else B."),
-            key("scope", Text, "Its NetBIOS scope; \"*\" for none, whatever a lease says."),
+            key(
+                "servers",
+                List(&HostOrAddress),
+                "The host's WINS servers, with the primary first. Default: those set in its \
+                 registry or by DHCP; a WINS server uses itself.",
+            ),
+            key(
+                "domain",
+                Ref("domain"),
+                "The domain or workgroup that the host belongs to. Default: the workgroup \
+                 WORKGROUP.",
+            ),
+            key(
+                "role",
+                Role::KIND,
+                "The host's role, which determines the names that it registers. Default: \
+                 `workstation`.",
+            ),
+            key(
+                "node_type",
+                NodeType::KIND,
+                "The NetBIOS node type, which determines whether the host uses WINS, broadcasts \
+                 or both. Default: the type set in its registry or by DHCP; otherwise `H` with a \
+                 WINS server and `B` without one.",
+            ),
+            key(
+                "scope",
+                Text,
+                "The host's NetBIOS scope; `\"*\"` means no scope even if DHCP supplies one. \
+                 Default: the scope set in its registry or by DHCP, if any.",
+            ),
             key(
                 "lmhosts",
                 Either(&[Text, List(&Text)]),
-                "Its LMHOSTS file: a path, or a list of lines.",
+                "The host's LMHOSTS file, as a path or an array of lines. Default: none.",
             ),
             key(
                 "suffixes",
                 List(&Text),
-                "Its computer name with just these, [\"00\", \"20\"], instead of a member's five \
-                 usual names.",
+                "Registers only the computer name with these suffixes, such as `[\"00\", \
+                 \"20\"]`, instead of the five usual names of a domain member. Default: the usual \
+                 names for the host's role.",
             ),
-            key("services", List(&NamedService::KIND), "Services whose names it registers too."),
+            key(
+                "services",
+                List(&NamedService::KIND),
+                "Services whose NetBIOS names the host also registers. Default: none.",
+            ),
             key(
                 "local_master",
                 Switch,
-                "Whether it holds a master browser's names without being one; see `browser`. \
-                 Default false.",
+                "Whether the host registers the names of a master browser without acting as one; \
+                 see also `browser`. Default: `false`.",
             ),
         ],
     )
@@ -129,17 +222,22 @@ pub static CLIENT: Spec = Spec {
 pub static DOMAIN: Spec = spec(
     "a domain",
     &[
-        required_key("name", BareName, "Its NetBIOS name."),
-        key("workgroup", Switch, "Whether it is a workgroup. Default false."),
+        required_key("name", BareName, "The NetBIOS name of the domain or workgroup."),
+        key(
+            "workgroup",
+            Switch,
+            "Whether this is a workgroup rather than a domain. Default: `false`.",
+        ),
     ],
 );
 
 /// The key that selects the hosts of a lookup condition.
-pub(crate) const QUERYING_HOSTS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
+pub(crate) const QUERYING_HOSTS: Key =
+    key("hosts", Hosts, "The hosts whose lookups are checked. Default: all clients.");
 
 /// The key for the name that a step, probe or condition refers to.
 pub(crate) const QUERIED_NAME: Key =
-    required_key("name", Text, "A host, or a NetBIOS name with its suffix.");
+    required_key("name", Text, "The name of a host, or a NetBIOS name with its suffix.");
 
 /// The key for the NetBIOS scope of a name.
 pub(crate) const NAME_SCOPE: Key =

@@ -56,8 +56,7 @@ fn included_file(
     let parts = Vec::from_iter(path.split(['\\', '/']).filter(is_name));
     let mut places = vec![parts.join("/"), parts.last().copied().unwrap_or(path).to_string()];
     places.dedup();
-    let missing =
-        || format!("there is no `{}` in the folder of the scenario", places.join("` or `"));
+    let missing = || format!("cannot find `{}` in the scenario's folder", places.join("` or `"));
     let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
     let name = spellings.find(|place| builder.has_file(place)).ok_or_else(missing)?;
     let text = builder.read_file(&text_node(&name, span), "").ok_or_else(missing)?;

@@ -26,22 +26,22 @@ use winstorm_wire::name_calls::CallerKind;
 
 /// The lookup workload.
 pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
-    key("lookups", Table(&LOOKUPS), "Hosts look names up."),
-    "Ordinary work: people open files on a server, print, and start programs that look for a \
-     database. Each time a name has to become an address.",
+    key("lookups", Table(&LOOKUPS), "Makes hosts look up names repeatedly."),
+    "Users open files on a server, print, and start programs that connect to a database. Each \
+     action resolves a name to an address.",
     lookups,
 )];
 
 /// The step that performs a single lookup.
 pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
-    key("lookup", Table(&ONE_LOOKUP), "Hosts look a name up."),
-    "Somebody types `net use` or `ping FILES`, once.",
+    key("lookup", Table(&ONE_LOOKUP), "Makes hosts look up a name once."),
+    "A user runs `net use` or `ping FILES` once.",
     |builder, table| {
         let hosts = builder.host_set(table.get("host")?);
         let target = table.get("name").and_then(|n| lookup_target(builder, n))?;
         let look = if hosts.len() == 1 { "looks" } else { "look" };
         let description =
-            format!("{} {look} {} up", builder.describer().hosts(&hosts), target.name);
+            format!("{} {look} up {}", builder.describer().hosts(&hosts), target.name);
         let by = program(builder, table, &hosts, &[target]);
         let has_resolver =
             |host: &HostRef| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
@@ -60,9 +60,9 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
 /// The probes for lookups and registrations.
 pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
-        key("success", Hosts, "Share of successful lookups by these hosts."),
-        "How many of those who look for something find it: what people complain about when it \
-         falls.",
+        key("success", Hosts, "Samples the percentage of lookups by these hosts that succeed."),
+        "The share of attempts that find the computer that a user wants. Users complain when it \
+         drops.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description =
@@ -71,9 +71,13 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         },
     ),
     keyword(
-        key("registered", Hosts, "Share of these hosts with all names registered."),
-        "How many machines can be found under all their names, such as after a morning's boot \
-         storm.",
+        key(
+            "registered",
+            Hosts,
+            "Samples the percentage of these hosts that have registered all their names.",
+        ),
+        "The share of computers that can be found under all their names, for example after a \
+         morning boot storm.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let who = builder.describer().hosts(&hosts);
@@ -85,19 +89,22 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         },
     ),
     table_keyword(
-        key("lookup", Table(&ONE_LOOKUP), "The time one lookup takes."),
-        "A monitoring tool asks for the same name again and again, and writes down how long it \
-         waits.",
+        key(
+            "lookup",
+            Table(&ONE_LOOKUP),
+            "Looks up a name at each sample and records how long the lookup takes.",
+        ),
+        "A monitoring tool looks up the same name repeatedly and records the response time.",
         |builder, table| {
             let node = table.get("host")?;
             let hosts = builder.host_set(node);
             if hosts.len() > 1 {
-                builder.report_error(node.span, "one host probes, not several");
+                builder.report_error(node.span, "a lookup probe needs exactly one host");
             }
             let target = table.get("name").and_then(|n| lookup_target(builder, n));
             let (host, target) = (*hosts.first()?, target?);
             let description =
-                format!("time until {} knows {}", builder.describer().host(host), target.name);
+                format!("time for {} to resolve {}", builder.describer().host(host), target.name);
             let by = program(builder, table, &hosts, &[target]);
             let ask = Box::new(move |context: &mut ActionContext<'_>| {
                 look_up(context, host, target, by, false)
@@ -116,31 +123,37 @@ static LOOKUPS: Spec = Spec {
     ..spec(
         "a lookup workload",
         &[
-            required_key("hosts", Hosts, "Who asks."),
+            required_key("hosts", Hosts, "The hosts that perform the lookups."),
             required_key(
                 "names",
                 Hosts,
-                "Hosts to look up, or NetBIOS names with their suffix (CORP#1C).",
+                "The hosts to look up, or NetBIOS names with their suffix, such as `CORP#1C`.",
             ),
             key(
                 "in_turn",
                 Switch,
-                "Whether the names take turns instead of being drawn. Default false.",
+                "Whether the names are looked up in order instead of at random. Default: `false`.",
             ),
-            key("cache", Switch, "Whether the client's name cache may answer. Default true."),
+            key(
+                "cache",
+                Switch,
+                "Whether the client's name cache may answer the lookups. Default: `true`.",
+            ),
             BY,
         ],
     )
 };
 
-static ONE_LOOKUP: Spec =
-    spec("a lookup", &[required_key("host", Hosts, "Who asks."), QUERIED_NAME, BY]);
+static ONE_LOOKUP: Spec = spec(
+    "a lookup",
+    &[required_key("host", Hosts, "The hosts that perform the lookups."), QUERIED_NAME, BY],
+);
 
 const BY: Key = key(
     "by",
     CallerKind::KIND,
-    "What kind of program asks at a host with `dns`. Default: smb for suffix 20, sockets for 00, \
-     else netbios.",
+    "The kind of program that performs the lookup on a host with `dns`. Default: `smb` for suffix \
+     20, `sockets` for suffix 00, otherwise `netbios`.",
 );
 
 /// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
@@ -155,14 +168,18 @@ fn program(
     let (suffixes, which): (&[_], _) = match by {
         CallerKind::Netbios => return Some(by),
         CallerKind::Sockets | CallerKind::Smb => {
-            (&[Suffix::WORKSTATION, Suffix::SERVER], "00 and 20")
+            (&[Suffix::WORKSTATION, Suffix::SERVER], "00 or 20")
         }
         CallerKind::Locator => (&[Suffix::DOMAIN_CONTROLLERS], "1C"),
     };
     if let Some(other) = targets.iter().find(|target| !suffixes.contains(&target.name.suffix())) {
         builder.report_error(
             table.span("by"),
-            format!("`{}` is for names with {which}, not for {}", keyword_of(by), other.name),
+            format!(
+                "`{}` applies only to names with the suffix {which}, not to {}",
+                keyword_of(by),
+                other.name
+            ),
         );
     }
     if hosts.iter().all(|&host| builder.plan.part_of_group::<ResolverHook>(host).is_none()) {
@@ -197,7 +214,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         }
     }
     if let Some(node) = table.get("names").filter(|n| n.items().is_empty()) {
-        builder.report_error(node.span, "the lookups have nothing to look up");
+        builder.report_error(node.span, "this workload has no names to look up");
     }
     targets.dedup();
     let use_cache = table.switch("cache").unwrap_or(true);
@@ -205,7 +222,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
     let in_turn = table.is_on("in_turn");
     if in_turn && table.text("distribution") != Some("fixed") {
-        let message = "names take turns at a fixed pace only";
+        let message = "`in_turn` requires a fixed distribution";
         builder.out.refuse(table.span("in_turn"), message, "add `distribution = \"fixed\"`");
     }
     let turns = if in_turn { " in turn" } else { "" };
@@ -215,7 +232,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         describer.hosts(&hosts),
         describe_targets(&describer, &targets),
         pace.describe(),
-        if use_cache { "" } else { ", past the name cache" }
+        if use_cache { "" } else { ", bypassing the name cache" }
     );
     let first = move |stream: &mut RngStream| pace.first(stream);
     let all = targets.clone();

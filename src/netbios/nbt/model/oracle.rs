@@ -91,17 +91,17 @@ impl Oracle for NbtOracle {
         Some(match host_event.kind.protocol_event()? {
             NbtProtocolEvent::Name(name, state) => {
                 let is = match state {
-                    NameState::Registering => "is being registered",
-                    NameState::Registered { .. } => "is registered",
-                    NameState::Conflict => "is in conflict",
-                    NameState::Released => "is released",
+                    NameState::Registering => "is registering",
+                    NameState::Registered { .. } => "registers",
+                    NameState::Conflict => "detects a conflict for",
+                    NameState::Released => "releases",
                 };
-                format!("{name} {is} by {host}")
+                format!("{host} {is} {name}")
             }
-            NbtProtocolEvent::HasServer(true) => format!("{host} is given a server"),
-            NbtProtocolEvent::HasServer(false) => format!("{host} has no server any more"),
+            NbtProtocolEvent::HasServer(true) => format!("{host} is assigned a WINS server"),
+            NbtProtocolEvent::HasServer(false) => format!("{host} no longer has a WINS server"),
             NbtProtocolEvent::ServerSwitched { to, .. } => {
-                format!("{host} turns to the server {to}")
+                format!("{host} switches to WINS server {to}")
             }
             NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. } => return None,
         })
@@ -200,8 +200,10 @@ fn lacks_a_name(nbt: &NbtClient) -> bool {
 /// Describes the result of a lookup by `host`.
 fn describe_found(host: &str, found: &[Ipv4Addr]) -> String {
     match found {
-        [] => format!("{host} does not find it"),
-        [first] => format!("{host} finds {first}"),
-        [first, rest @ ..] => format!("{host} finds {first} and {} more", rest.len()),
+        [] => format!("{host} cannot resolve the name"),
+        [first] => format!("{host} resolves the name to {first}"),
+        [first, rest @ ..] => {
+            format!("{host} resolves the name to {first} and {} more", rest.len())
+        }
     }
 }

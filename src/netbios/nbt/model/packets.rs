@@ -19,33 +19,43 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let is_response = packet.flags.is_response();
     let (label, description) = match (is_response, packet.opcode(), packet.flags.rcode()) {
         (false, ..) if rr_type == Some(TYPE_NBSTAT) => {
-            ("status request", "a request for its name table".into())
+            ("status request", "a node status request".into())
         }
-        (true, ..) if rr_type == Some(TYPE_NBSTAT) => ("node status", "its name table".into()),
-        (false, Opcode::Query, _) => ("query", format!("a query for {name}")),
-        (false, Opcode::Release, _) => ("release", format!("a release of {name} at {at}")),
+        (true, ..) if rr_type == Some(TYPE_NBSTAT) => {
+            ("node status", "a node status response with its name table".into())
+        }
+        (false, Opcode::Query, _) => ("query", format!("a name query for {name}")),
+        (false, Opcode::Release, _) => ("release", format!("a release request for {name} at {at}")),
         (false, Opcode::Refresh | Opcode::RefreshAlternate, _) => {
-            ("refresh", format!("a refresh of {name} at {at}"))
+            ("refresh", format!("a refresh request for {name} at {at}"))
         }
-        (false, ..) => ("registration", format!("a registration of {name} at {at}")),
+        (false, ..) => ("registration", format!("a registration request for {name} at {at}")),
         (true, Opcode::Wack, _) => {
-            ("wait", format!("a WACK: the decision on {name} takes up to {ttl} s"))
+            ("WACK", format!("a WACK (wait up to {ttl} s for the decision on {name})"))
         }
         (true, Opcode::Query, Rcode::Ok) => {
-            ("answer", format!("the answer that {name} is at {at}"))
+            ("positive response", format!("a positive response ({name} is at {at})"))
         }
         (true, Opcode::Release, Rcode::Ok) => {
-            ("released", format!("a confirmation that {name} is released"))
+            ("release response", format!("a positive release response for {name}"))
         }
-        (true, _, Rcode::Ok) => ("grant", format!("a grant of {name} for {ttl} s")),
+        (true, _, Rcode::Ok) => (
+            "positive response",
+            format!("a positive registration response for {name} (TTL {ttl} s)"),
+        ),
         (true, _, Rcode::NameError) => {
-            ("negative answer", format!("the answer that {name} is not known"))
+            ("negative response", format!("a negative response ({name} not found)"))
         }
         (true, _, Rcode::Active) => {
-            ("refusal", format!("a refusal of {name}: another host has it"))
+            ("negative response", format!("a negative response ({name} is owned by another host)"))
         }
-        (true, _, Rcode::Conflict) => ("conflict demand", format!("a demand to give {name} up")),
-        (true, _, code) => ("refusal", format!("a refusal of {name}, code {}", code.code())),
+        (true, _, Rcode::Conflict) => {
+            ("conflict demand", format!("a name conflict demand for {name}"))
+        }
+        (true, _, code) => (
+            "negative response",
+            format!("a negative response for {name} (error code {})", code.code()),
+        ),
     };
     let client = if is_response { header.destination } else { header.source };
     let transaction = Some(hash_bytes(format!("{client} {}", packet.id).as_bytes()));

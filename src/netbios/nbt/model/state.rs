@@ -8,7 +8,7 @@ use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
 use winstorm_sim::HostEventKind;
 
-const NAMES: StateTableHeader = ("names held", &["name", "kind", "state"]);
+const NAMES: StateTableHeader = ("names owned", &["name", "kind", "state"]);
 const SERVERS: StateTableHeader = ("name servers in use", &["server"]);
 const CACHE: StateTableHeader = ("names cached", &["name", "address", "expires"]);
 

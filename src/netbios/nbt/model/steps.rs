@@ -27,23 +27,22 @@ const TRUNCATED_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 /// The NetBT steps, most frequently used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     table_keyword(
-        key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
-        "A scanner, a broken driver or a curious student sends rubbish to the name service port.",
+        key("malformed_packet", Table(&MALFORMED), "Sends a malformed packet to UDP port 137."),
+        "A port scanner or a faulty driver sends invalid data to the name service port.",
         |builder, table| {
             let host = table.get("host").and_then(|n| builder.host(n));
             let to = table.get("to").and_then(|n| builder.address_of(n));
             let (host, (to, _)) = (host?, to?);
             let description =
-                format!("{} sends {to} what is no packet", builder.describer().host(host));
+                format!("{} sends a malformed packet to {to}", builder.describer().host(host));
             Some(Step::at_each(&[host], description, unavailable_reason, move |host, context| {
                 context.world.send_datagram(host.id(), to, PORT, TRUNCATED_PACKET, context.sched);
             }))
         },
     ),
     table_keyword(
-        key("register", Table(&REGISTER), "A service registers a name."),
-        "A program is started that wants to be found under a name of its own, such as a database \
-         or a fax service.",
+        key("register", Table(&REGISTER), "Makes a host register an additional NetBIOS name."),
+        "A program that has its own NetBIOS name starts, such as a database or a fax service.",
         |builder, table| {
             let host = client(builder, table)?;
             let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
@@ -57,8 +56,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("release", Table(&RELEASE), "A service gives a name up."),
-        "The program ends, and its name is free for others.",
+        key("release", Table(&RELEASE), "Makes a host release one of its NetBIOS names."),
+        "The program exits, and its name becomes available to other computers.",
         |builder, table| {
             let host = client(builder, table)?;
             let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
@@ -68,15 +67,16 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             };
             let why = move |host, world: &World| {
                 netbios_unavailable(host, world)
-                    .or((!owns(world)).then_some("does not have the name"))
+                    .or((!owns(world)).then_some("does not own the name"))
             };
-            let description = format!("{} gives {name} up", builder.describer().host(host));
+            let description = format!("{} releases {name}", builder.describer().host(host));
             let step = input_step(&[host], description, why, NbtInput::RemoveName { name });
             let step = step.with_removal_check(move |world| !owns(world));
             builder.warn_no_effect_if(move |builder| {
                 let who = builder.plan.name_of(host);
-                let message = format!("this step does nothing: `{who}` never holds {name}");
-                let hint = "add a step that registers the name there, or release another";
+                let message = format!("this step has no effect: `{who}` never owns {name}");
+                let hint =
+                    "add a step that registers the name on that host, or release a different name";
                 (!may_hold(&builder.plan, host, &name)).then_some((message, hint))
             });
             Some(step)
@@ -84,30 +84,34 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     ),
     table_keyword(
         key("claim", Table(&CLAIM), CLAIM_DOC),
-        "A printer, a Samba server or a test tool talks to the WINS server by itself: it says \
-         once that a name is its own, and does not wait for the answer.",
+        "A printer, a Samba server or a test tool sends one registration directly to the WINS \
+         server and does not wait for the response.",
         claim,
     ),
     keyword(
-        key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
-        "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that \
-         is missing there.",
+        key(
+            "release_refresh",
+            Hosts,
+            "Makes these hosts release and register all their names again (`nbtstat -RR`).",
+        ),
+        "After repairing a WINS server, an administrator runs `nbtstat -RR` on a computer whose \
+         records are missing.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let who = builder.describer().hosts(&hosts);
-            let description = format!("{who} release and register all their names");
+            let description = format!("all names of {who} are released and registered again");
             let why = |host: HostRef, world: &World| {
                 let profile = world.host(host.id()).nbt().map(|nbt| &nbt.config().profile);
                 let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
-                netbios_unavailable(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
+                netbios_unavailable(host, world)
+                    .or(is_too_old.then_some("does not support nbtstat -RR"))
             };
             Some(input_step(&hosts, description, why, NbtInput::ReleaseRefresh))
         },
     ),
     table_keyword(
-        key("log_on", Table(&LOG_ON), "A user logs on."),
-        "Somebody sits down and types name and password: messages for the user now go to this \
-         machine.",
+        key("log_on", Table(&LOG_ON), "Logs a user on to a host, which registers the user's name."),
+        "A user logs on, and messages for that user now go to this computer.",
         |builder, table| {
             let host = client(builder, table)?;
             let page = builder.plan.code_page;
@@ -119,8 +123,8 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("log_off", Hosts, "Logs off the user of each host."),
-        "The user goes home, and the name that messages went to is free for another machine.",
+        key("log_off", Hosts, "Logs off the user of each of these hosts."),
+        "The user logs off, and another computer can now register the user's name.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let description = format!("users log off at {}", builder.describer().hosts(&hosts));
@@ -131,37 +135,43 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         key(
             "reload_cache",
             Hosts,
-            "nbtstat -R: the name cache is emptied, and #PRE lines are loaded.",
+            "Purges the name cache of these hosts and reloads the #PRE lines of LMHOSTS (`nbtstat \
+             -R`).",
         ),
-        "A machine remembers an old address, or started while the server with its LMHOSTS file \
-         was away.",
+        "A computer has cached an old address, or it started while the server with its LMHOSTS \
+         file was unavailable.",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             let description =
-                format!("the name cache is loaded anew at {}", builder.describer().hosts(&hosts));
+                format!("the name cache is reloaded on {}", builder.describer().hosts(&hosts));
             Some(input_step(&hosts, description, netbios_unavailable, NbtInput::Reload))
         },
     ),
     LOOKUP,
     table_keyword(
-        key("set_wins_servers", Table(&SET_SERVERS), "Other WINS servers are typed in at hosts."),
-        "Somebody walks to the machines with fixed addresses, which no DHCP option reaches.",
+        key(
+            "set_wins_servers",
+            Table(&SET_SERVERS),
+            "Changes the manually configured WINS servers of hosts.",
+        ),
+        "An administrator reconfigures the computers that have static addresses, which DHCP \
+         options do not affect.",
         set_servers,
     ),
     keyword(
-        key("netbios_off", Hosts, "NetBIOS over TCP/IP is switched off by hand."),
-        "Somebody chooses \"Disable NetBIOS over TCP/IP\", or a hardening script does.",
+        key("netbios_off", Hosts, "Disables NetBIOS over TCP/IP on these hosts."),
+        "An administrator or a hardening script selects \"Disable NetBIOS over TCP/IP\".",
         |builder, entry| {
             let hosts = netbt_hosts(builder, &entry.node);
             if let Some(&server) =
                 hosts.iter().find(|&&host| builder.plan.server_on(host).is_some())
             {
                 let message =
-                    format!("`{}` has WINS, which needs NetBIOS", builder.plan.name_of(server));
+                    format!("`{}` runs WINS, which needs NetBIOS", builder.plan.name_of(server));
                 builder.report_error(entry.node.span, message);
             }
             let description =
-                format!("NetBIOS is switched off at {}", builder.describer().hosts(&hosts));
+                format!("NetBIOS is disabled on {}", builder.describer().hosts(&hosts));
             Some(Step::at_each(&hosts, description, unavailable_reason, |host, context| {
                 context.world.switch_netbios_off(host.id(), context.sched);
             }))
@@ -171,52 +181,72 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
     DEMOTE,
 ];
 
-const CLAIM_DOC: &str = "Sends a bare registration or release, as other software does.";
+const CLAIM_DOC: &str = "Sends a single registration or release request to a WINS server, as \
+                         third-party software does.";
 
 static MALFORMED: Spec = spec(
     "a malformed packet",
     &[
-        required_key("host", Ref("host"), "Who sends it."),
-        required_key("to", HostOrAddress, "To whom."),
+        required_key("host", Ref("host"), "The host that sends the packet."),
+        required_key("to", HostOrAddress, "The host or address that the packet is sent to."),
     ],
 );
 static REGISTER: Spec = spec(
     "a registration",
     &[
-        required_key("host", Ref("host"), "Where."),
-        required_key("name", Name, "The name."),
-        key("group", Switch, "Whether it is a group name. Default false."),
+        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("name", Name, "The NetBIOS name, with its suffix."),
+        key("group", Switch, "Whether the name is a group name. Default: `false`."),
     ],
 );
 static CLAIM: Spec = spec(
-    "a bare claim",
+    "a single name request",
     &[
-        required_key("host", Ref("host"), "Who sends it."),
-        required_key("server", HostOrAddress, "Whom to."),
-        required_key("name", Name, "The name."),
+        required_key("host", Ref("host"), "The host that sends the packet."),
+        required_key(
+            "server",
+            HostOrAddress,
+            "The WINS server or address that the request is sent to.",
+        ),
+        required_key("name", Name, "The NetBIOS name, with its suffix."),
         NAME_SCOPE,
-        key("kind", Keyword(&["unique", "group", "multihomed"]), "Default unique."),
-        key("address", HostOrAddress, "The address claimed. Default: the sender's."),
-        key("release", Switch, "Whether the name is given up instead. Default false."),
+        key(
+            "kind",
+            Keyword(&["unique", "group", "multihomed"]),
+            "The kind of name in the request. Default: `unique`.",
+        ),
+        key("address", HostOrAddress, "The address in the request. Default: the sender's address."),
+        key(
+            "release",
+            Switch,
+            "Whether the request releases the name instead of registering it. Default: `false`.",
+        ),
     ],
 );
 static RELEASE: Spec = spec(
     "a release",
-    &[required_key("host", Ref("host"), "Where."), required_key("name", Name, "The name.")],
+    &[
+        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("name", Name, "The NetBIOS name, with its suffix."),
+    ],
 );
 static LOG_ON: Spec = spec(
     "a logon",
-    &[required_key("host", Ref("host"), "Where."), required_key("user", BareName, "Who.")],
+    &[
+        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("user", BareName, "The name of the user who logs on."),
+    ],
 );
 
 static SET_SERVERS: Spec = spec(
     "a change of WINS servers",
     &[
-        required_key("hosts", Hosts, "Where."),
+        required_key("hosts", Hosts, "Where the step is performed, given by host name."),
         required_key(
             "servers",
             List(&HostOrAddress),
-            "The primary first; [] for none, or those of its lease.",
+            "The new WINS servers, with the primary first. With `[]`, a host uses the servers of \
+             its DHCP lease, if any.",
         ),
     ],
 );
@@ -239,7 +269,8 @@ fn set_servers(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let servers: std::sync::Arc<[_]> = builder.addresses_of(table.get("servers")?.items()).into();
     let which =
         if servers.is_empty() { "none".into() } else { builder.describer().addresses(&servers) };
-    let description = format!("WINS servers of {}: {which}", builder.describer().hosts(&hosts));
+    let description =
+        format!("the WINS servers of {} are set to {which}", builder.describer().hosts(&hosts));
     Some(Step::at_each(&hosts, description, unavailable_reason, move |host, context| {
         context.world.set_wins_servers(host.id(), &servers, context.sched);
     }))
@@ -256,7 +287,7 @@ fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
 /// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
 pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str> {
     let lacks_netbt = world.host(host.id()).nbt().is_none();
-    unavailable_reason(host, world).or(lacks_netbt.then_some("has no NetBIOS"))
+    unavailable_reason(host, world).or(lacks_netbt.then_some("has NetBIOS disabled"))
 }
 
 /// Returns whether `host` may hold `name`, with any suffix, at some time during the run.
@@ -287,8 +318,8 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let describer = builder.describer();
     let who = describer.host(host);
     let [to, whose] = [server, address].map(|at| name_of_address(&describer, at));
-    let what = if release { "gives up" } else { "claims" };
-    let description = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
+    let what = if release { "releases" } else { "registers" };
+    let description = format!("{who} {what} {name}{in_scope} ({kind}) for {whose} at {to}");
     let step = Step::at_each(&[host], description, unavailable_reason, move |host, context| {
         let claim = Claim {
             id: context.step_number() as u16,

@@ -55,9 +55,9 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     let holders = builder.plan.holders(&counted.keys().copied().collect());
     for (name, _) in holders.into_iter().filter(|(_, who)| who.is_never_held()) {
         let near = nearest_held_name(&name, &builder.plan.held_names());
-        let message = format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
+        let message = format!("no host in this scenario ever owns `{}`", scenario_syntax(&name));
         let warning = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
-        builder.out.warn(warning.note("how many hold it cannot be judged"));
+        builder.out.warn(warning.note("the number of its owners cannot be checked"));
     }
     let names: SortedSet<NetbiosName> = asked.keys().copied().collect();
     let holders = builder.plan.holders(&names);
@@ -70,9 +70,9 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     for (span, name) in in_order {
         if let Some(near) = nearest_held_name(&name, &held) {
             let message =
-                format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
+                format!("no host in this scenario ever owns `{}`", scenario_syntax(&name));
             let warning = Diagnostic::new(span, message).suggest(Some(&near));
-            builder.out.warn(warning.note("every lookup of it fails"));
+            builder.out.warn(warning.note("every lookup of this name will fail"));
             continue;
         }
         match lists.last_mut() {
@@ -84,7 +84,7 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
         }
     }
     for (span, names) in lists {
-        let (first, it) = (names[0], if names.len() == 1 { "it" } else { "them" });
+        let (first, it) = (names[0], if names.len() == 1 { "this name" } else { "these names" });
         // Include the names in the message, so that it is not mistaken for the warning about
         // another list.
         let [one, last] = [first, names[names.len() - 1]].map(|name| scenario_syntax(&name));
@@ -93,13 +93,17 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             2 => format!("`{one}` or `{last}`"),
             count => format!("any of the {count} names `{one}` to `{last}`"),
         };
-        let message = format!("nobody in this scenario ever holds {what}");
-        let warning = Diagnostic::new(span, message).note(format!("every lookup of {it} fails"));
+        let message = format!("no host in this scenario ever owns {what}");
+        let warning =
+            Diagnostic::new(span, message).note(format!("every lookup of {it} will fail"));
         builder.out.warn(match first.suffix() {
-            Suffix::DOMAIN_CONTROLLERS => warning
-                .hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain"),
+            Suffix::DOMAIN_CONTROLLERS => warning.hint(
+                "a host with `nbt.role = \"pdc\"` or `\"bdc\"` registers this name for its \
+                     domain; for the static internet group of Q140064, write `kind = \
+                     \"domain-name\"` in the mapping or use the profile `nt351`",
+            ),
             Suffix::DOMAIN_MASTER => {
-                warning.hint("a host with `nbt.role = \"pdc\"` holds it for its domain")
+                warning.hint("a host with `nbt.role = \"pdc\"` registers this name for its domain")
             }
             _ => warning,
         });
@@ -120,8 +124,8 @@ fn warn_groups_without_hosts(
             && !who.addresses.iter().any(|it| is_host(it.address))
         {
             let message =
-                format!("no host of this scenario is a member of `{}`", scenario_syntax(name));
-            let note = "it has members by hand, and every lookup of it fails";
+                format!("no host in this scenario is a member of `{}`", scenario_syntax(name));
+            let note = "the group has only static members, so every lookup of it counts as failed";
             builder.out.warn(Diagnostic::new(asked[name], message).note(note));
         }
     }
@@ -145,9 +149,11 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
     }
     if !builder.means_hosts(text) {
         let near = nearest(text, builder.hosts_by_name.keys().map(String::as_str));
-        let diagnostic = Diagnostic::new(span, format!("no host is called `{text}`")).suggest(near);
+        let diagnostic =
+            Diagnostic::new(span, format!("the scenario has no host named `{text}`")).suggest(near);
         let name = text.to_uppercase();
-        let note = format!("for a name that is no host's, write its suffix too: \"{name}#20\"");
+        let note =
+            format!("to use a NetBIOS name that is not a host, add its suffix: \"{name}#20\"");
         builder.out.add(diagnostic.note(note));
         return Vec::new();
     }
@@ -173,7 +179,7 @@ fn only_one(
     span: Span,
 ) -> Option<LookupTarget> {
     if targets.len() > 1 {
-        builder.report_error(span, "one name is wanted here, not several");
+        builder.report_error(span, "expected one name, but this matches several");
     }
     targets.into_iter().next()
 }

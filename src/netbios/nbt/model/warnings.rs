@@ -40,7 +40,7 @@ pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {
     for (domain, entry) in (0..).map(DomainRef).zip(builder.named("domain")) {
         if builder.plan.members_of(domain).next().is_none() && !builder.is_varied("host.") {
             let name = &entry.key;
-            let message = format!("`{name}` has no members: no host's `nbt.domain` names it");
+            let message = format!("`{name}` has no members: no host refers to it in `nbt.domain`");
             builder.out.warn(Diagnostic::new(entry.key_span, message));
         }
     }
@@ -64,8 +64,8 @@ fn warn_too_many_domains(builder: &mut PlanBuilder<'_>) {
         builder.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
     };
     let Some(host) = builder.plan.host_refs().filter(is_primary).nth(ENTRIES_MAX) else { return };
-    let message = format!("browsers learn of {ENTRIES_MAX} domains at most from WINS");
-    let hint = "the list is one datagram here, where Windows uses RPC";
+    let message = format!("browsers can learn of at most {ENTRIES_MAX} domains from WINS");
+    let hint = "winstorm sends the list in one datagram, whereas Windows uses RPC";
     builder.out.warn(Diagnostic::new(builder.span_of(host), message).hint(hint));
 }
 
@@ -76,7 +76,7 @@ fn warn_misplaced_users(builder: &mut PlanBuilder<'_>) {
         for entry in &users.entries {
             let template = |host: &HostRef| &builder.plan.group_of(*host).template;
             if builder.hosts_by_name.get(&entry.key).map(template) != Some(template(&first)) {
-                builder.warn_no_effect(users, &entry.key, "it is no host of this entry");
+                builder.warn_no_effect(users, &entry.key, "this entry has no host of that name");
             }
         }
     }
@@ -89,8 +89,10 @@ fn warn_names_without_netbios(builder: &mut PlanBuilder<'_>) {
             (&builder.plan.group_of(host).template, builder.plan.nbt_of(host).is_none());
         for key in ["names", "group_names", "user"] {
             let Some(span) = table.key_span(key).filter(|_| lacks_netbt) else { continue };
-            let message = format!("`{key}` has no effect: `{entry}` has no NetBIOS");
-            builder.out.warn(Diagnostic::new(span, message).hint("remove it, or `nbt = false`"));
+            let message = format!("`{key}` has no effect: NetBIOS is disabled on `{entry}`");
+            builder.out.warn(
+                Diagnostic::new(span, message).hint("remove this key, or remove `nbt = false`"),
+            );
         }
     }
 }
@@ -102,15 +104,18 @@ fn warn_idle_lookups(builder: &mut PlanBuilder<'_>) {
     for (entry, workload) in builder.named("workload").iter().zip(&builder.plan.workloads) {
         let Some(LookedUpNames(targets)) = workload.workload.facts.of().next() else { continue };
         if workload.workload.hosts.iter().all(|host| builder.never_runs(*host)) {
-            let message = "nobody makes these lookups: no such host is ever on";
-            let hint = "boot a host in a step, or name another";
+            let message = "these lookups never happen: none of the hosts is ever running";
+            let hint = "boot one of the hosts in a step, or choose other hosts";
             builder.out.warn(Diagnostic::new(entry.key_span, message).hint(hint));
         }
         let own = |host: &&HostRef| targets.iter().all(|t| t.host == Some(**host));
         if let Some(host) = workload.workload.hosts.iter().find(own).filter(|_| !targets.is_empty())
         {
             let name = builder.plan.name_of(*host);
-            let message = format!("`{name}` looks nothing up here: the only name is its own");
+            let message = format!(
+                "`{name}` performs no lookups in this workload: the only name to look up is its \
+                 own"
+            );
             builder.out.warn(Diagnostic::new(entry.key_span, message));
         }
     }
@@ -124,8 +129,8 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table
     let (keys, why) = match nbt.node_type {
         // A lease may bring servers.
         _ if nbt.plain.node_type.is_none() && has_lease => return,
-        _ if nbt.server_addresses.is_empty() => (SERVER_KEYS, "it has no WINS server"),
-        NodeType::B => (SERVER_KEYS, "a B-node asks no server"),
+        _ if nbt.server_addresses.is_empty() => (SERVER_KEYS, "the host has no WINS server"),
+        NodeType::B => (SERVER_KEYS, "a B-node never contacts a WINS server"),
         NodeType::P => (BROADCAST_KEYS, "a P-node never broadcasts"),
         _ => return,
     };
@@ -143,13 +148,13 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Ta
     let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;
     let may_be_m = nbt.node_type == NodeType::M || has_lease;
     let needs: [(bool, &[&str], &str); 7] = [
-        (has_lease, &["static_servers_make_h"], "it takes no lease"),
-        (may_be_m, &["swaps_for_each_name"], "it is no M-node"),
-        (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "it has no `lmhosts`"),
-        (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS is switched off"),
-        (nbt.profile.proxy, &["proxy_checks_claims"], "it is no `proxy`"),
-        (nbt.plain.scope.is_some(), &["capitalizes_scope"], "it has no `scope`"),
-        (is_multihomed, MULTIHOMED_KEYS, "it has one adapter"),
+        (has_lease, &["static_servers_make_h"], "the host does not use DHCP"),
+        (may_be_m, &["swaps_for_each_name"], "the host is not an M-node"),
+        (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "the host has no `lmhosts`"),
+        (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS lookup is disabled"),
+        (nbt.profile.proxy, &["proxy_checks_claims"], "the host is not a `proxy`"),
+        (nbt.plain.scope.is_some(), &["capitalizes_scope"], "the host has no `scope`"),
+        (is_multihomed, MULTIHOMED_KEYS, "the host has only one adapter"),
     ];
     for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
         keys.iter().for_each(|key| builder.warn_no_effect(table, key, why));
@@ -172,8 +177,8 @@ fn warn_rival_masters(builder: &mut PlanBuilder<'_>) {
                 let subnet = &builder.plan.subnets[on.index()].name;
                 let message =
                     format!("`{one}` and `{two}` are both the master browser of subnet `{subnet}`");
-                let hint =
-                    "whichever claims the 1D name second is refused; give `local_master` to one";
+                let hint = "the second registration of the 1D name will be rejected; set \
+                            `local_master` on only one host";
                 builder.out.warn(Diagnostic::new(span, message).hint(hint));
                 reported = Some(span);
             }

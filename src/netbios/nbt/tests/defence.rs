@@ -42,7 +42,7 @@ fn each_state_answers_as_the_table_says() {
     assert_eq!(reactions(&mut rig, "CLIENT-1", true), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", false), [REFUSED, YES, YES]);
     assert_eq!(reactions(&mut rig, "CORP#1E", true), [None, YES, YES]);
-    assert_eq!(reactions(&mut rig, "NOBODY", false), [None, None, NO]);
+    assert_eq!(reactions(&mut rig, "ABSENT", false), [None, None, NO]);
     rig.add_name("*STAR");
     assert_eq!(reactions(&mut rig, "*STAR", false), [None, YES, YES]);
     let index = rig.client.find(&name("CLIENT-1")).unwrap();

@@ -58,19 +58,19 @@ fn silent_servers_are_waited_for_until_the_time_is_up() {
 #[test]
 fn errors_name_file_and_line() {
     let cases: [(&[&str], &str); 7] = [
-        (&["#INCLUDE 0"], "0:1: the includes loop: `0` includes `0`"),
+        (&["#INCLUDE 0"], "0:1: circular #INCLUDE: `0` includes `0`"),
         (
             &["#INCLUDE 1", "#INCLUDE 2", "\n#INCLUDE C:\\1"],
-            "2:2: the includes loop: `1` includes `2` includes `1`",
+            "2:2: circular #INCLUDE: `1` includes `2` includes `1`",
         ),
         (
             &["10.0.0.1 S\n#INCLUDE \\\\S\\a\\1", ""],
             "0:2: the server `S` needs a line with #PRE above its #INCLUDE",
         ),
         (&["#INCLUDE"], "0:1: #INCLUDE needs the path of a file"),
-        (&["#BEGIN_ALTERNATE"], "0:1: no #END_ALTERNATE follows"),
-        (&["#END_ALTERNATE"], "0:1: no #BEGIN_ALTERNATE goes before"),
-        (&["#INCLUDE 1\n#INCLUDE \"1\"\nten A", ""], "0:3: `ten` is no address"),
+        (&["#BEGIN_ALTERNATE"], "0:1: this block has no #END_ALTERNATE"),
+        (&["#END_ALTERNATE"], "0:1: #END_ALTERNATE has no matching #BEGIN_ALTERNATE"),
+        (&["#INCLUDE 1\n#INCLUDE \"1\"\nten A", ""], "0:3: `ten` is not a valid IP address"),
     ];
     for (texts, error) in cases {
         assert_eq!(load(texts).1, [error]);
@@ -87,10 +87,10 @@ fn includes_that_double_at_every_level_come_to_an_end() {
 #[test]
 fn includes_that_fail_and_long_files_use_up_the_bounds_too() {
     let (_, errors) = load(&[&"#INCLUDE 0\n".repeat(200)]);
-    assert_eq!(errors.iter().filter(|error| error.contains("loop")).count(), 63);
+    assert_eq!(errors.iter().filter(|error| error.contains("circular")).count(), 63);
     let (_, errors) =
         load(&[&"#INCLUDE 1\n".repeat(3), &"#BEGIN_ALTERNATE\n#END_ALTERNATE\n".repeat(25_000)]);
-    assert_eq!(errors, ["0:3: the table has more than 100000 lines already"]);
+    assert_eq!(errors, ["0:3: the LMHOSTS table already has more than 100000 lines"]);
 }
 
 #[test]

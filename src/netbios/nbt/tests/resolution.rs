@@ -5,7 +5,7 @@ use super::*;
 
 fn give_up(profile: NbtProfile, node: NodeType, servers: &Servers) -> u64 {
     let mut rig = Rig::bare(profile, node, servers);
-    let (millis, found, _) = rig.resolve(name("NOBODY"));
+    let (millis, found, _) = rig.resolve(name("ABSENT"));
     assert_eq!(found, None);
     millis
 }
@@ -144,7 +144,7 @@ fn own_names_need_no_packet() {
 /// work when the header's record count is zero, as in responses from Microsoft's servers.
 #[test]
 fn a_negative_response_is_accepted_only_for_the_queried_name() {
-    let (asked, other) = (name("NOBODY"), name("SOMEBODY"));
+    let (asked, other) = (name("ABSENT"), name("OTHERONE"));
     for counted in [0, 1] {
         let mut rig = Rig::bare(sp6(), NodeType::P, &BOTH_SILENT[..1]);
         rig.input(NbtInput::Resolve { request: 5, name: asked });

@@ -90,7 +90,7 @@ fn a_subnet_has_one_master_browser() {
 }
 
 /// A scenario in which a file server has a second adapter on a subnet that its clients cannot
-/// reach. Windows versions that ignore the subnet mask mistake that subnet for the clients' own,
+/// reach. Windows versions that ignore the subnet mask treat that subnet as the clients' own,
 /// which is 10.1.
 const LOOKALIKE: &str = r#"
 title = "a subnet that looks like another"
@@ -127,13 +127,13 @@ const TWO_ADAPTERS: &str = include_str!("data/several_adapters_two_adapters.toml
 #[test]
 fn a_wins_server_serves_on_the_adapters_that_its_version_binds() {
     let versions = [
-        ("nt351-sp3", false, false, "serves at 10.1.0."),
+        ("nt351-sp3", false, false, "serves WINS only at 10.1.0."),
         // The server receives the request, but the client rejects a response from the other
         // address.
-        ("nt351-sp4", true, false, "even to those who ask 10.2.0.9"),
-        ("nt351-sp5", true, true, "but replicates from"),
-        ("nt40", true, true, "but replicates from"),
-        ("w2k3", true, true, "but replicates from"),
+        ("nt351-sp4", true, false, "even to requests sent to 10.2.0.9"),
+        ("nt351-sp5", true, true, "but replicates only from"),
+        ("nt40", true, true, "but replicates only from"),
+        ("w2k3", true, true, "but replicates only from"),
     ];
     for (profile, received, served, note) in versions {
         let text = TWO_ADAPTERS.replace("PROFILE", profile);

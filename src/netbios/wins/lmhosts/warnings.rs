@@ -42,7 +42,10 @@ fn replaced(entries: &[LmhostsEntry]) -> SortedMap<u32, String> {
         let by = *last.entry((entry.name, entry.exact)).or_insert(entry);
         if by.address != entry.address {
             let (name, line, address) = (entry.name, by.line, by.address);
-            found.insert(entry.line, format!("line {line} replaces it: {name} is at {address}"));
+            found.insert(
+                entry.line,
+                format!("line {line} overrides this entry: it maps {name} to {address}"),
+            );
         }
     }
     found
@@ -61,7 +64,7 @@ mod tests {
     fn a_line_that_a_later_one_replaces_is_reported() {
         let text =
             "10.0.0.1 A\n10.0.0.2 B #MH\n10.0.0.3 B #MH\n10.0.0.4 a\n10.0.0.4 A#20\n10.0.0.4 A";
-        assert_eq!(warnings(text), ["1: line 6 replaces it: A<20> is at 10.0.0.4"]);
+        assert_eq!(warnings(text), ["1: line 6 overrides this entry: it maps A<20> to 10.0.0.4"]);
     }
 
     #[test]

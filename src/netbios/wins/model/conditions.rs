@@ -30,16 +30,22 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// The WINS condition keywords, most frequently used first.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
     keyword(
-        key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
-        "All servers give the same answer, because replication has brought them every change.",
+        key(
+            "databases_agree",
+            Either(SERVERS),
+            "The listed WINS servers (all servers, if `true`) have the same active records.",
+        ),
+        "All servers give the same answers, because every change has replicated.",
         |builder, entry| {
             let servers = match entry.node.value {
                 Toml::Switch(_) => builder.plan.wins_servers().collect(),
                 _ => wins_hosts(builder, &entry.node),
             };
             if servers.len() < 2 {
-                let diagnostic =
-                    Diagnostic::new(entry.node.span, "it takes two WINS servers to agree");
+                let diagnostic = Diagnostic::new(
+                    entry.node.span,
+                    "`databases_agree` needs at least two WINS servers",
+                );
                 builder.out.add(diagnostic.based_on(Basis::Scenario));
             }
             let who = describe_servers(&builder.describer(), &servers);
@@ -54,34 +60,47 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Some(Condition {
                 final_state: Some(Box::new(move |view| {
                     let differs = difference(&servers, view);
-                    differs.unwrap_or_else(|| "at the end of the run they agree".to_string())
+                    differs
+                        .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
                 })),
                 ..condition
             })
         },
     ),
     table_keyword(
-        key("server_knows", Table(&SERVER_KNOWS), "Servers have such a record."),
-        "What WINS Manager shows for a name.",
+        key(
+            "server_knows",
+            Table(&SERVER_KNOWS),
+            "The WINS servers have a matching record for a name.",
+        ),
+        "The record that WINS Manager shows for a name.",
         server_knows,
     ),
     table_keyword(
-        key("server_lacks", Table(&SERVER_LACKS), "Servers would not answer for the name."),
-        "The name is gone, or was never there: a query is answered with \"no such name\".",
+        key(
+            "server_lacks",
+            Table(&SERVER_LACKS),
+            "The WINS servers have no active record for a name.",
+        ),
+        "The name has been removed or was never registered, so a query gets a negative response.",
         |builder, table| {
             let servers = table.get("server").map(|n| wins_hosts(builder, n));
             let name = table.get("name").and_then(|n| lookup_target(builder, n))?.name;
             let servers = servers?;
             let (scope, in_scope) = scope_of_name(builder, table);
             let who = describe_servers(&builder.describer(), &servers);
-            let description = format!("{who} would not answer for {name}{in_scope}");
+            let description = format!("there is no active record of {name}{in_scope} on {who}");
             let lacks = |record: Option<&NameRecord>| record.is_none_or(|it| !it.is_active());
             Some(record_condition(builder, description, servers, (name, scope), false, lacks))
         },
     ),
     table_keyword(
-        key("record_count", Table(&RECORD_COUNT), "How many records servers have."),
-        "The number at the bottom of WINS Manager's window.",
+        key(
+            "record_count",
+            Table(&RECORD_COUNT),
+            "The number of records on each WINS server is within limits.",
+        ),
+        "The record count at the bottom of the WINS Manager window.",
         |builder, table| {
             let servers = table.get("server").map(|n| wins_hosts(builder, n));
             let owner = table.optional("owner", |node| Some(builder.address_of(node)?.0));
@@ -90,21 +109,27 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
             let describer = builder.describer();
-            let whose =
-                owner.map_or(String::new(), |o| format!(" of {}", name_of_address(&describer, o)));
+            let whose = owner
+                .map_or(String::new(), |o| format!(" owned by {}", name_of_address(&describer, o)));
             let (who, range) =
                 (describe_servers(&describer, &servers), amounts::count_range(&within));
             let description = format!("{who} {have} {range}{adjective} records{whose}");
             let count = move |wins: &WinsServer| record_count(wins, owner, state);
-            let what = if owner.is_none() && state.is_none() { "record" } else { "such record" };
+            let what =
+                if owner.is_none() && state.is_none() { "record" } else { "matching record" };
             Some(count_condition(builder, description, servers, within, count, move |server, n| {
                 format!("{server} has {}", pluralize(n, what))
             }))
         },
     ),
     table_keyword(
-        key("owner_known", Table(&OWNER_KNOWN), "The version up to which servers know an owner."),
-        "How far a server is behind another: the \"Highest ID\" in its list of owners.",
+        key(
+            "owner_known",
+            Table(&OWNER_KNOWN),
+            "The highest version ID that WINS servers have for an owner is within limits.",
+        ),
+        "The \"Highest ID\" in a server's list of owners, which shows how far replication lags \
+         behind.",
         |builder, table| {
             let servers = table.get("server").map(|n| wins_hosts(builder, n));
             let owner = table.get("owner").and_then(|n| builder.address_of(n)).map(|(a, _)| a);
@@ -114,13 +139,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let who = describe_servers(&builder.describer(), &servers);
             let whom = name_of_address(&builder.describer(), owner);
             let range = amounts::count_range(&within);
-            let description = format!("{who} {know} {whom} up to version {range}");
+            let description = format!("{who} {know} the records of {whom} up to version {range}");
             let known = move |wins: &WinsServer| match wins.core() {
                 core if core.own == Owner(owner) => core.own_maximum().0,
                 core => core.names.maximum(Owner(owner)).0,
             };
             Some(count_condition(builder, description, servers, within, known, |server, n| {
-                format!("{server} knows it up to version {n}")
+                format!("{server} knows that owner's records up to version {n}")
             }))
         },
     ),
@@ -129,41 +154,82 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 const SERVERS: &[Kind] = &[Switch, Hosts];
 
 static SERVER_KNOWS: Spec = spec(
-    "a record to be known",
+    "an expected record",
     &[
-        required_key("server", Hosts, "WINS servers."),
+        required_key("server", Hosts, "The WINS servers to check."),
         QUERIED_NAME,
         NAME_SCOPE,
-        key("addresses", List(&HostOrAddress), "Exactly these addresses."),
-        key("owner", Ref("WINS server"), "The server that owns it."),
-        key("version_min", Number(0, i64::MAX as u64), "The least its version may be."),
-        key("version_max", Number(0, i64::MAX as u64), "The most its version may be."),
-        key("state", RecordState::KIND, "Default active."),
-        key("kind", StaticType::KIND, "Its kind."),
-        key("static", Switch, "Whether it is static."),
+        key(
+            "addresses",
+            List(&HostOrAddress),
+            "The exact set of addresses that the record must have. Default: any addresses.",
+        ),
+        key(
+            "owner",
+            Ref("WINS server"),
+            "The WINS server that must own the record. Default: any \
+                                          owner.",
+        ),
+        key(
+            "version_min",
+            Number(0, i64::MAX as u64),
+            "The lowest version ID that the record may have. Default: no limit.",
+        ),
+        key(
+            "version_max",
+            Number(0, i64::MAX as u64),
+            "The highest version ID that the record may have. Default: no limit.",
+        ),
+        key("state", RecordState::KIND, "The state that the record must be in. Default: `active`."),
+        key("kind", StaticType::KIND, "The kind that the record must be. Default: any kind."),
+        key(
+            "static",
+            Switch,
+            "Whether the record must be static (`true`) or dynamic (`false`). Default: either.",
+        ),
     ],
 );
 static SERVER_LACKS: Spec = spec(
-    "a record to be unknown",
-    &[required_key("server", Hosts, "WINS servers."), QUERIED_NAME, NAME_SCOPE],
+    "an absent record",
+    &[required_key("server", Hosts, "The WINS servers to check."), QUERIED_NAME, NAME_SCOPE],
 );
 static RECORD_COUNT: Spec = spec(
-    "a number of records",
+    "a record count",
     &[
-        required_key("server", Hosts, "WINS servers, each of them."),
-        key("owner", HostOrAddress, "Only records of this owner."),
-        key("state", RecordState::KIND, "Only in this state."),
-        key("at_least", Number(0, 100_000_000), "Not fewer."),
-        key("at_most", Number(0, 100_000_000), "Not more."),
+        required_key("server", Hosts, "The WINS servers to check; each one must meet the limits."),
+        key("owner", HostOrAddress, "Counts only the records of this owner. Default: all owners."),
+        key(
+            "state",
+            RecordState::KIND,
+            "Counts only the records in this state. Default: all states.",
+        ),
+        key(
+            "at_least",
+            Number(0, 100_000_000),
+            "The minimum number of records. Default: no limit.",
+        ),
+        key("at_most", Number(0, 100_000_000), "The maximum number of records. Default: no limit."),
     ],
 );
 static OWNER_KNOWN: Spec = spec(
-    "an owner to be known",
+    "an owner's highest version",
     &[
-        required_key("server", Hosts, "WINS servers, each of them."),
-        required_key("owner", HostOrAddress, "The owner; 0 is the version of an unknown one."),
-        key("at_least", Number(0, i64::MAX as u64), "Not below this version."),
-        key("at_most", Number(0, i64::MAX as u64), "Not above."),
+        required_key("server", Hosts, "The WINS servers to check; each one must meet the limits."),
+        required_key(
+            "owner",
+            HostOrAddress,
+            "The owner to check. An unknown owner counts as version 0.",
+        ),
+        key(
+            "at_least",
+            Number(0, i64::MAX as u64),
+            "The lower limit for the owner's highest version ID. Default: no limit.",
+        ),
+        key(
+            "at_most",
+            Number(0, i64::MAX as u64),
+            "The upper limit for the owner's highest version ID. Default: no limit.",
+        ),
     ],
 );
 
@@ -255,7 +321,8 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     parts.extend(table.text("kind"));
     let have = if servers.len() == 1 { "has" } else { "have" };
     let who = describe_servers(&describer, &servers);
-    let mut description = format!("{who} {have} {name}{in_scope} as {} record", parts.join(" "));
+    let mut description =
+        format!("{who} {have} a record of {name}{in_scope} ({})", parts.join(", "));
     if let Some(list) = &addresses {
         description.push_str(&format!(" with exactly {}", describer.addresses(list)));
     }
@@ -313,7 +380,7 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
         let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
         let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
         let [a, b] = [first, other].map(|server| describe_record(server, name, view));
-        Some(format!("{}{} keeps them apart: {a}, {b}", name.0, in_scope(&name.1)))
+        Some(format!("the servers disagree on {}{}: {a}, {b}", name.0, in_scope(&name.1)))
     })
 }
 
@@ -323,7 +390,7 @@ fn describe_record(server: HostRef, name: &(NetbiosName, ScopeId), view: &View<'
     let View { plan, world, .. } = view;
     let own = plan.server_name(server);
     if wins_at(server, plan, world).is_none() {
-        return format!("WINS does not run on {own}");
+        return format!("WINS is not running on {own}");
     }
     let Some(record) = record_at(server, name, view) else {
         return format!("{own} has no such record");
@@ -334,5 +401,5 @@ fn describe_record(server: HostRef, name: &(NetbiosName, ScopeId), view: &View<'
     let owner = plan.server_at(owner).map_or(owner.to_string(), |s| plan.server_name(s));
     let state = format!("{state:?}").to_lowercase();
     let addresses = addresses.join(" ");
-    format!("{own} has {addresses} ({state}, version {} of {owner})", version.0)
+    format!("{own} has {addresses} ({state}, version {}, owner {owner})", version.0)
 }

@@ -40,16 +40,16 @@ pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMappin
 pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     let mut lines = describe_partners(describer, &wins.pull_from, &wins.push_to);
     for mapping in &wins.statics {
-        lines.push(format!("static {}", describe_mapping(describer, mapping)));
+        lines.push(format!("static mapping: {}", describe_mapping(describer, mapping)));
     }
     if !wins.profile.persona_non_grata.is_empty() {
         let owners = wins.profile.persona_non_grata.iter();
         let owners: Vec<_> = owners.map(|owner| name_of_address(describer, *owner)).collect();
-        lines.push(format!("never pulls records of {}", owners.join(", ")));
+        lines.push(format!("never pulls records owned by {}", owners.join(", ")));
     }
     lines.extend(wins.static_files.iter().map(|file| format!("imports {}", file.path)));
     if !wins.starts_after.is_zero() {
-        lines.push(format!("starts {} after its host", time(wins.starts_after)));
+        lines.push(format!("starts {} after its host boots", time(wins.starts_after)));
     }
     lines.extend(wins.has_file.then(|| "keeps its database in a redb file".into()));
     lines.extend(changes("", &wins.changed));
@@ -66,7 +66,7 @@ pub(super) fn describe_partners(
     let pulls = pull_from.iter().map(|pull| describe_pull(&pull.settings, &name(pull.host)));
     let pushes = push_to.iter().map(|push| describe_push(&push.settings, &name(push.host)));
     let lines: Vec<String> = pulls.chain(pushes).collect();
-    if lines.is_empty() { vec!["has no partners".to_string()] } else { lines }
+    if lines.is_empty() { vec!["has no replication partners".to_string()] } else { lines }
 }
 
 /// Describes how a server pulls from the partner `host`.
@@ -79,8 +79,8 @@ fn describe_pull(pull: &PullPartner, host: &str) -> String {
     if let Some(at) = pull.first_at {
         text.push_str(&format!(", first at {}", clock(SimTime::ZERO + at)));
     }
-    text.extend((!pull.at_start).then_some(", not at start"));
-    text.extend(pull.members_first.then_some(", its 1C members first"));
+    text.extend((!pull.at_start).then_some(", not at startup"));
+    text.extend(pull.members_first.then_some(", with high precedence for its 1C members"));
     text
 }
 
@@ -91,8 +91,8 @@ fn describe_push(push: &PushPartner, host: &str) -> String {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),
         None => text.push_str(" on demand"),
     }
-    text.extend(push.at_start.then_some(", at start"));
+    text.extend(push.at_start.then_some(", at startup"));
     text.extend(push.on_address_change.then_some(", when an address changes"));
-    text.extend(push.only_dynamic.then_some(", of dynamic records only"));
+    text.extend(push.only_dynamic.then_some(", dynamic records only"));
     text
 }

@@ -89,7 +89,7 @@ impl ServerHistory {
             return Annotation::new(Lifecycle, starts, lost);
         }
         let names = abbreviate_list(&lost);
-        let text = format!("{starts}; the last changes of {names} are not among those saved");
+        let text = format!("{starts}; the latest changes to {names} were not saved to disk");
         Annotation::new(Decision, text, lost)
     }
 
@@ -108,8 +108,8 @@ impl ServerHistory {
         let was_challenged = self.challenged.take_if(|challenged| *challenged == name).is_some();
         let (is_own, version) = (new.owner == wins.core().own, new.version);
         let holder = holders(new, who);
-        let of = if is_own { String::new() } else { format!(" of {}", who(new.owner.0)) };
-        let does = if is_own { "registers" } else { "takes a replica:" };
+        let of = if is_own { String::new() } else { format!(", owner {}", who(new.owner.0)) };
+        let does = if is_own { "registers" } else { "stores a replica of" };
         let enters = format!("{does} {name} for {holder}, version {version}{of}");
         let addresses = |record: &NameRecord| SortedSet::from_iter(record.addresses());
         let moved = |old: &NameRecord| {
@@ -118,18 +118,18 @@ impl ServerHistory {
         let decision = match (new.state, old.filter(|old| old.state == new.state)) {
             (RecordState::Released, None) => format!("marks {name} of {holder} as released"),
             (RecordState::Tombstone, None) => {
-                format!("makes {name} a tombstone, version {version}{of}")
+                format!("tombstones {name}, version {version}{of}")
             }
             (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
             (_, Some(old)) if moved(&old) => {
                 let asked = if was_challenged { "after" } else { "without" };
-                format!("{enters}, in place of {}, {asked} a challenge", holders(&old, who))
+                format!("{enters}, replacing {} {asked} a challenge", holders(&old, who))
             }
             (_, Some(old)) if (old.owner, old.version) == (new.owner, version) => {
                 if addresses(&old) == addresses(new) {
-                    return Some((Routine, format!("renews {name}")));
+                    return Some((Routine, format!("refreshes {name}")));
                 }
-                format!("changes {name} to {holder}, and keeps version {version}{of}")
+                format!("changes {name} to {holder} but keeps version {version}{of}")
             }
             _ => return Some((Change, enters)),
         };
@@ -139,30 +139,39 @@ impl ServerHistory {
     fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
         let unnamed = |kind, description| Some(Annotation::new(kind, description, Vec::new()));
         let (kind, description, name) = match observation {
-            Observation::Answered { request: RequestKind::Query, name, positive: false } => {
-                (Change, format!("answers that it has no active record of {name}"), name)
-            }
+            Observation::Answered { request: RequestKind::Query, name, positive: false } => (
+                Change,
+                format!("sends a negative response: it has no active record of {name}"),
+                name,
+            ),
             Observation::Answered { request, name, positive: false } => {
-                (Decision, format!("refuses a {} of {name}", request_name(request)), name)
+                (Decision, format!("rejects a {} of {name}", request_name(request)), name)
             }
-            Observation::Dropped { request, name } => {
-                (Change, format!("leaves a {} of {name} unanswered", request_name(request)), name)
-            }
-            Observation::NoVersion { name } => {
-                (Change, format!("has no version for {name} before its next commit"), name)
-            }
+            Observation::Dropped { request, name } => (
+                Change,
+                format!("drops a {} of {name} without responding", request_name(request)),
+                name,
+            ),
+            Observation::NoVersion { name } => (
+                Change,
+                format!("cannot assign a version ID to {name} until its next commit"),
+                name,
+            ),
             Observation::BurstAnswered { name, ttl } => (
                 Decision,
-                format!("grants {name} for {ttl} s unseen: its queue is long (burst handling)"),
+                format!("acknowledges {name} without storing it (burst mode, TTL {ttl} s)"),
                 name,
             ),
             Observation::ChallengeBegan { name } => {
-                (Change, format!("challenges the holder of {name}"), name)
+                (Change, format!("challenges the name owner of {name}"), name)
             }
             Observation::ChallengeEnded { name, held } => {
                 self.challenged = Some(name);
-                let outcome =
-                    if held { "its holder has defended it" } else { "nobody has defended it" };
+                let outcome = if held {
+                    "the name owner defended the name"
+                } else {
+                    "no host defended the name"
+                };
                 (Decision, format!("ends its challenge of {name}: {outcome}"), name)
             }
             Observation::ReleaseDemanded { name, address } => {
@@ -172,33 +181,36 @@ impl ServerHistory {
                 let highest = self.version;
                 self.version = highest.max(version);
                 let description = format!(
-                    "gives {name} version {version}, though it has counted to {highest} before"
+                    "assigns version {version} to {name}, although its counter had already \
+                     reached {highest}"
                 );
                 (version <= highest).then_some((Decision, description, name))?
             }
             Observation::Notified { partner, .. } => {
-                return unnamed(Routine, format!("tells {} that it has new records", who(partner)));
+                return unnamed(Routine, format!("notifies {} of new records", who(partner)));
             }
             Observation::Pulled { from, owner, records } => {
                 let records = pluralize(records.into(), "record");
                 let (owner, from) = (who(owner.0), who(from));
-                return unnamed(Change, format!("pulls {records} of {owner} from {from}"));
+                return unnamed(Change, format!("pulls {records} owned by {owner} from {from}"));
             }
             Observation::Scavenged { released, tombstoned, deleted, .. } => {
                 let kind = if released + tombstoned + deleted > 0 { Change } else { Routine };
                 let counts =
-                    format!("{released} released, {tombstoned} tombstones, {deleted} deleted");
-                return unnamed(kind, format!("scavenges: {counts}"));
+                    format!("{released} released, {tombstoned} tombstoned, {deleted} deleted");
+                return unnamed(kind, format!("scavenges its database: {counts}"));
             }
             Observation::StaticRefused { error } => {
-                return unnamed(Decision, format!("refuses a static mapping: {error}"));
+                return unnamed(Decision, format!("rejects a static mapping: {error}"));
             }
             Observation::NameBlocked { name, .. } => {
                 return unnamed(Decision, format!("accepts only a static mapping for {name}"));
             }
             Observation::StaticsKept { from } => {
-                let text =
-                    format!("keeps its static mappings from {}, which is no partner", who(from));
+                let text = format!(
+                    "withholds its static mappings from {}, which is not a partner",
+                    who(from)
+                );
                 return unnamed(Decision, text);
             }
             Observation::LmhostsLine { line, .. } => {

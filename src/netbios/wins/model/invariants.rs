@@ -21,23 +21,26 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// because partners request only versions above the highest one they have (MS-WINSRA 3.1.1.2).
 const VERSIONS_RISE: Invariant = Invariant {
     name: "versions-rise",
-    description: "each version that a WINS server gives is above all it gave",
+    description: "each version ID that a WINS server assigns is higher than all that it assigned \
+                  before",
 };
 const GRANT_KEPT: Invariant = Invariant {
     name: "grant-kept",
-    description: "a WINS server with strict commits starts with every name that it has granted",
+    description: "a WINS server with strict commits still has every acknowledged registration \
+                  after a restart",
 };
 /// WINS must not give a name to another host without challenging a holder that is still running
 /// (RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8).
 const HOLDER_KEEPS_NAME: Invariant = Invariant {
     name: "holder-keeps-name",
-    description: "WINS gives no name to another behind the back of its live holder",
+    description: "WINS does not reassign a name without challenging its running owner",
 };
 /// A release request must not deactivate the record of a name that a host still holds (RFC 1002
 /// section 5.1.4.1).
 const HELD_NAME_ACTIVE: Invariant = Invariant {
     name: "held-name-active",
-    description: "no release ends the record of a name that is still held",
+    description: "a release request does not deactivate the record of a name that a host still \
+                  owns",
 };
 
 pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
@@ -99,7 +102,8 @@ impl InvariantChecker for VersionChecker {
         {
             let (server, version, highest) = (run.name_of(host_event.host), version.0, highest.0);
             let what = format!(
-                "{server} gives {name} version {version}, and had come to {highest} at {then}"
+                "{server} assigns version {version} to {name}, but had already reached {highest} \
+                 at {then}"
             );
             (run.report_violation)(VERSIONS_RISE, host_event.at, what);
         }
@@ -150,8 +154,9 @@ impl InvariantChecker for GrantChecker {
             WinsProtocolEvent::Up => {
                 for (name, Grant { client, at: then, .. }) in grants.extract_if(.., is_gone) {
                     let [server, client] = [host, client].map(|one| run.name_of(one));
-                    let what =
-                        format!("{server} has lost {name}, which it granted to {client} at {then}");
+                    let what = format!(
+                        "{server} has lost {name}, which it registered for {client} at {then}"
+                    );
                     (run.report_violation)(GRANT_KEPT, at, what);
                 }
             }
@@ -233,11 +238,14 @@ fn describe_violation(
     let who = run.name_of(holder);
     let Some(now) = registered(core, &name) else {
         return (rule == HELD_NAME_ACTIVE)
-            .then(|| format!("{server} has {name} no longer, though {who} holds it"));
+            .then(|| format!("{server} no longer has {name}, although {who} still owns the name"));
     };
     // A conflict between two replicas is for their owners to challenge.
     let is_concerned = before.owner == core.own || now.owner == core.own;
     let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
     let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;
-    Some(format!("{name} leads to {address} on {server}, though {who} had it there and holds it"))
+    Some(format!(
+        "{server} maps {name} to {address}, although {who} registered the name there and still \
+         owns it"
+    ))
 }

@@ -46,95 +46,209 @@ impl ListItem for GroupMask {
 /// The server profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
     WinsProfile {
-        renewal_interval: Interval, "How long a registration holds (RefreshInterval).";
-        extinction_interval: Interval, "From released to tombstone (TombStoneInterval).";
-        extinction_timeout: Interval, "From tombstone to gone (TombStoneTimeOut).";
-        verification_interval: Interval, "After which a replica is verified (VerifyInterval).";
-        scavenge_every: Interval, "Default: half the renewal interval (Q138272).";
-        replica_tombstones_wait: Duration, "Uptime before replica tombstones are deleted.";
-        own_tombstones_wait: Switch, "Whether own tombstones wait as long.";
-        tombstone_replicas_stay_long: Switch, "Q162766.";
-        scavenger_starts_wrong: Switch, "Q149318.";
-        scavenge_drops_statics: Switch, "Q164631.";
-        statics_dropped_above: Number(0, 1_000_000), "Static replicas that survive it.";
-        challenge_tries: Number(1, 255), "Queries in a challenge (ChlMaxNoOfRetries).";
-        challenge_interval: Interval, "Wait after the first (InitChlRetryInterval).";
-        challenge_doubles: Switch, "Whether each further wait doubles (Q173519).";
-        challenge_joins: Switch, "Whether a shared answer makes a multihomed record.";
-        challenges_max: Number(1, 65_535), "Challenges under way.";
-        wack_ttl: Number(0, 3600), "Seconds in a WACK...";
-        wack_ttl_per_address: Number(0, 3600), "...and per stored address.";
-        query_ttl: Number(0, 1_000_000), "Seconds in positive query answers.";
-        prepend_1b: Switch, "Prepend1BTo1CQueries.";
-        randomize_1c: Switch, "Randomize1cList (Q231305).";
-        members_max: Number(1, 25), "Addresses in a group or multihomed record.";
-        migrate_on: Switch, "MigrateOn: statics give way like dynamics. Default false.";
-        migrate_on_1c: Switch, "Whether that reaches 1C (Q171794).";
-        group_overruns_static: Switch, "Q161432.";
-        group_overwrites_static: Switch, "Q166502.";
-        static_members_stay: Switch, "Q150731.";
-        malformed_stops: Switch, "Q155701.";
-        special_group_masks, "SPEC_GRP_MASKS: 32 hexadecimal digits each.";
-        burst_handling: Switch, "BurstHandling (Q184693).";
-        burst_queue_size: Number(50, 5000), "BurstQueSize.";
-        registration_queue_max: Number(1, 1_000_000), "Beyond it requests are dropped.";
-        burst_answers_in_full: Switch, "Q154410.";
-        burst_enters_later: Switch, "Whether an early answered request stays queued.";
-        commit, "When answers leave. Default lazy.";
-        version_start: Number(0, 0x7FFF_FFFF), "VersCounterStartVal (Q135405).";
-        only_configured_partners: Switch, "RplOnlyWCnfPnrs. Default true.";
-        statics_to_non_partners: Switch, "Whether unlisted pullers get statics.";
-        persistent_associations: Switch, "Whether associations stay open.";
-        replica_beats_own: Switch, "Q136571.";
-        merge_takes_ownership: Switch, "Q168076.";
-        push_on_1c_tombstone: Switch, "Q216585.";
-        merge_keeps_version: Switch, "Q140978.";
-        merge_always_takes_ownership: Switch, "Q190506, before the fix of the fix.";
-        merged_groups_never_age: Switch, "Q190506.";
-        bad_replica_stops_pull: Switch, "Q190506.";
-        scavenge_raises_replicas: Switch, "Q187555.";
-        static_1c_merges: Switch, "Q219295.";
-        multihomed_replicas_stick: Switch, "Q135277.";
-        serves_first_adapter: Switch, "Whether it hears no other of several (Q121003).";
-        answers_from_first_adapter: Switch, "Whatever address was asked (Q152705).";
-        pulls_by_route: Switch, "From the adapter that leads there (Q139380).";
-        partners_max: Number(1, 1_000_000), "Partners that replicate (Q191428).";
-        owners_max: Number(1, 1_000_000), "Owners that are known (Q139411, Q219315).";
-        update_count_ignored: Switch, "Q126132.";
-        propagation_circulates: Switch, "Q129816.";
-        past_start_time_ignored: Switch, "Q171997.";
-        pulls_drift: Switch, "Q196209.";
-        blank_start_time_is_error: Switch, "Q194339.";
-        persona_unsorted: Switch, "Q281445.";
-        persona_members_pass: Switch, "Q312141.";
-        persona_max: Number(1, 1_000_000), "Entries of PersonaNonGrata (Q191775).";
-        empty_range_is_error: Switch, "Q129113.";
-        release_1d_reaches_netbt: Switch, "Q162696.";
-        pull_retries: Number(0, 1000), "CommRetryCount.";
-        detailed_events: Switch, "LogDetailedEvents (Q176498). Default false.";
-        checks_drift: Switch, "Q159599.";
-        consistency_check: Interval, "Time between consistency checks (Q154410).";
-        verify_records_max: Number(1, 1_000_000), "Records verified in one run.";
-        verify_with_partners: Switch, "UseRplPnrs.";
-        logging: Switch, "LoggingOn. Default true.";
-        pause_until_replicated: Switch, "InitTimePause (Q193887).";
-        injected_bugs, "Mistakes no version made, for `invariants_hold` to find.";
+        renewal_interval: Interval,
+            "How long a registration stays active without a refresh (RefreshInterval).";
+        extinction_interval: Interval,
+            "How long a record stays released before it becomes a tombstone (TombStoneInterval).";
+        extinction_timeout: Interval,
+            "How long a tombstone is kept before it is deleted (TombStoneTimeOut).";
+        verification_interval: Interval,
+            "The age at which an active replica is verified with its owner (VerifyInterval).";
+        scavenge_every: Interval,
+            "The time between scavenging passes. If unset, it is half the renewal interval \
+             (Q138272).";
+        replica_tombstones_wait: Duration,
+            "How long the server must have been running before it deletes tombstones of other \
+             owners.";
+        own_tombstones_wait: Switch,
+            "Whether `replica_tombstones_wait` also applies to the server's own tombstones.";
+        tombstone_replicas_stay_long: Switch,
+            "Whether a pulled tombstone is kept for the verification interval instead of the \
+             extinction timeout (Q162766).";
+        scavenger_starts_wrong: Switch,
+            "Whether a scavenging pass starts at the version where the previous pass ended, so \
+             that older records are never scavenged (Q149318).";
+        scavenge_drops_statics: Switch,
+            "Whether scavenging wrongly deletes the static replicas beyond \
+             `statics_dropped_above` (Q164631).";
+        statics_dropped_above: Number(0, 1_000_000),
+            "The number of static replicas that survive `scavenge_drops_statics`.";
+        challenge_tries: Number(1, 255),
+            "The number of queries sent to each address in a name challenge (ChlMaxNoOfRetries).";
+        challenge_interval: Interval,
+            "The wait after the first query of a name challenge (InitChlRetryInterval).";
+        challenge_doubles: Switch,
+            "Whether the wait doubles each time a challenge query is repeated (Q173519).";
+        challenge_joins: Switch,
+            "Whether a record becomes multihomed when the challenged name owner responds with a \
+             list that includes the new address.";
+        challenges_max: Number(1, 65_535),
+            "The maximum number of name challenges in progress. Requests that need another one \
+             are dropped.";
+        wack_ttl: Number(0, 3600),
+            "The base TTL, in seconds, of a WACK (wait for acknowledgment) response.";
+        wack_ttl_per_address: Number(0, 3600),
+            "The seconds added to the TTL of a WACK for each stored address.";
+        query_ttl: Number(0, 1_000_000), "The TTL, in seconds, of positive query responses.";
+        prepend_1b: Switch,
+            "Whether the response to a 1C query starts with the owner of the 1B name \
+             (Prepend1BTo1CQueries).";
+        randomize_1c: Switch,
+            "Whether a 1C list is rotated by a random amount for each query (Randomize1cList, \
+             Q231305).";
+        members_max: Number(1, 25),
+            "The maximum number of addresses in a group or multihomed record.";
+        migrate_on: Switch,
+            "Whether static unique and multihomed records can be replaced like dynamic ones \
+             (MigrateOn).";
+        migrate_on_1c: Switch, "Whether `migrate_on` also applies to static 1C records (Q171794).";
+        group_overruns_static: Switch,
+            "Whether a group registration turns a static unique record into a group with both \
+             addresses (Q161432).";
+        group_overwrites_static: Switch,
+            "Whether a group registration overwrites the address of a static unique record \
+             (Q166502).";
+        static_members_stay: Switch,
+            "Whether the server refuses to delete a single address from a static multihomed \
+             record (Q150731).";
+        malformed_stops: Switch, "Whether a malformed packet stops the WINS service (Q155701).";
+        special_group_masks,
+            "Masks of 32 hexadecimal digits for the group names that are treated as special \
+             groups (SPEC_GRP_MASKS).";
+        burst_handling: Switch,
+            "Whether registrations are acknowledged immediately, with a short TTL, when the queue \
+             is long (BurstHandling, Q184693).";
+        burst_queue_size: Number(50, 5000),
+            "The queue length at which burst handling begins (BurstQueSize).";
+        registration_queue_max: Number(1, 1_000_000),
+            "The registration queue length beyond which requests are dropped.";
+        burst_answers_in_full: Switch,
+            "Whether a server with a full registration queue sends ordinary positive responses \
+             without storing the names (Q154410).";
+        burst_enters_later: Switch,
+            "Whether a registration that was acknowledged in burst mode stays queued and is \
+             stored later.";
+        commit,
+            "Whether positive responses are sent before (`lazy`) or after (`strict`) the change \
+             is on disk.";
+        version_start: Number(0, 0x7FFF_FFFF),
+            "The minimum starting value of the version counter (VersCounterStartVal, Q135405).";
+        only_configured_partners: Switch,
+            "Whether the server replicates only with its configured partners (RplOnlyWCnfPnrs).";
+        statics_to_non_partners: Switch,
+            "Whether static records are sent to servers that are not configured partners.";
+        persistent_associations: Switch,
+            "Whether replication connections stay open between exchanges.";
+        replica_beats_own: Switch,
+            "Whether an active replica replaces an active record that this server owns, without a \
+             challenge (Q136571).";
+        merge_takes_ownership: Switch,
+            "Whether the owner of a special group can change when the server merges a replica \
+             into it (Q168076).";
+        push_on_1c_tombstone: Switch,
+            "Whether the server notifies its partners when one of its active 1C records conflicts \
+             with another owner's tombstone (Q216585).";
+        merge_keeps_version: Switch,
+            "Whether a special group keeps its version ID when a replica adds members, so that \
+             they do not replicate further (Q140978).";
+        merge_always_takes_ownership: Switch,
+            "Whether merging a replica into a group takes ownership and assigns a new version ID \
+             even if no member was added (Q190506).";
+        merged_groups_never_age: Switch,
+            "Whether a special group never expires once it has been merged with a replica \
+             (Q190506).";
+        bad_replica_stops_pull: Switch,
+            "Whether a pull stops at the first record whose state is invalid for a replica \
+             (Q190506).";
+        scavenge_raises_replicas: Switch,
+            "Whether scavenging wrongly assigns a new local version ID to each replica that it \
+             verifies (Q187555).";
+        static_1c_merges: Switch,
+            "Whether replication merges a static and a dynamic 1C record of the same name \
+             (Q219295).";
+        multihomed_replicas_stick: Switch,
+            "Whether an active multihomed replica is never replaced by another owner's replica \
+             (Q135277).";
+        serves_first_adapter: Switch,
+            "Whether a multihomed server listens only on its first adapter (Q121003).";
+        answers_from_first_adapter: Switch,
+            "Whether responses always come from the first adapter's address, whichever address \
+             was queried (Q152705).";
+        pulls_by_route: Switch,
+            "Whether a multihomed server opens replication connections from the adapter that has \
+             the route to the partner (Q139380).";
+        partners_max: Number(1, 1_000_000),
+            "The maximum number of replication partners. Further partners never replicate \
+             (Q191428).";
+        owners_max: Number(1, 1_000_000),
+            "The maximum number of record owners that the server can track (Q139411, Q219315).";
+        update_count_ignored: Switch,
+            "Whether every registration triggers a push notification, regardless of UpdateCount \
+             (Q126132).";
+        propagation_circulates: Switch,
+            "Whether a propagated push notification can circulate forever in a ring of servers \
+             (Q129816).";
+        past_start_time_ignored: Switch,
+            "Whether the start time for pulls is ignored if it has already passed when the \
+             service starts (Q171997).";
+        pulls_drift: Switch,
+            "Whether the pull interval counts from the end of the previous pull, so that pull \
+             times drift (Q196209).";
+        blank_start_time_is_error: Switch,
+            "Whether a pull partner without a start time is logged as an error (Q194339).";
+        persona_unsorted: Switch,
+            "Whether the PersonaNonGrata and PersonaGrata lists are searched as if sorted, so \
+             that entries of an unsorted list are missed (Q281445).";
+        persona_members_pass: Switch,
+            "Whether a group member is accepted even if its owner is blocked by PersonaNonGrata \
+             or PersonaGrata (Q312141).";
+        persona_max: Number(1, 1_000_000),
+            "The longest PersonaNonGrata list with which the service still starts (Q191775).";
+        empty_range_is_error: Switch,
+            "Whether a partner's request for a version range without records is rejected \
+             (Q129113).";
+        release_1d_reaches_netbt: Switch,
+            "Whether the server also passes the release of a 1D name to the NetBT client on the \
+             same host (Q162696).";
+        pull_retries: Number(0, 1000), "How many times a failed pull is retried (CommRetryCount).";
+        detailed_events: Switch,
+            "Whether the server also logs accepted notifications and pulled records \
+             (LogDetailedEvents, Q176498).";
+        checks_drift: Switch,
+            "Whether the interval between consistency checks counts from the end of the previous \
+             check (Q159599).";
+        consistency_check: Interval,
+            "The time between consistency checks. If unset, no periodic checks run (Q154410).";
+        verify_records_max: Number(1, 1_000_000),
+            "The maximum number of records verified in one consistency check.";
+        verify_with_partners: Switch,
+            "Whether replicas are verified with a pull partner instead of with their owner \
+             (UseRplPnrs).";
+        logging: Switch, "Whether database logging, which backups require, is enabled (LoggingOn).";
+        pause_until_replicated: Switch,
+            "Whether the server answers no requests until its first pull from a partner \
+             (InitTimePause, Q193887).";
+        injected_bugs,
+            "Bugs to inject that no real version had, to test that `invariants_hold` detects them.";
     }
     within {
-        backup_every = |p| &mut p.backup.get_or_insert_default().every, Interval, "Backups; none unless set (Q160471).";
-        backup_at_stop = |p| &mut p.backup.get_or_insert_default().at_stop, Switch, "DoBackupOnTerm.";
+        backup_every = |p| &mut p.backup.get_or_insert_default().every, Interval,
+            "The time between database backups. If unset, no periodic backups are made (Q160471).";
+        backup_at_stop = |p| &mut p.backup.get_or_insert_default().at_stop, Switch,
+            "Whether the database is backed up when the service stops (DoBackupOnTerm).";
     }
     without {
-        version service_pack: "the host's `profile`";
-        backup: "its parts have keys";
-        persona_non_grata: "its key takes hosts, whose addresses only the loader knows";
+        version service_pack: "set by the host's `profile`";
+        backup: "set by `backup_every` and `backup_at_stop`";
+        persona_non_grata:
+            "has its own key, which takes hosts whose addresses are resolved on loading";
         only_domain_names persona_grata multicast use_found_partners consistency_check_at:
-            "set in the host's registry, under the names of the articles";
+            "set in the host's registry, under the value names that the articles give";
         demand_after_silence replica_challenge_joins update_count_min knows_replication_type
         long_names_refused answers_strange_messages persona_twice_fails checks_renumber:
-            "as the version has it: no scenario was in need of another value";
+            "fixed by the Windows version; no scenario has needed another value";
         scavenge_chunk scavenge_pause burst_ttl_step burst_rung burst_rungs:
-            "the same in all versions: no scenario was in need of another value";
+            "the same in all versions; no scenario has needed another value";
     }
 };
 
@@ -142,15 +256,34 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
 pub static PULL: Spec = spec(
     "a pull partner entry",
     &[
-        required_key("host", Ref("WINS server"), "The other server."),
+        required_key(
+            "host",
+            Ref("WINS server"),
+            "The WINS server that is the replication partner.",
+        ),
         key(
             "interval",
             Either(&[Interval, Keyword(&["none"])]),
-            "Time between pulls; none: left blank (Q147356). Default: the server's pull_interval.",
+            "The time between pulls, or `none` to leave the interval blank (Q147356). Default: \
+             the server's `pull_interval`.",
         ),
-        key("at", TimeOfDay, "Time of day of the first pull (SpTime)."),
-        key("on_start", Switch, "Whether it pulls at service start. Default true."),
-        key("high_precedence", Switch, "MemberPrec of 1C members from there. Default false."),
+        key(
+            "at",
+            TimeOfDay,
+            "The time of day of the first pull (SpTime). Default: none; the interval counts from \
+             the start of the service.",
+        ),
+        key(
+            "on_start",
+            Switch,
+            "Whether the server pulls from this partner when the service starts. Default: `true`.",
+        ),
+        key(
+            "high_precedence",
+            Switch,
+            "Whether 1C members pulled from this partner have high precedence (MemberPrec). \
+             Default: `false`.",
+        ),
     ],
 );
 
@@ -158,11 +291,34 @@ pub static PULL: Spec = spec(
 pub static PUSH: Spec = spec(
     "a push partner entry",
     &[
-        required_key("host", Ref("WINS server"), "The other server."),
-        key("after_changes", Number(0, 1_000_000), "Changes before a notification; at least 20."),
-        key("on_start", Switch, "Whether it notifies at service start. Default false."),
-        key("on_address_change", Switch, "RplOnAddressChg. Default false."),
-        key("only_dynamic", Switch, "OnlyDynRecs. Default false."),
+        required_key(
+            "host",
+            Ref("WINS server"),
+            "The WINS server that is the replication partner.",
+        ),
+        key(
+            "after_changes",
+            Number(0, 1_000_000),
+            "The number of changes, at least 20, after which this partner is notified. Default: \
+             the server's `push_after_changes`.",
+        ),
+        key(
+            "on_start",
+            Switch,
+            "Whether the server notifies this partner when the service starts. Default: `false`.",
+        ),
+        key(
+            "on_address_change",
+            Switch,
+            "Whether this partner is notified when the address of a name changes \
+             (RplOnAddressChg). Default: `false`.",
+        ),
+        key(
+            "only_dynamic",
+            Switch,
+            "Whether only dynamic records are sent to this partner (OnlyDynRecs). Default: \
+             `false`.",
+        ),
     ],
 );
 
@@ -176,36 +332,59 @@ pub static SERVER: Spec = Spec {
     ..spec(
         "a WINS server",
         &[
-            key("partners", Refs("WINS server"), "Servers it pulls from and notifies."),
-            key("pull_from", List(&Either(PULLS)), "Servers it pulls from."),
-            key("push_to", List(&Either(PUSHES)), "Servers it notifies."),
+            key(
+                "partners",
+                Refs("WINS server"),
+                "The servers that are both pull and push partners of this server. Default: none.",
+            ),
+            key(
+                "pull_from",
+                List(&Either(PULLS)),
+                "The servers that this server pulls records from. Default: none.",
+            ),
+            key(
+                "push_to",
+                List(&Either(PUSHES)),
+                "The servers that this server notifies of changes. Default: none.",
+            ),
             key(
                 "pull_interval",
                 Interval,
-                "Time between pulls where nothing else is said. Default 30min.",
+                "The time between pulls from partners that have no `interval` of their own. \
+                 Default: `30min`.",
             ),
             key(
                 "push_after_changes",
                 Number(0, 1_000_000),
-                "UpdateCount (at least 20). Default 20.",
+                "The number of changes, at least 20, after which push partners are notified \
+                 (UpdateCount). Default: 20.",
             ),
-            key("starts_after", Duration, "How long after its host's other services. Default 0s."),
+            key(
+                "starts_after",
+                Duration,
+                "How long after the host's other services WINS starts. Default: `0s`.",
+            ),
             key(
                 "store",
                 Keyword(&["table", "redb"]),
-                "Its database: the name table with an undo log, or the real file. Default table; \
-                 in a cluster redb.",
+                "How the database is stored: `table` is the name table with an undo log, and \
+                 `redb` is a real database file on the simulated disk. Default: `table`, or \
+                 `redb` in a cluster.",
             ),
-            key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
+            key(
+                "statics",
+                List(&Table(&STATIC)),
+                "The static mappings that the server has from the start. Default: none.",
+            ),
             key(
                 "persona_non_grata",
                 List(&HostOrAddress),
-                "Owners whose records are never pulled (PersonaNonGrata). Default none.",
+                "The owners whose records are never pulled (PersonaNonGrata). Default: none.",
             ),
             key(
                 "lmhosts",
                 Either(&[Text, List(&Text)]),
-                "LMHOSTS files imported at service start.",
+                "The LMHOSTS files that are imported when the service starts. Default: none.",
             ),
         ],
     )
@@ -215,9 +394,25 @@ pub static SERVER: Spec = Spec {
 pub(crate) static STATIC: Spec = spec(
     "a static mapping",
     &[
-        required_key("name", Name, "The name; with a suffix, only that record is made."),
+        required_key(
+            "name",
+            Name,
+            "The NetBIOS name to map. If it has a suffix, only that one record is created.",
+        ),
         NAME_SCOPE,
-        key("kind", StaticType::KIND, "Default unique."),
-        key("addresses", List(&HostOrAddress), "1 to 25 addresses; one for a unique mapping."),
+        key(
+            "kind",
+            StaticType::KIND,
+            "The type of the mapping, as in WINS Manager. For the internet group of Q140064, \
+             which is the name's 1C record, write `kind = \"domain-name\"` or use the profile \
+             `nt351`: from NT 4.0 on, `internet-group` creates 00, 03 and 20 records instead. \
+             Default: `unique`.",
+        ),
+        key(
+            "addresses",
+            List(&HostOrAddress),
+            "The addresses of the name: one for a unique mapping, otherwise 1 to 25. Default: \
+             none, which only a `group` allows.",
+        ),
     ],
 );

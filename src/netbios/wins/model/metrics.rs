@@ -24,8 +24,9 @@ metrics! {
     DROPPED = "wins.dropped", "1", Less, has_server,
         "Requests that servers read and did not answer.";
     NO_VERSION = "wins.waits_for_version", "1", Less, has_server,
-        "How often a server could not change a record, because it had used up its version ids and the commit that \
-         reserves more was not done. The first second after its start, in which that is usual, is not counted.";
+        "How often a server could not change a record, because it had used up its version ids \
+         and the commit that reserves more was not done. The first second after its start, in \
+         which that is usual, is not counted.";
     BURST_ANSWERED = "wins.burst_answered", "1", Neither, has_server,
         "Registrations answered by burst handling: at once, and to be repeated soon.";
     CHALLENGES = "wins.challenges", "1", Neither, has_server,
@@ -229,10 +230,15 @@ impl WinsCollector {
         let mut signs = Vec::new();
         if early > 0 {
             let early = pluralize(early, "registration");
-            signs.push(format!("{early} answered by burst handling, to be repeated soon"));
+            signs.push(format!(
+                "{early} acknowledged in burst mode, which clients must repeat soon"
+            ));
         }
         if dropped > 0 {
-            signs.push(format!("{} found the queue full", pluralize(dropped, "request")));
+            signs.push(format!(
+                "{} dropped because the queue was full",
+                pluralize(dropped, "request")
+            ));
         }
         let overload = (!signs.is_empty()).then(|| {
             let who = named(|it| it.had_burst || it.counts.get(&QUEUE_DROPPED) > 0);
@@ -241,8 +247,8 @@ impl WinsCollector {
         overload.into_iter().chain((waits > 0).then(|| {
             let (who, changes) = (named(|it| it.waited_for_versions), pluralize(waits, "change"));
             format!(
-                "{who}: out of version ids until the disk had committed more; {changes} had to \
-                 wait"
+                "{who}: ran out of version IDs until more were committed to disk; {changes} had \
+                 to wait"
             )
         }))
     }

@@ -58,8 +58,14 @@ impl Oracle for WinsOracle {
                 // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
                 // so such conflicts are routine.
                 if record.is_none_or(|record| record.kind != NameKind::Group) {
-                    let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
-                    out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
+                    let (of, kept) = (incoming.0, if kept { "is kept" } else { "is replaced" });
+                    out.note(
+                        host,
+                        format!(
+                            "{name}: a replica owned by {of} conflicts with the \
+                                            stored record, which {kept}"
+                        ),
+                    );
                 }
             }
             // Sample once per event, because the world already reflects the whole event.
@@ -114,12 +120,12 @@ impl Oracle for WinsOracle {
     fn cause(&self, host_event: &HostEvent<'_>, host: &str) -> Option<String> {
         Some(match host_event.kind.protocol_event()? {
             WinsProtocolEvent::Up => format!("WINS starts on {host}"),
-            WinsProtocolEvent::Down => format!("WINS ends on {host}"),
+            WinsProtocolEvent::Down => format!("WINS stops on {host}"),
             WinsProtocolEvent::Record { name, .. } => {
-                format!("the record of {name} on {host} has changed")
+                format!("the record of {name} changes on {host}")
             }
             WinsProtocolEvent::Observed(_) | WinsProtocolEvent::Changed(_) => {
-                format!("WINS on {host} has other records")
+                format!("the WINS database on {host} changes")
             }
             WinsProtocolEvent::Committed => return None,
         })

@@ -25,7 +25,7 @@ pub(super) fn packet(
     let message = frames.next_frame().ok().flatten().and_then(|it| Message::decode(it).ok());
     // A packet without a whole message is taken to be part of a long list of records.
     let Some(message) = message.filter(Message::is_wins) else {
-        let text = format!("{} bytes of a long list of records", payload.len());
+        let text = format!("{} bytes of a long record list", payload.len());
         return described("pulled records", &text);
     };
     let who =
@@ -33,20 +33,27 @@ pub(super) fn packet(
     let entry = |it: &OwnerRecord| format!("{} up to {}", who(it.owner), it.version_max);
     let map = |owners: &[OwnerRecord]| abbreviate_list(owners.iter().map(entry));
     match &message.body {
-        ReplicationBody::StartRequest(_) => described("start", "a request to start an association"),
-        ReplicationBody::StartResponse(_) => described("started", "its consent to the association"),
+        ReplicationBody::StartRequest(_) => {
+            described("start request", "a request to start an association")
+        }
+        ReplicationBody::StartResponse(_) => {
+            described("start response", "a response that accepts the association")
+        }
         ReplicationBody::Stop(why) => {
-            described("stop", &format!("the end of the association, reason {}", why.code()))
+            described("stop", &format!("a request to stop the association (reason {})", why.code()))
         }
         ReplicationBody::MapRequest => {
-            described("map request", "a request for its highest versions")
+            described("map request", "a request for the owner-version map")
         }
         ReplicationBody::MapResponse { owners, .. } => {
-            described("version map", &format!("its highest versions: {}", map(owners)))
+            described("version map", &format!("the owner-version map: {}", map(owners)))
         }
         ReplicationBody::RecordsRequest(it) => {
             let (min, max, owner) = (it.version_min, it.version_max, who(it.owner));
-            described("pull", &format!("a pull of versions {min} to {max} of {owner}"))
+            described(
+                "pull",
+                &format!("a pull request for versions {min} to {max} owned by {owner}"),
+            )
         }
         ReplicationBody::RecordsResponse(records) => {
             let about: Vec<String> = records.iter().map(|record| record.name.to_string()).collect();

@@ -11,11 +11,15 @@ use winstorm_scenario::{Keyword, Probe, ProbeSource, keyword};
 /// The WINS probe keywords, most frequently used first.
 pub(super) static PROBES: &[Keyword<Probe>] = &[
     keyword(
-        key("records", Hosts, "Active records in these servers' databases."),
-        "The number that WINS Manager shows: how many names a server knows.",
+        key(
+            "records",
+            Hosts,
+            "Samples the number of active records on each of these WINS servers.",
+        ),
+        "The number of names in a server's database, as shown by WINS Manager.",
         |builder, entry| {
             let servers = wins_hosts(builder, &entry.node);
-            let description = format!("active records of {}", builder.describer().hosts(&servers));
+            let description = format!("active records on {}", builder.describer().hosts(&servers));
             let lines = servers.iter().map(|server| builder.plan.server_name(*server)).collect();
             let source = ProbeSource::World(Box::new(move |plan, world| {
                 let active = |wins| record_count(wins, None, Some(RecordState::Active)) as f64;
@@ -27,11 +31,11 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         },
     ),
     keyword(
-        key("queue", Hosts, "Work waiting at these hosts."),
-        "How many requests a server has not got to yet: what makes people wait in a boot storm.",
+        key("queue", Hosts, "Samples the number of requests queued at each of these hosts."),
+        "The backlog of requests at a server, which is what delays users during a boot storm.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
-            let description = format!("work waiting at {}", builder.describer().hosts(&hosts));
+            let description = format!("requests waiting at {}", builder.describer().hosts(&hosts));
             let lines = hosts.iter().map(|host| builder.plan.server_name(*host)).collect();
             let source = ProbeSource::World(Box::new(move |plan, world| {
                 let wait = |host: &_| queue_length(world.host(current_host(*host, plan, world)));

@@ -55,12 +55,12 @@ const DATAFILES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Data
 
 /// The WINS registry parameters that the simulator ignores, each with a hint for the user.
 const IGNORED_PARAMETERS: [(&str, &str); 6] = [
-    (WinsParameters::DB_FILE, "the database has a place of its own on the simulated disk"),
-    (WinsParameters::LOG_FILE_PATH, "the database has a place of its own on the simulated disk"),
-    (WinsParameters::STATIC_DATA_INIT, "name the files of static mappings under `lmhosts`"),
-    (WinsParameters::WORKER_THREADS, "the processor of a host is set with `cpu`"),
-    (WinsParameters::PRIORITY_CLASS_HIGH, "the processor of a host is set with `cpu`"),
-    (WinsParameters::PORT, "servers replicate on port 42"),
+    (WinsParameters::DB_FILE, "the database has a fixed location on the simulated disk"),
+    (WinsParameters::LOG_FILE_PATH, "the database has a fixed location on the simulated disk"),
+    (WinsParameters::STATIC_DATA_INIT, "list the files with static mappings in `lmhosts`"),
+    (WinsParameters::WORKER_THREADS, "use `cpu` to configure the processor of a host"),
+    (WinsParameters::PRIORITY_CLASS_HIGH, "use `cpu` to configure the processor of a host"),
+    (WinsParameters::PORT, "simulated servers always replicate on port 42"),
 ];
 
 /// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
@@ -81,9 +81,10 @@ pub(super) fn wins_from_registry(
     builder.warn_unusable_values(origin, &reading.diagnostics);
     warn_ignored_wins_values(builder, &text);
     if !reading.settings.datafiles.is_empty() {
-        let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
+        let message = "the files listed in `Datafiles` are not available, so they are not imported"
+            .to_string();
         let warning = builder.registry_diagnostic(origin, &known_key(DATAFILES), "", message);
-        builder.out.warn(warning.hint("name them under `lmhosts`"));
+        builder.out.warn(warning.hint("list the files in `lmhosts`"));
     }
     let address = builder.plan.server_address(own);
     let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
@@ -91,7 +92,7 @@ pub(super) fn wins_from_registry(
     for (key, at, name) in WINS_KEYS {
         let Some(value) = registry.get(&known_key(at), name) else { continue };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == key) {
-            let message = format!("`{key}` goes before `{name}` of the host's registry");
+            let message = format!("`{key}` overrides `{name}` in the host's registry");
             builder.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
             plan.changed.push(ParameterOverride { key: name.into(), value: number.to_string() });
@@ -109,7 +110,7 @@ fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues
         let value = registry.get(&parameters, name);
         let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
         if value.is_some() && !usual {
-            let message = format!("`{name}` is not modelled: it is kept, and nothing follows it");
+            let message = format!("`{name}` is not modeled: the value is stored but has no effect");
             let warning = builder.registry_diagnostic(origin, &parameters, name, message).hint(why);
             builder.out.warn(warning);
         }
@@ -132,7 +133,7 @@ fn registry_partners(
         let key = if partner.pull.is_some() { &pull_key } else { &push_key };
         let Some(other) = builder.plan.server_at(partner.address).filter(|&other| other != own)
         else {
-            let message = format!("no other WINS server of the scenario has the address {name}");
+            let message = format!("no other WINS server in the scenario has the address {name}");
             let warning = builder.registry_diagnostic(origin, key, "", message);
             builder.out.warn(warning.hint("replication with this partner will fail"));
             continue;
@@ -141,7 +142,7 @@ fn registry_partners(
             && count < plan.profile.update_count_min
         {
             let least = plan.profile.update_count_min;
-            let message = format!("`UpdateCount` is {count}, the least is {least}");
+            let message = format!("`UpdateCount` is {count}, but the minimum is {least}");
             let diagnostic = builder.registry_diagnostic(origin, &push_key, "UpdateCount", message);
             builder.out.add(diagnostic.hint("Q135922, Q147356"));
         }

@@ -78,8 +78,8 @@ pub(crate) fn wins_services(builder: &mut PlanBuilder<'_>, node: &Item) -> Vec<H
     let servers = wins_hosts(builder, node);
     if let Some(&clustered) = servers.iter().find(|&&s| builder.plan.wins_cluster(s).is_some()) {
         let name = builder.plan.server_name(clustered);
-        let message = format!("the WINS server `{name}` is a resource of a cluster");
-        let hint = "use the steps offline_resource and online_resource";
+        let message = format!("the WINS server `{name}` is a cluster resource");
+        let hint = "use the steps `offline_resource` and `online_resource`";
         builder.out.refuse(node.span, message, hint);
     }
     servers
@@ -98,12 +98,14 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> boo
         return true;
     }
     let name = builder.plan.name_of(host);
-    let message = format!("host `{name}` runs no WINS");
+    let message = format!("host `{name}` does not run WINS");
     let servers: Vec<String> =
         builder.plan.wins_servers().map(|h| builder.plan.server_name(h)).collect();
     let diagnostic =
         Diagnostic::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
-    builder.out.add(diagnostic.if_none("no host does: give one `wins = true`"));
+    builder
+        .out
+        .add(diagnostic.if_none("the scenario has no WINS server; add `wins = true` to a host"));
     false
 }
 
@@ -117,8 +119,9 @@ pub(crate) fn check_server(
 ) {
     let name = builder.plan.hosts[server.index()].name.clone();
     if builder.plan.wins_of(server).is_none() {
-        let note = "a client's servers are hosts with `wins`, or bare addresses";
-        let diagnostic = Diagnostic::new(span, format!("host `{name}` runs no WINS")).note(note);
+        let note = "each of a client's servers must be a host with `wins`, or an IP address";
+        let diagnostic =
+            Diagnostic::new(span, format!("host `{name}` does not run WINS")).note(note);
         // The error belongs to the server's host, so it is reported once, listing all clients that
         // refer to it.
         builder.out.add(diagnostic.based_on(Basis::Name));
@@ -145,7 +148,7 @@ fn check_wins_route(
     let subnet = |s: SubnetId| builder.plan.subnets[s.index()].name.as_str();
     let [own, other] = [from, to].map(|host| builder.plan.server_name(host));
     let message = format!("`{own}` cannot reach `{other}`");
-    let hint = format!("no router or link joins `{}` and `{}`", subnet(a), subnet(b));
+    let hint = format!("no router or link connects `{}` and `{}`", subnet(a), subnet(b));
     builder.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Network));
 }
 
@@ -176,8 +179,8 @@ pub fn read_wins_server(
     let store = table.get("store").and_then(|node| node.text());
     wins.has_file = store == Some("redb");
     if store == Some("table") && builder.plan.wins_cluster(own).is_some() {
-        let message = "the nodes of a cluster hand the database's file to each other";
-        builder.out.refuse(table.span("store"), message, "leave `store` out");
+        let message = "a clustered WINS server needs a database file that its nodes can share";
+        builder.out.refuse(table.span("store"), message, "remove `store`");
     }
     set_parameters(&PARAMETERS, &mut wins.plain_profile, table);
     wins.changed.extend(set_parameters(&PARAMETERS, &mut wins.profile, table));
@@ -192,7 +195,9 @@ pub fn read_wins_server(
         let span = own.map_or(table.span("renewal_interval"), |node| node.span);
         let in_registry = registry_limit(builder, &description, &text).filter(|_| own.is_none());
         let diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
-        builder.out.add(diagnostic.note("limits: Q135922, Q142305, Q176505"));
+        builder
+            .out
+            .add(diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505"));
     }
     for node in table.items("statics") {
         wins.statics.extend(node.table().and_then(|it| static_mapping(builder, it, node.span)));
@@ -278,7 +283,7 @@ fn update_count(builder: &mut PlanBuilder<'_>, table: &Table, key: &str) -> Opti
     let count = table.count(key)?;
     if count < UPDATE_COUNT.into() {
         let span = table.get(key)?.span;
-        let message = format!("`{key}` is {count}, the least is {UPDATE_COUNT}");
+        let message = format!("`{key}` is {count}, but the minimum is {UPDATE_COUNT}");
         builder.out.refuse(span, message, "write 20 or more (UpdateCount: Q135922, Q147356)");
     }
     u32::try_from(count).ok()
@@ -304,8 +309,9 @@ pub(crate) fn static_mapping(
     let most = if kind == StaticType::Unique { 1 } else { MEMBERS_MAX };
     let kind_word = keyword_of(kind);
     if addresses.len() > most {
-        let message = format!("{} addresses for a mapping of kind {kind_word}", addresses.len());
-        let hint = format!("{most} at most (Q140064)");
+        let message =
+            format!("{} addresses are too many for a mapping of kind {kind_word}", addresses.len());
+        let hint = format!("the maximum is {most} (Q140064)");
         builder.out.refuse(span, message, hint);
     } else if table.items("addresses").is_empty() && kind != StaticType::Group {
         let message = format!("a mapping of kind {kind_word} needs `addresses`");
@@ -325,18 +331,20 @@ pub(crate) fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option
             builder.out.refuse(node.span, message, error.to_string());
         }
         Ok((entries, skips)) if entries.is_empty() && skips.is_empty() => {
-            let warning = Diagnostic::new(node.span, format!("`{path}` adds no mapping"));
-            builder.out.warn(warning.hint("every line of it is empty or a comment"));
+            let warning = Diagnostic::new(node.span, format!("`{path}` contains no mappings"));
+            builder.out.warn(warning.hint("every line of the file is empty or a comment"));
         }
         // A real server skips such a line and logs an event, but in a scenario it is an error.
         Ok((_, skips)) => {
             let more = skips.len().saturating_sub(SKIPS_SHOWN);
             for (place, skip) in (1..=SKIPS_SHOWN).zip(&skips) {
-                let message = format!("a line of `{path}` would be skipped by the import");
+                let message = format!("the import would skip a line of `{path}`");
                 let diagnostic = Diagnostic::new(node.span, message).hint(skip.to_string());
                 builder.out.add(match more {
-                    1.. if place == SKIPS_SHOWN => diagnostic
-                        .note(format!("and so would {}", pluralize(more as u64, "more line"))),
+                    1.. if place == SKIPS_SHOWN => diagnostic.note(format!(
+                        "the import would also skip {}",
+                        pluralize(more as u64, "more line")
+                    )),
                     _ => diagnostic,
                 });
             }

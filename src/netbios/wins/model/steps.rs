@@ -26,25 +26,31 @@ use winstorm_wire::NetbiosName;
 /// The WINS step keywords, most frequently used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
     keyword(
-        key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
-        "An administrator opens WINS Manager and types in a machine that does not register by \
-         itself, such as a printer.",
+        key("add_static", Table(&ADD_STATIC), "Adds a static mapping to a WINS server."),
+        "An administrator uses WINS Manager to add a computer that does not register itself, such \
+         as a printer.",
         |builder, entry| {
             let table = entry.node.table()?;
             let server = server_of(builder, table);
             let mapping = static_mapping(builder, table, entry.node.span);
             let (server, mapping) = (server?, mapping?);
-            let what =
-                format!("static {} typed in", describe_mapping(&builder.describer(), &mapping));
+            let what = format!(
+                "static mapping added: {}",
+                describe_mapping(&builder.describer(), &mapping)
+            );
             let names = builder.plan.mapped_names(server, &mapping);
             let step = at_server(builder, server, what, OperatorAction::AddStatic(mapping));
             Some(names.into_iter().fold(step, Step::with_fact))
         },
     ),
     table_keyword(
-        key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
-        "The old table of names and addresses is read into the server, instead of typing it in \
-         line by line.",
+        key(
+            "import_lmhosts",
+            Table(&IMPORT),
+            "Imports an LMHOSTS file into a WINS server as static mappings.",
+        ),
+        "An administrator imports an existing list of names and addresses instead of entering \
+         each mapping.",
         |builder, table| {
             let server = server_of(builder, table);
             let file = table.get("file").and_then(|n| read_lmhosts(builder, n));
@@ -56,85 +62,105 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     table_keyword(
-        key("replicate", Table(&REPLICATE), "Forces replication."),
-        "An administrator does not want to wait for the next interval and chooses \"Replicate \
-         Now\".",
+        key("replicate", Table(&REPLICATE), "Makes a WINS server replicate immediately."),
+        "An administrator chooses \"Replicate Now\" instead of waiting for the next interval.",
         replicate,
     ),
     table_keyword(
-        key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
-        "A site is closed or a new one opened, and the servers are told with whom to replicate \
-         from now on.",
+        key(
+            "set_partners",
+            Table(&SET_PARTNERS),
+            "Replaces the replication partners of a WINS server.",
+        ),
+        "A site opens or closes, and an administrator changes which servers replicate with each \
+         other.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let (pull_from, push_to) = read_partners(builder, server, table);
             let all = describe_partners(&builder.describer(), &pull_from, &push_to).join("; ");
-            let description = format!("{} from now on: {all}", builder.plan.server_name(server));
+            let description =
+                format!("{} changes its partners: {all}", builder.plan.server_name(server));
             let partners = partners_of(&builder.plan, &pull_from, &push_to);
             let step = operation(server, description, OperatorAction::SetPartners(partners));
             Some(step.with_fact(NewPartners(server)))
         },
     ),
     table_keyword(
-        key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
-        "Spring cleaning on demand: the server goes through its database and lets go of what \
-         nobody has refreshed.",
+        key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass on a WINS server."),
+        "An administrator starts scavenging, which releases, tombstones and deletes the records \
+         that have expired.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let force = table.is_on("force");
-            let whatever = if force { ", whatever its uptime" } else { "" };
-            let description = format!("{} scavenges{whatever}", builder.plan.server_name(server));
+            let whatever = if force { ", regardless of its uptime" } else { "" };
+            let description =
+                format!("{} scavenges its database{whatever}", builder.plan.server_name(server));
             Some(operation(server, description, OperatorAction::Scavenge { force }))
         },
     ),
     table_keyword(
         key("delete_record", Table(&RECORD), DELETE_DOC),
-        "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other \
-         servers still had it.",
+        "An administrator deletes a wrong record. It can come back, because the other servers \
+         still have it.",
         |builder, table| remove_record(builder, table, false),
     ),
     table_keyword(
-        key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
-        "The right way to get rid of a wrong entry: every server learns that it is gone.",
+        key(
+            "tombstone_record",
+            Table(&RECORD),
+            "Tombstones a record, so that its removal replicates to all partners.",
+        ),
+        "An administrator removes a wrong record in the recommended way, so that every server \
+         learns of the removal.",
         |builder, table| remove_record(builder, table, true),
     ),
     table_keyword(
         key("delete_owner", Table(&OWNER), OWNER_DOC),
-        "A WINS server was taken out of service years ago, and its records are still everywhere.",
+        "An administrator removes the records of a WINS server that was retired long ago.",
         |builder, table| {
             let server = server_of(builder, table);
             let (owner, _) = builder.address_of(table.get("owner")?)?;
-            let what =
-                format!("all records of {} deleted", name_of_address(&builder.describer(), owner));
+            let what = format!(
+                "all records owned by {} deleted",
+                name_of_address(&builder.describer(), owner)
+            );
             Some(at_server(builder, server?, what, OperatorAction::DeleteOwner { owner }))
         },
     ),
     table_keyword(
-        key("put_record", Table(&PUT_RECORD), "Puts a record into a database, as repair tools do."),
-        "A repair tool writes an entry past all the server's rules, to mend a database or to make \
-         a bad one.",
+        key(
+            "put_record",
+            Table(&PUT_RECORD),
+            "Writes a record directly into a WINS database, as repair tools do.",
+        ),
+        "A repair tool writes a record without the server's usual checks, which can fix or \
+         corrupt a database.",
         put_record,
     ),
     table_keyword(
-        key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
-        "An administrator no longer trusts a copy, and has the server compare all of it with \
-         those who own it.",
+        key(
+            "check_consistency",
+            Table(&CHECK),
+            "Starts a consistency check on a WINS server (Q154410).",
+        ),
+        "An administrator suspects that a database is wrong and has the server verify all \
+         replicas with their owners.",
         |builder, table| {
             let server = server_of(builder, table)?;
             let who = builder.plan.server_name(server);
-            let description = format!("{who} checks its replicas with their owners");
+            let description = format!("{who} verifies its replicas with their owners");
             Some(operation(server, description, OperatorAction::CheckConsistency))
         },
     ),
     keyword(
-        key("stop_wins", Hosts, "Stops the WINS service; the host stays on."),
-        "Somebody types `net stop wins`, to repair or to back up the database.",
+        key("stop_wins", Hosts, "Stops the WINS service on these hosts, which keep running."),
+        "An administrator runs `net stop wins` to repair or back up the database.",
         |builder, entry| {
             let hosts = wins_services(builder, &entry.node);
             let description = format!("WINS stopped on {}", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
                 unavailable_reason(host, world)
-                    .or((!runs_wins(host, world)).then_some("does not run WINS"))
+                    .or((!runs_wins(host, world)).then_some("is not running WINS"))
             };
             let step = Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.stop_service(host.id(), context.sched);
@@ -143,14 +169,14 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("start_wins", Hosts, "Starts the WINS service."),
-        "Somebody types `net start wins`.",
+        key("start_wins", Hosts, "Starts the WINS service on these hosts."),
+        "An administrator runs `net start wins`.",
         |builder, entry| {
             let hosts = wins_services(builder, &entry.node);
             let description = format!("WINS started on {}", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
                 unavailable_reason(host, world)
-                    .or(runs_wins(host, world).then_some("runs WINS already"))
+                    .or(runs_wins(host, world).then_some("is already running WINS"))
             };
             Some(Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.start_service(host.id(), context.sched);
@@ -169,63 +195,136 @@ pub(crate) struct RecordChanged {
     pub put: bool,
 }
 
-const WHERE: Key = required_key("server", Ref("WINS server"), "Where.");
-const DELETE_DOC: &str = "Deletes a record on one server; nothing replicates.";
+const WHERE: Key =
+    required_key("server", Ref("WINS server"), "The WINS server on which the step is performed.");
+const DELETE_DOC: &str = "Deletes a record on one server. The deletion does not replicate.";
 const OWNER_DOC: &str = "Deletes an owner and all its records on one server.";
 
 static ADD_STATIC: Spec = Spec {
     more: STATIC.keys,
     ..spec(
         "an added static mapping",
-        &[required_key("server", Ref("WINS server"), "Where it is typed in.")],
+        &[required_key(
+            "server",
+            Ref("WINS server"),
+            "The WINS server to which the mapping is added.",
+        )],
     )
 };
 static IMPORT: Spec = spec(
     "an LMHOSTS import",
-    &[WHERE, required_key("file", Text, "The file, beside the scenario.")],
+    &[
+        WHERE,
+        required_key("file", Text, "The path of the LMHOSTS file, relative to the scenario file."),
+    ],
 );
 static REPLICATE: Spec = spec(
     "a forced replication",
     &[
         WHERE,
-        key("direction", Keyword(&["pull", "push"]), "Default pull."),
-        key("partner", Ref("WINS server"), "With this partner only. Default: all."),
-        key("propagate", Switch, "Whether those notified go on. Default false."),
+        key(
+            "direction",
+            Keyword(&["pull", "push"]),
+            "Whether the server pulls records or sends push notifications. Default: `pull`.",
+        ),
+        key(
+            "partner",
+            Ref("WINS server"),
+            "The only partner to replicate with. Default: all partners.",
+        ),
+        key(
+            "propagate",
+            Switch,
+            "Whether the notified partners notify their own partners in turn. Default: `false`.",
+        ),
     ],
 );
 static SET_PARTNERS: Spec = Spec {
     more: &[
-        key("partners", Refs("WINS server"), "Servers it pulls from and notifies."),
-        key("pull_from", List(&Either(PULLS)), "Servers it pulls from."),
-        key("push_to", List(&Either(PUSHES)), "Servers it notifies."),
-        key("pull_interval", Interval, "Time between pulls. Default 30min."),
-        key("push_after_changes", Number(0, 1_000_000), "UpdateCount. Default 20."),
+        key(
+            "partners",
+            Refs("WINS server"),
+            "The servers that become both pull and push partners. Default: none.",
+        ),
+        key("pull_from", List(&Either(PULLS)), "The servers to pull records from. Default: none."),
+        key("push_to", List(&Either(PUSHES)), "The servers to notify of changes. Default: none."),
+        key(
+            "pull_interval",
+            Interval,
+            "The time between pulls from partners that have no `interval` of their own. Default: \
+             `30min`.",
+        ),
+        key(
+            "push_after_changes",
+            Number(0, 1_000_000),
+            "The number of changes, at least 20, after which push partners are notified \
+             (UpdateCount). Default: 20.",
+        ),
     ],
-    ..spec("a change of partners", &[required_key("server", Ref("WINS server"), "Whose partners.")])
+    ..spec(
+        "a change of partners",
+        &[required_key(
+            "server",
+            Ref("WINS server"),
+            "The WINS server whose partners are replaced.",
+        )],
+    )
 };
 static SCAVENGE: Spec = spec(
     "a scavenging pass",
-    &[WHERE, key("force", Switch, "Whether the uptime rule is waived. Default false.")],
-);
-static RECORD: Spec =
-    spec("a record to be changed", &[WHERE, required_key("name", Name, "The name."), NAME_SCOPE]);
-static OWNER: Spec = spec(
-    "an owner to be deleted",
-    &[WHERE, required_key("owner", HostOrAddress, "Whose records.")],
-);
-static PUT_RECORD: Spec = spec(
-    "a record to be put",
     &[
         WHERE,
-        required_key("name", Name, "The name."),
+        key(
+            "force",
+            Switch,
+            "Whether tombstones are deleted even if the server has not been running for the \
+             required time. Default: `false`.",
+        ),
+    ],
+);
+static RECORD: Spec = spec(
+    "a record to remove",
+    &[
+        WHERE,
+        required_key("name", Name, "The NetBIOS name of the record, with its suffix."),
         NAME_SCOPE,
-        key("kind", NameKind::KIND, "Default unique."),
-        key("state", RecordState::KIND, "Default active."),
-        key("static", Switch, "Whether it is static. Default false."),
-        key("owner", HostOrAddress, "Who owns it. Default: the server itself."),
-        key("version", Number(1, i64::MAX as u64), "Default: the next one of the server."),
-        key("addresses", List(&HostOrAddress), "Its members, none to 25."),
-        key("member_owner", HostOrAddress, "Who registered them. Default: the owner."),
+    ],
+);
+static OWNER: Spec = spec(
+    "an owner to delete",
+    &[WHERE, required_key("owner", HostOrAddress, "The owner whose records are deleted.")],
+);
+static PUT_RECORD: Spec = spec(
+    "a record to write",
+    &[
+        WHERE,
+        required_key("name", Name, "The NetBIOS name of the record, with its suffix."),
+        NAME_SCOPE,
+        key("kind", NameKind::KIND, "The kind of record to write. Default: `unique`."),
+        key("state", RecordState::KIND, "The state of the record. Default: `active`."),
+        key("static", Switch, "Whether the record is static. Default: `false`."),
+        key(
+            "owner",
+            HostOrAddress,
+            "The WINS server that owns the record. Default: the server itself.",
+        ),
+        key(
+            "version",
+            Number(1, i64::MAX as u64),
+            "The version ID of the record; required if another server owns it. Default: the \
+             server's next version ID.",
+        ),
+        key(
+            "addresses",
+            List(&HostOrAddress),
+            "The addresses in the record: exactly one for `unique` and `group`, otherwise up to \
+             25. Default: none.",
+        ),
+        key(
+            "member_owner",
+            HostOrAddress,
+            "The WINS server at which the addresses were registered. Default: the record's owner.",
+        ),
     ],
 );
 static CHECK: Spec = spec("a consistency check", &[WHERE]);
@@ -244,7 +343,7 @@ fn remove_record(builder: &mut PlanBuilder<'_>, table: &Table, tombstone: bool) 
     let name = NetbiosName::parse_in(table.text("name")?, builder.plan.code_page).ok()?;
     let (scope, in_scope) = scope_of_name(builder, table);
     let (action, done) = match tombstone {
-        true => (OperatorAction::TombstoneRecord { name, scope }, "made a tombstone"),
+        true => (OperatorAction::TombstoneRecord { name, scope }, "tombstoned"),
         false => (OperatorAction::DeleteRecord { name, scope }, "deleted"),
     };
     let step = at_server(builder, server, format!("{name}{in_scope} {done}"), action);
@@ -280,8 +379,9 @@ fn no_effect_reason(server: HostId, action: &OperatorAction, world: &World) -> O
         // The partner list is configuration, which the service reads when it starts.
         let kept = matches!(action, OperatorAction::SetPartners(_));
         return Some(match kept {
-            true => "WINS does not run there, and learns it when it starts".to_string(),
-            false => "nothing comes of it: WINS does not run there".to_string(),
+            true => "WINS is not running on that host; the change takes effect when it starts"
+                .to_string(),
+            false => "no effect: WINS is not running on that host".to_string(),
         });
     };
     let names = &wins.core().names;
@@ -293,21 +393,21 @@ fn no_effect_reason(server: HostId, action: &OperatorAction, world: &World) -> O
     let why = match action {
         OperatorAction::DeleteRecord { name, scope }
         | OperatorAction::TombstoneRecord { name, scope } => {
-            names.get(name, scope).is_none().then_some("there is no such record")
+            names.get(name, scope).is_none().then_some("the server has no such record")
         }
         OperatorAction::DeleteOwner { owner } => {
             let known = names.owners().any(|(known, _)| known == Owner(*owner));
-            (!known).then_some("it knows no such owner")
+            (!known).then_some("the server has no such owner")
         }
         OperatorAction::PullNow { partner } => {
-            none(partner, |p| p.pull.is_some()).then_some("it has no such pull partner")
+            none(partner, |p| p.pull.is_some()).then_some("the server has no such pull partner")
         }
         OperatorAction::PushNow { partner, .. } => {
-            none(partner, |p| p.push.is_some()).then_some("it has no such push partner")
+            none(partner, |p| p.push.is_some()).then_some("the server has no such push partner")
         }
         _ => None,
     };
-    why.map(|why| format!("nothing comes of it: {why}"))
+    why.map(|why| format!("no effect: {why}"))
 }
 
 fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
@@ -315,18 +415,18 @@ fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let partner_node = table.get("partner");
     let partner = partner_node.and_then(|n| wins_host(builder, n));
     if let (Some(node), Some(_)) = (partner_node, server.filter(|s| partner == Some(*s))) {
-        builder.report_error(node.span, "a server does not replicate with itself");
+        builder.report_error(node.span, "a server cannot replicate with itself");
     }
     let push = table.text("direction") == Some("push");
     let propagate = table.is_on("propagate");
     if propagate && !push {
-        let message = "a pull is not propagated";
-        builder.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
+        let message = "only a push can be propagated";
+        builder.out.refuse(table.span("propagate"), message, "add `direction = \"push\"`");
     }
     let server = server?;
-    let what = if push { "now notifies" } else { "pulls now from" };
+    let what = if push { "sends a push notification to" } else { "starts a pull from" };
     let whom = partner.map_or("all partners".into(), |p| builder.plan.server_name(p));
-    let on = if propagate { ", who tell their own partners" } else { "" };
+    let on = if propagate { ", with propagation" } else { "" };
     let description = format!("{} {what} {whom}{on}", builder.plan.server_name(server));
     let partner = partner.map(|server| builder.plan.server_address(server));
     let action = match push {
@@ -346,14 +446,20 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let kind = table.value("kind").unwrap_or(NameKind::Unique);
     let foreign = owner.flatten().is_some_and(|owner| Some(owner) != own);
     if foreign && table.get("version").is_none() {
-        builder.report_error(table.span("owner"), "a record of another owner needs its `version`");
+        builder.report_error(
+            table.span("owner"),
+            "a record owned by another server needs a `version`",
+        );
     }
     let has_one_address = matches!(kind, NameKind::Unique | NameKind::Group);
     if addresses.len() > MEMBERS_MAX || has_one_address && addresses.len() != 1 {
         let span = table.span_or("addresses", table.span("name"));
-        let message = format!("{} addresses for such a record", addresses.len());
-        let most =
-            if has_one_address { "it has one".into() } else { format!("{MEMBERS_MAX} at most") };
+        let message = format!("a record of this kind cannot have {} addresses", addresses.len());
+        let most = if has_one_address {
+            "give exactly one address".into()
+        } else {
+            format!("the maximum is {MEMBERS_MAX}")
+        };
         builder.out.refuse(span, message, most);
     }
     let (server, owner, member_owner) = (server?, owner?, member_owner?);
@@ -364,7 +470,7 @@ fn put_record(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let version = table.count("version");
     let describer = builder.describer();
     let adjective = if is_static { " static" } else { "" };
-    let mut description = format!("put in: {name} as {state_word}{adjective} {kind_word} record");
+    let mut description = format!("record written: {name} ({state_word}{adjective} {kind_word})");
     if !addresses.is_empty() {
         description.push_str(&format!(" with {}", describer.addresses(&addresses)));
     }

@@ -46,8 +46,8 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef
     let pulls = all || lacks("pull_from", "interval");
     let pushes = all || lacks("push_to", "after_changes");
     let keys = [
-        ("pull_interval", pulls, "no pull partner goes by it"),
-        ("push_after_changes", pushes, "no push partner goes by it"),
+        ("pull_interval", pulls, "no pull partner uses it"),
+        ("push_after_changes", pushes, "no push partner uses it"),
         ("pull_retries", replicates, "the server has no partners"),
         ("persona_non_grata", replicates, "the server has no partners"),
         ("persistent_associations", replicates, "the server has no partners"),
@@ -63,7 +63,7 @@ fn warn_citing_article(
     hint: &str,
     article: &str,
 ) {
-    let source = format!("{article} tells what comes of it");
+    let source = format!("see {article}");
     builder.out.warn(Diagnostic::new(span, message).hint(hint).note(source));
 }
 
@@ -96,9 +96,17 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
             |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
         let what = if members.iter().all(controls) { "controllers" } else { "members" };
         let (name, count) = (name.text(), members.len());
-        let text = format!("{name} has {count} {what}, and its list in WINS holds {MEMBERS_MAX}");
+        let text = format!(
+            "{name} has {count} {what}, but WINS stores at most {MEMBERS_MAX} addresses for a name"
+        );
         let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).expect("the list is too long"));
-        warn_citing_article(builder, span, text, "some will always be missing", "Q140064");
+        warn_citing_article(
+            builder,
+            span,
+            text,
+            "some of them will always be missing from the list",
+            "Q140064",
+        );
     }
 }
 
@@ -113,26 +121,43 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &Wins
         let Some(partner) = theirs(pull.host) else { continue };
         let other = builder.plan.server_name(pull.host);
         if !knows_it(partner) {
-            let text = format!("{own} pulls from {other}, which does not know it as a partner");
-            found.push((text, "it is refused: configure both sides", "Q137849"));
+            let text = format!("{own} pulls from {other}, which does not list it as a partner");
+            found.push((
+                text,
+                "the pulls will be refused; configure the partnership on both servers",
+                "Q137849",
+            ));
         }
         let mut pushes = partner.push_to.iter();
         let notified = pushes.any(|it| it.host == host && it.settings.update_count.is_some());
         if pull.settings.interval.is_none() && pull.settings.first_at.is_none() && !notified {
             let text = format!("{own} pulls from {other} without an interval");
-            found.push((text, "only when the service starts: give an interval", "Q147356"));
+            found.push((
+                text,
+                "it will pull only when the service starts; set an interval",
+                "Q147356",
+            ));
         }
         let lives = wins.profile.renewal_interval + wins.profile.extinction_interval;
         if pull.settings.interval.is_some_and(|interval| interval >= lives) {
-            let text = format!("{own} pulls from {other} more seldom than records come and go");
-            found.push((text, "pull far more often than names expire", "Q123171"));
+            let text =
+                format!("{own} pulls from {other} so rarely that records can expire between pulls");
+            found.push((
+                text,
+                "use a pull interval much shorter than the renewal and extinction intervals",
+                "Q123171",
+            ));
         }
     }
     for push in &wins.push_to {
         if theirs(push.host).is_some_and(|partner| !knows_it(partner)) {
             let other = builder.plan.server_name(push.host);
-            let text = format!("{own} notifies {other}, which does not know it as a partner");
-            found.push((text, "nothing replicates: configure both sides", "Q137849"));
+            let text = format!("{own} notifies {other}, which does not list it as a partner");
+            found.push((
+                text,
+                "nothing will replicate; configure the partnership on both servers",
+                "Q137849",
+            ));
         }
     }
     for (text, hint, article) in found {
@@ -149,8 +174,10 @@ fn warn_about_statics(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsP
         let own = !mapping.exact || mapping.name.suffix() == Suffix::SERVER;
         if builder.plan.uses_wins(holder) && own {
             let server = builder.plan.server_name(host);
-            let text = format!("{base} is a static mapping at {server}, and registers by itself");
-            let hint = "refused as soon as its address changes: delete the mapping";
+            let text =
+                format!("{base} has a static mapping on {server}, but also registers itself");
+            let hint =
+                "its registration will be rejected if its address changes; delete the mapping";
             warn_citing_article(builder, builder.span_of(host), text, hint, "Q217199");
         }
     }
@@ -165,15 +192,23 @@ fn warn_multihomed_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, win
     let (name, first) = (&own.name, own.address);
     let profile = &wins.profile;
     let (text, hint, article) = if profile.serves_first_adapter {
-        let text = format!("{name} serves at {first} alone, not at {other}");
-        (text, "this version binds WINS to the first adapter, until 3.51 SP4", "Q121003")
+        let text = format!("{name} serves WINS only at {first}, not at {other}");
+        (text, "before NT 3.51 SP4, WINS binds only to the first adapter", "Q121003")
     } else if profile.answers_from_first_adapter {
-        let text = format!("{name} answers from {first} even to those who ask {other}");
-        (text, "clients take no answer from another address, until 3.51 SP5", "Q152705")
+        let text = format!("{name} responds from {first} even to requests sent to {other}");
+        (
+            text,
+            "clients ignore responses from another address; NT 3.51 SP5 fixes the server",
+            "Q152705",
+        )
     } else {
         let text =
-            format!("{name} serves at {first} and {other}, but replicates from {first} alone");
-        (text, "its partners know the first adapter; discovery goes out there too", "Q139380")
+            format!("{name} serves WINS at {first} and {other}, but replicates only from {first}");
+        (
+            text,
+            "partners must use the first adapter's address; discovery also uses only that adapter",
+            "Q139380",
+        )
     };
     warn_citing_article(builder, builder.span_of(host), text, hint, article);
 }
@@ -185,8 +220,8 @@ fn warn_split_registration(builder: &mut PlanBuilder<'_>, host: HostRef) {
     let Some(nbt) = builder.plan.nbt_of(host) else { return };
     if nbt.server_addresses.iter().any(|server| *server != address) {
         let name = builder.plan.name_of(host);
-        let text = format!("{name} runs WINS and registers its own names elsewhere too");
-        let hint = "it should name itself alone";
+        let text = format!("{name} runs WINS but registers its own names with another server");
+        let hint = "a WINS server should list only itself in `nbt.servers`";
         warn_citing_article(builder, builder.span_of(host), text, hint, "Q150737");
     }
 }

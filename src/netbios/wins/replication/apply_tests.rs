@@ -193,7 +193,7 @@ fn in_3_51_a_replica_beats_the_active_holder_which_gets_a_release_demand() {
     assert_eq!(bench.apply_wire(&unique("A", 9, 2), OTHER), ApplyOutcome::Stored);
     let record = bench.get("A").unwrap();
     assert_eq!((record.owner, record.addresses().next()), (OTHER, Some(host(2))));
-    assert!(bench.server.core.challenges_wanted.is_empty(), "nobody is asked");
+    assert!(bench.server.core.challenges_wanted.is_empty(), "no host is challenged");
     assert_eq!(bench.release_targets(), [host(1)]);
 }
 

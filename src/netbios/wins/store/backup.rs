@@ -62,7 +62,7 @@ pub(super) fn write_database(
     fill: impl FnOnce(&mut RecordSink<'_>) -> Result<(), StoreError>,
 ) -> Result<usize, StoreError> {
     if target.len()? > 0 {
-        return Err(StoreError::Io("the file to write is not empty".into()));
+        return Err(StoreError::Io("the destination file is not empty".into()));
     }
     let database = Builder::new().set_cache_size(SERVED_CACHE_BYTES).create_with_backend(target);
     let database = database.map_err(from_redb)?;

@@ -9,19 +9,19 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum StoreError {
     /// The file is not a winstorm WINS database.
-    #[error("this file is no WINS database of winstorm")]
+    #[error("this file is not a winstorm WINS database")]
     Foreign,
     /// A file exists at the path of the database's journal, but it is not a winstorm journal.
-    #[error("what lies beside it under the name of its journal is no journal of winstorm")]
+    #[error("the file at the path of the database's journal is not a winstorm journal")]
     ForeignJournal,
     /// The file is from another version of this program.
-    #[error("the database has format {found}, this program reads format {FORMAT}")]
+    #[error("the database has format {found}, but this program reads format {FORMAT}")]
     OtherFormat {
         /// The file's format.
         found: u64,
     },
     /// The database belongs to a server with another address (Q140971).
-    #[error("the database belongs to the WINS server {found}, this server is {own}")]
+    #[error("the database belongs to the WINS server {found}, but this server is {own}")]
     OtherServer {
         /// The address stored in the database.
         found: Ipv4Addr,
@@ -55,7 +55,7 @@ impl From<io::Error> for StoreError {
         match error.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => StoreError::Full,
             io::ErrorKind::InvalidData => StoreError::Foreign,
-            io::ErrorKind::UnexpectedEof => damaged("it ends early"),
+            io::ErrorKind::UnexpectedEof => damaged("the file is truncated"),
             _ => StoreError::Io(error.to_string()),
         }
     }
@@ -71,7 +71,7 @@ pub(super) fn from_redb(error: impl Into<redb::Error>) -> StoreError {
         redb::Error::Corrupted(what) => StoreError::Damaged(what),
         redb::Error::UpgradeRequired(_) => StoreError::Foreign,
         redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
-        redb::Error::RepairAborted => damaged("its repair was broken off"),
+        redb::Error::RepairAborted => damaged("its repair was aborted"),
         redb::Error::TableDoesNotExist(_) | redb::Error::TableTypeMismatch { .. } => {
             StoreError::Foreign
         }

@@ -125,7 +125,9 @@ impl JournalContents {
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
             if sequence != last + 1 {
                 let (from, to) = (last + 1, sequence - 1);
-                return Err(damaged(format!("its journal lacks commits {from} to {to}")));
+                return Err(damaged(format!(
+                    "commits {from} to {to} are missing from its journal"
+                )));
             }
             self.decode(frame, &mut changes)?;
             last = sequence;
@@ -162,7 +164,9 @@ impl JournalContents {
     fn decode(&self, frame: &JournalFrame, changes: &mut Changes) -> Result<(), StoreError> {
         let start = frame.at as usize;
         let payload = &self.bytes[start + HEADER..start + frame.len];
-        changes.decode(payload).ok_or_else(|| damaged("its journal holds an unknown change"))
+        changes
+            .decode(payload)
+            .ok_or_else(|| damaged("its journal contains an unknown kind of change"))
     }
 }
 

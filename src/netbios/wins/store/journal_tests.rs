@@ -126,7 +126,8 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     let older = whole.image();
     // The third commit's frame: one sector each, after the empty first one.
     older.journal.0.lock().unwrap()[3 * 512 + 40] ^= 1;
-    for (damaged, what) in [(without, "journal is missing"), (older, "lacks commits 4 to 4")] {
+    for (damaged, what) in [(without, "journal is missing"), (older, "commits 4 to 4 are missing")]
+    {
         let before = damaged.contents();
         let error = damaged.open().unwrap_err();
         assert!(matches!(&error, StoreError::Damaged(text) if text.contains(what)), "{error}");
@@ -151,7 +152,11 @@ fn the_database_of_another_server_is_refused_unless_it_is_adopted() {
         WinsStore::open_journaled(pair.file.clone(), pair.journal.clone(), options)
     };
     let error = open(&other).unwrap_err().to_string();
-    assert_eq!(error, "the database belongs to the WINS server 10.9.9.9, this server is 10.1.1.1");
+    assert_eq!(
+        error,
+        "the database belongs to the WINS server 10.9.9.9, but this server is \
+                       10.1.1.1"
+    );
     assert_eq!(pair.contents(), before);
     let adopted = open(&StoreOptions { adopt: true, ..other }).unwrap();
     assert_eq!(adopted.address(), other.address);
@@ -212,7 +217,7 @@ fn foreign_files_and_other_formats_stay_as_they_are() {
     }
     let before = older.contents();
     let error = older.open().unwrap_err().to_string();
-    assert_eq!(error, "the database has format 1, this program reads format 2");
+    assert_eq!(error, "the database has format 1, but this program reads format 2");
     assert_eq!(older.contents(), before);
 }
 

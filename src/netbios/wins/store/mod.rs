@@ -135,7 +135,7 @@ impl WinsStore {
         start_over_if_unfinished(&backend)?;
         let (database, meta) = open_tables(backend, CACHE_BYTES)?;
         if meta.journal {
-            return Err(damaged("commits of it may stand in a journal"));
+            return Err(damaged("some of its commits may exist only in a journal"));
         }
         Ok(WinsStore::new(database, meta.in_use(false), None))
     }
@@ -166,7 +166,7 @@ impl WinsStore {
         if !is_new {
             check_whole(file.clone(), &found, options)?;
         } else if options.must_exist {
-            return Err(damaged("it is missing or empty"));
+            return Err(damaged("the file is missing or empty"));
         } else if file.len()? > 0 {
             file.set_len(0).and_then(|()| file.sync_data())?;
         }
@@ -404,7 +404,7 @@ fn check_whole(
     let Some(meta) = tables::read_meta(&database)? else {
         // Creation was interrupted after the file was initialized but before its tables were.
         let existed = options.must_exist || found.last().is_some();
-        return if existed { Err(damaged("its tables are gone")) } else { Ok(()) };
+        return if existed { Err(damaged("its tables are missing")) } else { Ok(()) };
     };
     meta.check_owner(options)?;
     if meta.journal && found.last().is_none_or(|last| last < meta.sequence) {
@@ -422,7 +422,7 @@ fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, S
         return Ok(false);
     }
     if found.last().is_some() || (len > 0 && pages::holds_records(file)?) {
-        return Err(damaged("its header is gone"));
+        return Err(damaged("its header is missing"));
     }
     Ok(true)
 }

@@ -252,7 +252,7 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
         None => Err(StoreError::Foreign),
         Some(&FORMAT) => match Meta::from_numbers(&numbers) {
             Some(meta) => Ok(Some(meta)),
-            None => Err(damaged("its numbers do not fit their checksum")),
+            None => Err(damaged("its metadata does not match its checksum")),
         },
         Some(&found) => Err(StoreError::OtherFormat { found }),
     }
@@ -299,7 +299,7 @@ pub(super) fn each_record(
 }
 
 pub(super) fn bad_record() -> StoreError {
-    damaged("a record does not fit its checksum")
+    damaged("a record does not match its checksum")
 }
 
 /// Reads the highest version of each owner, with the changes in `newer` applied on top.

@@ -678,8 +678,8 @@ fn a_partner_without_a_start_time_was_an_error_in_40() {
 fn an_impossible_record_ends_the_pull_before_sp4_only() {
     let pull = |sp| {
         let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
-        let nobody = ReplicaAddresses::SpecialGroup(Vec::new());
-        let odd = ReplicaRecord::new(name("CORP#1C"), ScopeId::none(), 1, nobody);
+        let no_members = ReplicaAddresses::SpecialGroup(Vec::new());
+        let odd = ReplicaRecord::new(name("CORP#1C"), ScopeId::none(), 1, no_members);
         bench.feed(A, A, &[odd, unique("AFTER#20", 2, 2)]);
         bench.get("AFTER#20").is_some()
     };
@@ -739,7 +739,7 @@ fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (8, 5));
     bench.wait(SimDuration::from_secs(30));
     let client = bench.get("CLIENT").expect("a record");
-    assert!(client.has_address(host(8)), "nobody answered for the old address");
+    assert!(client.has_address(host(8)), "no host answered for the old address");
     assert_eq!(bench.stored_maximum(A), 8);
 }
 

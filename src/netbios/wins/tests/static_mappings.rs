@@ -187,7 +187,7 @@ fn a_deleted_member_of_a_static_group_leaves_the_others_static() {
     let error = StaticError::NoSuchMember { name, address };
     assert!(bench.seen.contains(&Observation::StaticRefused { error }));
     delete_member(&mut bench, "D#1C", 1);
-    assert!(bench.get("D#1C").is_none(), "nobody is left");
+    assert!(bench.get("D#1C").is_none(), "no member is left");
 }
 
 // rule: static/multihomed-delete

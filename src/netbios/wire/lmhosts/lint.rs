@@ -16,14 +16,16 @@ pub fn lint_line(line: &str, to_client: bool, page: CodePage) -> Option<String> 
             known.filter(|known| to_client && *known != word && known.eq_ignore_ascii_case(word));
         near.next().map(|known| format!("#{known}"))
     };
-    let text = |word, meant| format!("`#{word}` begins a comment: the keyword is `{meant}`");
+    let text = |word, meant| format!("`#{word}` is treated as a comment; the keyword is `{meant}`");
     let (first, rest) = split_word(line);
     if let Some(word) = first.strip_prefix('#') {
         return Some(text(word, of_client(word)?));
     }
     let (name, mut rest) = split_name(rest).ok()?;
     if let Some(suffix) = misplaced_suffix(name, page) {
-        return Some(format!("`\\0x{suffix}` is no suffix here: pad the name to 15 characters"));
+        return Some(format!(
+            "`\\0x{suffix}` is not treated as a suffix here; pad the name to 15 characters"
+        ));
     }
     loop {
         let after = rest.strip_prefix('#')?;

@@ -21,7 +21,7 @@ pub struct FrameReader {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum FrameError {
     /// The length field exceeds the limit.
-    #[error("a message claims {claimed} bytes, at most {limit} are taken")]
+    #[error("a message specifies a length of {claimed} bytes, but the limit is {limit}")]
     TooLong {
         /// The value of the length field.
         claimed: u32,
@@ -29,7 +29,9 @@ pub enum FrameError {
         limit: u32,
     },
     /// The length field is too small for a header.
-    #[error("a message claims {claimed} bytes, its header alone has {HEADER_LEN}")]
+    #[error(
+        "a message specifies a length of {claimed} bytes, but its header alone needs {HEADER_LEN}"
+    )]
     TooShort {
         /// The value of the length field.
         claimed: u32,
