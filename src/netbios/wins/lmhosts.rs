@@ -160,7 +160,10 @@ mod tests {
         assert!(error("10.0.0.1 A #DOM:").starts_with("line 1: `#DOM:` needs a name"));
         assert!(error("10.0.0.1 A #DOM:SIXTEENCHARACTER").contains("1 to 15 characters"));
         assert!(error("10.0.0.1 A #MH #DOM:B").contains("#MH cannot be combined"));
-        assert!(error("10.0.0.1 A\n#INCLUDE \\\\S\\lmhosts").starts_with("line 2: #INCLUDE"));
+        assert!(
+            error("10.0.0.1 A\n#INCLUDE \\\\S\\lmhosts")
+                .starts_with("line 2: an import does not follow #INCLUDE")
+        );
     }
 
     fn read(bytes: &[u8]) -> Vec<String> {

@@ -619,9 +619,9 @@ mod tests {
         assert_eq!(
             errors,
             [
-                "renewal_interval is 39min, below its minimum of 40min",
-                "extinction_timeout is 23h, below its minimum of 1d",
-                "verification_interval is 416d 16h, above its maximum of 416d 15h",
+                "renewal_interval is 39 min, below its minimum of 40 min",
+                "extinction_timeout is 23 h, below its minimum of 1 d",
+                "verification_interval is 416 d 16 h, above its maximum of 416 d 15 h",
                 "burst_queue_size is 49, but must be from 50 to 5000",
             ]
         );

@@ -223,9 +223,8 @@ fn what_other_tools_write_is_read() {
 #[test]
 fn values_without_data_share_their_line_with_the_next() {
     // reged 0.1, from the chntpw package, writes empty values this way.
-    let text = "Windows Registry Editor Version \
-                5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"None\"=hex(0):\"Empty\"=hex:@=hex(0):\"Raw\"=hex:01,02,\\\r\n  \
-                03\r\n\"Last\"=dword:00000007\r\n";
+    let text = "Windows Registry Editor Version 5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\
+        \"None\"=hex(0):\"Empty\"=hex:@=hex(0):\"Raw\"=hex:01,02,\\\r\n  03\r\n\"Last\"=dword:00000007\r\n";
     let registry = read(text.as_bytes());
     let data = |name| registry.get(&path(APP), name).map(|value| (value.kind(), value.data()));
     assert_eq!(data("None"), Some((0, Vec::new())));
@@ -244,9 +243,8 @@ fn strings_with_their_kind_may_lack_escapes() {
     // The output of `hivexregedit --export --unsafe-printable-strings`, and Wine's equivalent.
     for folder in [r"C:\WINNT\wins", r"C:\\WINNT\\wins"] {
         let text = format!(
-            "Windows Registry Editor Version \
-             5.00\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\]\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\App]\n\"A\"=str(1):\"{folder}\"\n\"B\"=str(2):\"%windir%\"\n\
-             "
+            "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\]\n\n\
+             [HKEY_LOCAL_MACHINE\\SOFTWARE\\App]\n\"A\"=str(1):\"{folder}\"\n\"B\"=str(2):\"%windir%\"\n"
         );
         let registry = read(text.as_bytes());
         assert_eq!(registry.get(&path(APP), "A"), Some(&Value::sz(r"C:\WINNT\wins")));
@@ -316,8 +314,7 @@ proptest! {
 
     #[test]
     fn any_text_is_taken_without_a_panic(
-        text in "(\\[-?HKLM(\\\\[a-c]{0,2}){0,3}\\]?|@|\"[a\\\\\"]{0,3}\"?|=|-|dword:|hex(\\([0-9a-f]{0,3}\\))?:|[0-9a-f]{1,2}|,|\\\\|;|\n|[ \
-                 -~ä]){0,40}",
+        text in "(\\[-?HKLM(\\\\[a-c]{0,2}){0,3}\\]?|@|\"[a\\\\\"]{0,3}\"?|=|-|dword:|hex(\\([0-9a-f]{0,3}\\))?:|[0-9a-f]{1,2}|,|\\\\|;|\n|[ -~ä]){0,40}",
         regedit4 in any::<bool>(),
     ) {
         let header = if regedit4 { RegDialect::Regedit4 } else { RegDialect::Version5 }.header();

@@ -452,7 +452,7 @@ fn without_a_split_scope_all_leases_run_out() {
     let plan = plan.expect("it is shipped").into();
     let result = winstorm_explore::run("dies", &plan, Default::default()).expect("it runs");
     assert_eq!(figure(&result, "dhcp.hosts_without_address"), 100.0);
-    assert!(result.expectations[0].detail.contains("has lost its address"));
+    assert!(result.expectations[0].detail.contains("loses its IP address"));
 }
 
 #[test]
