@@ -239,7 +239,7 @@ mod tests {
     fn names_spread_evenly_and_the_key_matters() {
         let (mut a, b) = (HashIndex::with_key(1), HashIndex::with_key(2));
         for n in 0..100_000u32 {
-            let name: [u8; 16] = format!("CLIENT-{n:<11}").as_bytes().try_into().unwrap();
+            let name: [u8; 16] = format!("CLIENT-{n:<9}").as_bytes().try_into().unwrap();
             a.insert(a.hash(&name, &[]), n);
             assert_ne!((n, a.hash(&name, &[])), (n, b.hash(&name, &[])));
         }

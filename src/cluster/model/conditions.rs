@@ -603,9 +603,9 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let judge = move |observed: &ObservedCluster, within| {
         let outage = observed.longest_outage(group, within);
         let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let mut text = during(&format!("longest downtime {longest}"), within);
+        let mut text = during("longest downtime", within) + &format!(": {longest}");
         if let Some((_, outage)) = outage {
-            text += &format!(", starting at {}, when {}", outage.from, outage.why);
+            text += &format!("; it began at {}, when {}", outage.from, outage.why);
             text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));
         }
         (range.holds(longest), text)
