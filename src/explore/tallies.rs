@@ -6,7 +6,7 @@
 //! windows could be evaluated.
 
 use super::signal::{Mode, VerdictWithDetail};
-use winstorm_base::figures::value as with_unit;
+use winstorm_base::figures::{grouped, pluralize, value as with_unit};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
@@ -109,7 +109,7 @@ pub(super) fn evaluate_tallies(
     }
     let text = |t: &CountedLookups| {
         let share = t.hits as f64 * 100.0 / t.all as f64;
-        format!("{} of {} lookups ({share:.2} %)", t.hits, t.all)
+        format!("{} of {} ({share:.2} %)", grouped(t.hits), pluralize(t.all, "lookup"))
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());

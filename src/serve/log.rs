@@ -24,7 +24,7 @@ const COUNTERS: &str = "counters";
 /// How the log is written.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum LogFormat {
-    /// Lines for people.
+    /// Human-readable text.
     Text,
     /// One JSON object per line.
     Json,

@@ -72,7 +72,7 @@ pub struct Settings {
     pub restored: bool,
     /// The time between backups, if enabled. A final backup is made at shutdown.
     #[arg(long = "backup-every", value_name = "DURATION", value_parser = nanos, default_value = "1d",
-          help = "How often", requires = "backup")]
+          help = "Time between backups", requires = "backup")]
     pub backup_every_ns: Option<u64>,
     /// Renewal interval: how long a name stays registered without a refresh. The default depends on
     /// the WINS version.
@@ -343,16 +343,16 @@ mod tests {
     fn invalid_settings_are_rejected_with_a_reason() {
         assert!(settings().config().is_ok());
         let own = Settings { partners: vec![settings().listen], ..settings() };
-        assert!(error_text(&own).contains("10.0.0.5 is this server itself"));
+        assert!(error_text(&own).contains("10.0.0.5 is this server's own address"));
         let twice = Settings { partners: vec![Ipv4Addr::new(10, 0, 0, 6); 2], ..settings() };
         assert!(error_text(&twice).contains("10.0.0.6 is listed twice"));
         let stranger = Settings { only_dynamic: vec![Ipv4Addr::new(10, 0, 0, 7)], ..settings() };
-        assert!(error_text(&stranger).contains("10.0.0.7 is no partner"));
+        assert!(error_text(&stranger).contains("10.0.0.7 is not a partner"));
         let zero = Settings { renewal_ns: Some(0), pull_interval: SimDuration::ZERO, ..settings() };
-        assert!(error_text(&zero).contains("renewal_interval is 0s, below its minimum of 40min"));
-        assert!(error_text(&zero).contains("pull_interval is 0s"));
+        assert!(error_text(&zero).contains("renewal_interval is 0 s, below its minimum of 40 min"));
+        assert!(error_text(&zero).contains("pull_interval is 0 s"));
         let any = Settings { listen: Ipv4Addr::UNSPECIFIED, ..settings() };
-        assert!(error_text(&any).contains("give one address of this machine"));
+        assert!(error_text(&any).contains("specify a single address of this computer"));
         let name = Settings { name: "A-NAME-OF-SIXTEEN".into(), ..settings() };
         assert!(error_text(&name).contains("at most 15"));
         for bad in ["", "WPAD#00", "A-NAME-OF-SIXTEEN", "none"] {
@@ -360,7 +360,7 @@ mod tests {
             assert!(error_text(&list).contains(&format!("--static-only `{bad}`")));
         }
         let version = Settings { profile: "nt50".into(), ..settings() };
-        assert!(error_text(&version).contains("`nt50` is no version"));
+        assert!(error_text(&version).contains("unknown WINS version `nt50`"));
     }
 
     #[test]

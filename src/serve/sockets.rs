@@ -180,6 +180,6 @@ mod tests {
         let denied = error(ErrorKind::PermissionDenied);
         assert!(["setcap", "sudo", "--name-port"].iter().all(|word| denied.contains(word)));
         assert!(error(ErrorKind::AddrInUse).contains("127.0.0.1:137 is in use"));
-        assert!(error(ErrorKind::AddrNotAvailable).contains("no address of this machine"));
+        assert!(error(ErrorKind::AddrNotAvailable).contains("not an address of this computer"));
     }
 }

@@ -103,7 +103,7 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     }
     let counted = |Repeated { mut clue, times, since, .. }| {
         if times > 1 {
-            clue.reason.description += &format!(" ({times} times since {since})");
+            clue.reason.description += &format!("; occurred {times} times since {since}");
         }
         clue
     };
@@ -173,7 +173,7 @@ fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
     let (message, fate) = (&action.incident.description, fate(action, delivery, trace));
     match delivery.to {
         Some(to) => format!("sends {} {message}{fate}", trace.name(to)),
-        None => format!("broadcasts {message}{fate}"),
+        None => format!("sends {message}{fate}"),
     }
 }
 
@@ -206,7 +206,7 @@ fn describe_trigger<'a>(
     }
     if let Some(message) = trace.triggered_by(action) {
         let from = trace.name(message.incident.actor);
-        return Some(format!("; in response to `{}` from {from}", message.message.as_ref()?.label));
+        return Some(format!("; triggered by `{}` from {from}", message.message.as_ref()?.label));
     }
     let host = action.incident.actor;
     let has_taken = |delivery: &MessageDelivery| delivery.taken.iter().any(|taken| taken.0 == host);

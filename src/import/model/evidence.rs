@@ -243,6 +243,6 @@ mod tests {
         let clients = vec![ClientFact::new(Default::default(), client)];
         let export = Export { clients, lookups: vec![lookup], ..Export::default() };
         let toml = ImportedScenario::from_exports(&[export], &[], page).toml;
-        assert!(toml.contains("no answer was captured for BÜRO<20>"), "{toml}");
+        assert!(toml.contains("no response was captured for BÜRO<20>"), "{toml}");
     }
 }

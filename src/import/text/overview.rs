@@ -53,7 +53,7 @@ impl ImportedNetwork {
         let machines = || self.machines_on(subnet.prefix);
         let servers = machines().flat_map(|(address, _)| self.options_at(*address).wins);
         let servers = SortedSet::from_iter(servers.flatten());
-        let mut description = pluralize(machines().count() as u64, "machine");
+        let mut description = pluralize(machines().count() as u64, "computer");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
         description.extend((leased > 0).then(|| format!(", {leased} using DHCP")));
         description.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));

@@ -273,7 +273,7 @@ mod tests {
 
     #[test]
     fn a_subnet_with_members_has_one_master() {
-        assert_eq!(problems(&[host(b'A', 2, None)]), ["nobody is master browser on 10.0.2.0/24"]);
+        assert_eq!(problems(&[host(b'A', 2, None)]), ["10.0.2.0/24 has no master browser"]);
         let two = [host(b'A', 1, Some("AB")), host(b'B', 1, Some("AB"))];
         assert_eq!(problems(&two), ["10.0.1.0/24 has 2 master browsers: A, B"]);
     }
@@ -281,7 +281,7 @@ mod tests {
     #[test]
     fn names_are_shown_in_the_code_page() {
         let mut hosts = [host(b'A', 1, Some("A")), host(0x8E, 1, None)];
-        assert_eq!(problems(&hosts), ["the list of A lacks Ä"]);
+        assert_eq!(problems(&hosts), ["the browse list of A is missing Ä"]);
         let name = hosts[1].name;
         let servers = [(name, Default::default())].into();
         hosts[0].lists = Some(Ok(BrowserLists { servers, ..BrowserLists::default() }));
@@ -291,8 +291,11 @@ mod tests {
     #[test]
     fn hosts_of_other_subnets_are_missed_only_with_a_domain_master() {
         let mut hosts = [host(b'A', 1, Some("AZ")), host(b'B', 1, None), host(b'C', 2, Some("C"))];
-        assert_eq!(problems(&hosts), ["the list of A lacks B"]);
+        assert_eq!(problems(&hosts), ["the browse list of A is missing B"]);
         hosts[0].is_domain_master = true;
-        assert_eq!(problems(&hosts), ["the list of A lacks B, C", "the list of C lacks A, B, Z"]);
+        assert_eq!(
+            problems(&hosts),
+            ["the browse list of A is missing B, C", "the browse list of C is missing A, B, Z"]
+        );
     }
 }

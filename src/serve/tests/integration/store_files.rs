@@ -196,7 +196,7 @@ fn foreign_truncated_and_borrowed_files_are_refused_untouched() {
     let (_folder, path, _) = create_store_and_backup();
     let whole = fs::read(&path).unwrap();
     for (bytes, what) in [
-        (b"[subnet]\n".repeat(2000), "no WINS database"),
+        (b"[subnet]\n".repeat(2000), "not a winstorm WINS database"),
         (whole[..whole.len() / 2].to_vec(), "damaged"),
         (whole[..700].to_vec(), ""),
     ] {
