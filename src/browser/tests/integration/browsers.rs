@@ -239,12 +239,12 @@ fn each_sentence_of_q140064_fails_without_its_behaviour() {
     let old_server = "host.server.browser.knows_domain_master=false";
     let old_visitor = "host.visitor.browser={ knows_domain_master = false }";
     for (name, without, fails) in [
-        ("1e-elections", forwarding, "the PDC has no vote in the branch"),
-        ("1e-elections", not_preferred, "the better browser of the branch is elected"),
+        ("1e-elections", forwarding, "the PDC takes no part in the branch election"),
+        ("1e-elections", not_preferred, "the preferred master wins the branch election"),
         ("1d-master", no_holder, "the branch client reaches its own master"),
         ("1d-master", forwarding, "each subnet has its master"),
         ("1b-domain-master", old_server, "the domain master has the list of the branch"),
-        ("1b-domain-master", old_visitor, "the visitor sees the domain"),
+        ("1b-domain-master", old_visitor, "the visitor can browse the domain"),
         ("domain-list", "host.corp-pdc.nbt.servers=[]", "the old domain lists the new one"),
     ] {
         let name = format!("q140064-{name}");
