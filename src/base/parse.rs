@@ -23,16 +23,16 @@ pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
 /// below the maximum of `SimTime`.
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
 
-/// The duration units: symbol, length in nanoseconds, and common misspellings.
+/// The duration units: symbol, length in nanoseconds, and other accepted spellings.
 const UNITS: [(&str, u64, &[&str]); 8] = [
     ("d", 86_400_000_000_000, &["day", "days"]),
     ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
     ("min", 60_000_000_000, &["m", "mins", "minute", "minutes"]),
     ("s", 1_000_000_000, &["sec", "secs", "second", "seconds"]),
-    ("ms", 1_000_000, &["msec"]),
-    ("us", 1_000, &["usec"]),
+    ("ms", 1_000_000, &["msec", "msecs", "millisecond", "milliseconds"]),
+    ("us", 1_000, &["usec", "microsecond", "microseconds"]),
     ("µs", 1_000, &[]),
-    ("ns", 1, &[]),
+    ("ns", 1, &["nsec", "nanosecond", "nanoseconds"]),
 ];
 
 /// Parses a decimal number with at most nine decimal places.
@@ -56,7 +56,7 @@ pub fn split_unit(text: &str) -> (&str, &str) {
     (&text[..at], text[at..].trim())
 }
 
-/// Parses a duration such as `30min`, `1h 5min`, `1h5min` or `1.5s`.
+/// Parses a duration such as `30min`, `1h 5min`, `1h5min`, `1.5s`, `15m` or `2 hours`.
 ///
 /// # Errors
 ///
@@ -74,7 +74,7 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
     let pieces = begins.zip(&ends).map(|(from, &until)| &text[from..until]);
     let mut parts = pieces.flat_map(str::split_whitespace).peekable();
     if parts.peek().is_none() {
-        return parse_error("it is empty");
+        return parse_error("the duration is empty");
     }
     while let Some(part) = parts.next() {
         let (number, mut unit) = split_unit(part);
@@ -83,23 +83,24 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
             unit = parts.next_if(|next| next.chars().all(char::is_alphabetic)).unwrap_or("");
         }
         let Some((mantissa, scale)) = decimal(number) else {
-            return parse_error(format!("`{part}` has no number in front"));
+            return parse_error(format!("`{part}` does not start with a number"));
         };
         if unit.is_empty() {
             let meant = (mantissa > 0).then(|| format!("{number}s"));
             return Err(ParseError { why: format!("`{part}` has no unit"), meant });
         }
-        let Some(&(_, size, _)) = UNITS.iter().find(|(name, ..)| *name == unit) else {
-            let lower = unit.to_lowercase();
-            let right =
-                UNITS.iter().find(|(.., wrong)| wrong.contains(&&*lower)).map(|unit| unit.0);
-            let wrong = if part.ends_with(unit) { part } else { text };
-            let meant = right.map(|right| text.replace(wrong, &format!("{number}{right}")));
-            return Err(ParseError { why: format!("`{unit}` is no unit of time"), meant });
+        if unit == "M" {
+            let why = "`M` could mean minutes or months".to_string();
+            return Err(ParseError { why, meant: Some(text.replace('M', "min")) });
+        }
+        let lower = unit.to_lowercase();
+        let known = UNITS.iter().find(|(name, _, other)| *name == lower || other.contains(&&*lower));
+        let Some(&(_, size, _)) = known else {
+            return parse_error(format!("unknown unit of time `{unit}`"));
         };
         total += mantissa * u128::from(size) / scale;
         if total > DURATION_MAX_NS {
-            return parse_error("longer than 100 years");
+            return parse_error("the maximum is 100 years");
         }
     }
     Ok(SimDuration(total as u64))

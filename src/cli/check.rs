@@ -51,7 +51,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
             Err(found) => {
                 note!("{}", found.body());
                 errors += found.len();
-                bad_files += 1;
+                bad_files += found.files();
             }
         }
     }

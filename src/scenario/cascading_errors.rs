@@ -335,6 +335,7 @@ impl<'a> Outline<'a> {
                 return text
                     .is_some_and(|text| names_in(&self.setups, text).iter().any(names_broken));
             }
+            Basis::Literal => return false,
             Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
             Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
             Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,

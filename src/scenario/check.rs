@@ -6,7 +6,8 @@
 use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
-use super::language::{AliasTarget, EACH_OF, SCENARIO, keys_for_alias, resolve_alias, tables_of};
+use super::language::{AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of};
+use super::lower::template_of;
 use super::values::{self, ParseError};
 use winstorm_base::parse::parse_error;
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
@@ -25,7 +26,7 @@ pub(crate) fn check_scenario(
     out: &mut Diagnostics,
 ) {
     let page = code_page(root).unwrap_or_default();
-    Checker { vocabulary, page, out }.check_table(root, &SCENARIO, start);
+    Checker { vocabulary, page, hosts: root.inner("host"), out }.check_table(root, &SCENARIO, start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
         let span = root.span_or("code_page", start);
@@ -124,6 +125,7 @@ fn belongs_in(
 struct Checker<'a> {
     vocabulary: &'a Vocabulary,
     page: CodePage,
+    hosts: &'a Table,
     out: &'a mut Diagnostics,
 }
 
@@ -146,10 +148,15 @@ impl Checker<'_> {
             is_unclear |= near.is_none() && belongs_in(vocabulary, key, spec, table).is_none();
         }
         let may_be_meant = |key: &Key| is_unclear || meant.contains(&key.name);
-        let required = spec.required(vocabulary, table.get(EACH_OF).is_some());
+        // An entry for some members of a template inherits the template's required keys.
+        let inherits = std::ptr::eq(spec, &HOST) && table.get("on").is_none() && {
+            let entry = self.hosts.entries.iter().find(|it| std::ptr::eq(it.node.keys(), table));
+            entry.is_some_and(|entry| template_of(self.hosts, &entry.key).is_some())
+        };
+        let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
         for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
             let error =
-                Diagnostic::new(span, format!("{} needs the key `{}`", spec.what, key.name));
+                Diagnostic::new(span, format!("missing required key `{}` in {}", key.name, spec.what));
             self.out.add(error.note(format!("`{}`: {}", key.name, key.doc)));
         }
         for choice in spec.choices {
@@ -211,7 +218,7 @@ impl Checker<'_> {
             [one] => self.check(node, one, key, key_span),
             [] => {
                 let message =
-                    format!("`{key}` is {}, not {}", node.type_name(), describe_any(kinds));
+                    format!("expected {} for `{key}`, found {}", describe_any(kinds), node.type_name());
                 self.out.add(Diagnostic::new(node.span, message));
             }
             several if several.iter().any(|kind| self.accepts(node, kind)) => {}
@@ -234,7 +241,7 @@ impl Checker<'_> {
                 spec.choices.is_empty() && spec.required(self.vocabulary, false).next().is_none();
             let hint = (*on && has_defaults).then(|| "write {} for its defaults".into());
             let hint = hint.or_else(|| Some(format!("write {}", self.wrapped(node, kind)?)));
-            let message = format!("`{key}` needs {}, not `{on}`", describe(kind));
+            let message = format!("expected {} for `{key}`, found `{on}`", describe(kind));
             return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
         }
         let ParseError { why, meant } = error;
@@ -242,7 +249,7 @@ impl Checker<'_> {
         let message = match node.text() {
             _ if is_blank => format!("`{key}` is empty"),
             _ if why.is_empty() => {
-                format!("`{key}` is {}, not {}", node.type_name(), describe(kind))
+                format!("expected {} for `{key}`, found {}", describe(kind), node.type_name())
             }
             Some(text) => format!("bad value `{text}` for `{key}`"),
             None => format!("bad value for `{key}`"),

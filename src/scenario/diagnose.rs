@@ -3,14 +3,16 @@
 //!
 //! All errors of a file are collected and shown together in file order, with overrides last. A
 //! setting that has no effect, or a surprising one, is reported in the same format as a warning
-//! ([`Diagnostics::warn`]); commands show warnings as notes and continue. Tests pin the format, and
-//! tools may parse `path:line:column` from the second line.
+//! ([`Diagnostics::warn`]), after which commands continue. The format is that of rustc, so tools
+//! may parse `--> path:line:column` from the second line.
 
 use super::types::Span;
 use crate::metrics::Note;
+use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use std::fmt::{self, Write};
+use std::path::Path;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_wire::CodePage;
 
 /// The other parts of a scenario on which an error depends. If one of those parts is itself wrong,
@@ -23,6 +25,9 @@ pub enum Basis {
     /// The error depends on the whole enclosing entry and on everything that the entry needs, such
     /// as the subnet of a host.
     Around,
+    /// The error depends only on literal values, such as a time and the duration of the run. An
+    /// error in a host or another entity that the same entry names cannot have caused it.
+    Literal,
     /// The error reports a name that does not exist, and depends on no other part of the scenario.
     Name,
     /// The error reports a malformed value, so nothing else in the scenario can have caused it.
@@ -70,14 +75,37 @@ pub struct FileLine {
 /// The errors and warnings for one scenario file and its overrides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Diagnostics {
-    path: Box<str>,
-    text: Box<str>,
-    overrides: Box<[String]>,
-    /// The `--vary` arguments. `Span::source` refers to an argument by number, counting the `--set`
-    /// overrides first and these arguments after them.
-    varied: Vec<String>,
+    sources: Box<Sources>,
     list: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
+}
+
+/// The texts that spans point into. `Span::source` numbers them in the order of the fields.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct Sources {
+    scenario: SourceFile,
+    overrides: Vec<String>,
+    varied: Vec<String>,
+    /// The included files, each with its path relative to the scenario's folder.
+    included: Vec<(String, SourceFile)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct SourceFile {
+    /// The path to show in messages.
+    path: String,
+    text: String,
+}
+
+impl Sources {
+    fn included_file(&self, source: u32) -> Option<&(String, SourceFile)> {
+        self.included.get((source as usize).checked_sub(1 + self.overrides.len() + self.varied.len())?)
+    }
+
+    /// Returns the file with the number `source`, or `None` for a command-line option.
+    fn file(&self, source: u32) -> Option<&SourceFile> {
+        if source == 0 { Some(&self.scenario) } else { Some(&self.included_file(source)?.1) }
+    }
 }
 
 /// A diagnostic's location, resolved for display.
@@ -166,8 +194,43 @@ impl Diagnostics {
     /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
     /// `--vary` arguments.
     pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Diagnostics {
-        let (path, text, overrides) = (path.into(), text.into(), overrides.into());
-        Diagnostics { path, text, overrides, varied: varied.to_vec(), ..Diagnostics::default() }
+        let scenario = SourceFile { path: path.into(), text: text.into() };
+        let (overrides, varied) = (overrides.to_vec(), varied.to_vec());
+        let sources = Box::new(Sources { scenario, overrides, varied, included: Vec::new() });
+        Diagnostics { sources, ..Diagnostics::default() }
+    }
+
+    /// Registers an included file, given its path relative to the scenario's folder. Returns the
+    /// source number for spans in that file.
+    pub(crate) fn include(&mut self, relative: &str, text: &str) -> u32 {
+        let Sources { scenario, overrides, varied, included } = &mut *self.sources;
+        let path = Path::new(&scenario.path).with_file_name(relative).display().to_string();
+        included.push((relative.into(), SourceFile { path, text: text.into() }));
+        (overrides.len() + varied.len() + included.len()) as u32
+    }
+
+    /// Iterates over the relative paths and the texts of the included files.
+    pub(crate) fn included(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.sources.included.iter().map(|(relative, file)| (&**relative, &*file.text))
+    }
+
+    /// Returns the folder of the file that contains `span`, relative to the scenario's folder.
+    pub(crate) fn folder_of(&self, span: Span) -> &str {
+        let file = self.sources.included_file(span.source);
+        file.and_then(|(path, _)| path.rsplit_once('/')).map_or("", |(folder, _)| folder)
+    }
+
+    /// Converts the file name `path`, written at `span`, to one relative to the scenario's folder.
+    pub(crate) fn resolve(&self, span: Span, path: &str) -> String {
+        match self.folder_of(span) {
+            folder if folder.is_empty() || Path::new(path).is_absolute() => path.to_string(),
+            folder => format!("{folder}/{path}"),
+        }
+    }
+
+    /// Returns the number of the line in which `span` starts.
+    pub(crate) fn line_of(&self, span: Span) -> usize {
+        self.span_location(span).line
     }
 
     /// Adds an error, unless an identical one is already present.
@@ -180,6 +243,12 @@ impl Diagnostics {
     /// Adds an error with a hint.
     pub fn refuse(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
         self.add(Diagnostic::new(span, message).hint(hint));
+    }
+
+    /// Adds an error with a hint, for a problem that depends only on literal values
+    /// ([`Basis::Literal`]). Errors elsewhere in the scenario never suppress it.
+    pub fn refuse_literal(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
+        self.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Literal));
     }
 
     /// Keeps only the errors for which `keep` returns `true`, visiting them in the order they were
@@ -229,15 +298,14 @@ impl Diagnostics {
             let name = self.location(&warning).name.to_string();
             let places = lines.iter().map(|line| (name.as_str(), *line)).collect();
             warning.notes.extend(other_locations_note((&name, lines[0]), places));
-            let (place, mut shown) = (self.location(&warning), String::new());
-            self.render("note", &warning, &mut shown);
+            let place = self.location(&warning);
             Note {
                 file: place.name.to_string(),
                 line: place.line as u32,
                 column: place.column as u32,
                 message: warning.message.clone(),
                 hint: warning.hint.clone(),
-                rendered: shown,
+                rendered: self.render(Level::WARNING, &warning),
             }
         };
         warnings.into_iter().map(note).collect()
@@ -246,21 +314,23 @@ impl Diagnostics {
     /// Returns `true` if two spans are adjacent list items in the scenario file, separated only by
     /// commas and whitespace.
     pub fn are_neighbours(&self, one: Span, next: Span) -> bool {
-        let between = self.text.get(one.end as usize..next.start as usize);
+        let file = self.sources.file(one.source).filter(|_| one.source == next.source);
+        let between = file.and_then(|file| file.text.get(one.end as usize..next.start as usize));
         let is_separator = |text: &str| text.chars().all(|c| c.is_whitespace() || c == ',');
-        one.source == 0 && next.source == 0 && between.is_some_and(is_separator)
+        between.is_some_and(is_separator)
     }
 
     /// Returns an empty collection for the same sources.
     pub fn emptied(&self) -> Diagnostics {
-        Diagnostics { list: Vec::new(), warnings: Vec::new(), ..self.clone() }
+        Diagnostics { sources: self.sources.clone(), ..Diagnostics::default() }
     }
 
     /// Returns the span of line `number` within the multi-line string at `span`, or `span` itself
     /// if the line cannot be located.
     pub fn line_within(&self, span: Span, number: u32) -> Span {
         let (start, end) = (span.start as usize, span.end as usize);
-        let Some(raw) = self.text.get(start..end).filter(|_| span.source == 0) else { return span };
+        let raw = self.sources.file(span.source).and_then(|file| file.text.get(start..end));
+        let Some(raw) = raw else { return span };
         let quotes = raw.len() - raw.trim_start_matches(['"', '\'']).len();
         // In TOML, a newline directly after the opening quotes is not part of the string.
         let opens = raw[quotes..].starts_with(['\n', '\r']);
@@ -271,7 +341,7 @@ impl Diagnostics {
                 let indent = line.len() - line.trim_start().len();
                 let long = line.trim().len().max(1);
                 let (start, end) = ((at + indent) as u32, (at + indent + long) as u32);
-                return Span { source: 0, start, end };
+                return Span { start, end, ..span };
             }
             at += line.len();
         }
@@ -288,6 +358,12 @@ impl Diagnostics {
         self.list.len()
     }
 
+    /// Returns the number of files that have errors. Options count as part of the scenario file.
+    pub fn files(&self) -> usize {
+        let included = |error: &Diagnostic| Some(&self.sources.included_file(error.span.source)?.0);
+        SortedSet::from_iter(self.list.iter().map(included)).len()
+    }
+
     /// Returns all errors in file order.
     pub fn sorted(&self) -> Vec<&Diagnostic> {
         let mut list: Vec<&Diagnostic> = self.list.iter().collect();
@@ -299,7 +375,7 @@ impl Diagnostics {
     pub fn body(&self) -> String {
         let mut out = String::new();
         for diagnostic in self.sorted().into_iter().take(SHOWN_MAX) {
-            self.render("error", diagnostic, &mut out);
+            out += &self.render(Level::ERROR, diagnostic);
         }
         if self.list.len() > SHOWN_MAX {
             let _ = writeln!(out, "... and {} more", self.list.len() - SHOWN_MAX);
@@ -318,11 +394,13 @@ impl Diagnostics {
     }
 
     fn span_location(&self, span: Span) -> ResolvedLocation<'_> {
-        let (name, text, first_line) = match span.source {
-            0 => (&*self.path, &*self.text, 1),
-            n => match (n as usize).checked_sub(self.overrides.len() + 1) {
-                None => ("--set", self.overrides[n as usize - 1].as_str(), n as usize),
-                Some(i) => ("--vary", self.varied.get(i).map_or("", String::as_str), i + 1),
+        let Sources { overrides, varied, .. } = &*self.sources;
+        let n = span.source as usize;
+        let (name, text, first_line) = match self.sources.file(span.source) {
+            Some(file) => (&*file.path, &*file.text, 1),
+            None => match n.checked_sub(overrides.len() + 1) {
+                None => ("--set", overrides[n - 1].as_str(), n),
+                Some(i) => ("--vary", varied.get(i).map_or("", String::as_str), i + 1),
             },
         };
         let start = text.floor_char_boundary(span.start as usize);
@@ -338,28 +416,39 @@ impl Diagnostics {
         }
     }
 
-    fn render(&self, severity: &str, diagnostic: &Diagnostic, out: &mut String) {
+    /// Renders one diagnostic, followed by a blank line.
+    fn render(&self, level: Level<'_>, diagnostic: &Diagnostic) -> String {
         let ResolvedLocation { name, line, column, marked, text } = self.location(diagnostic);
         // Show a very long line starting a little before the error.
         let skip = if column + marked > LINE_MAX { column.saturating_sub(20) } else { 0 };
-        let clean = |c: char| if c.is_control() { ' ' } else { c };
-        let shown: String = text.chars().skip(skip).take(LINE_MAX).map(clean).collect();
-        let _ = writeln!(out, "{severity}: {}", diagnostic.message);
-        let _ = writeln!(out, "  {name}:{line}:{column}");
-        if self.text.is_empty() && diagnostic.line.is_none() && diagnostic.span.source == 0 {
-            // An empty or unreadable file has no line to show.
-            diagnostic.notes.iter().for_each(|note| out.push_str(&format!("  {note}\n")));
-            return;
-        }
-        let _ = writeln!(out, "{line:>5} | {}", shown.trim_end());
-        let indent = " ".repeat(column - 1 - skip);
-        let carets = "^".repeat(marked.min(LINE_MAX));
-        let hint = diagnostic.hint.as_ref().map_or(String::new(), |h| format!(" {h}"));
-        let _ = writeln!(out, "{:>5} | {indent}{carets}{hint}", "");
-        for note in &diagnostic.notes {
-            let _ = writeln!(out, "  {note}");
-        }
+        let shown = printable(text.chars().skip(skip).take(LINE_MAX));
+        let offset = |chars| shown.char_indices().nth(chars).map_or(shown.len(), |(at, _)| at);
+        let marked = offset(column - 1 - skip)..offset(column - 1 - skip + marked);
+        let (name, hint) = (printable(name.chars()), diagnostic.hint.as_deref());
+        let group = Group::with_title(level.primary_title(printable(diagnostic.message.chars())));
+        let has_no_text = self.sources.scenario.text.is_empty() && diagnostic.span.source == 0;
+        let group = if has_no_text && diagnostic.line.is_none() {
+            group.element(Origin::path(&name).line(line).char_column(column))
+        } else {
+            let label = hint.map(|hint| printable(hint.chars()));
+            let snippet = Snippet::source(&shown).path(&name).line_start(line);
+            group.element(snippet.annotation(AnnotationKind::Primary.span(marked).label(label)))
+        };
+        let notes = diagnostic.notes.iter().map(|note| {
+            let level = if note.starts_with("write ") { Level::HELP } else { Level::NOTE };
+            level.message(printable(note.chars()))
+        });
+        // The line is already clipped, so the renderer must not clip it again.
+        let rendered = Renderer::plain().term_width(1 << 16).render(&[group.elements(notes)]);
+        // The renderer counts columns from the start of the clipped line.
+        let position = |column| format!("--> {name}:{line}:{column}\n");
+        rendered.replacen(&position(column - skip), &position(column), 1) + "\n\n"
     }
+}
+
+/// Replaces each control character, including a tab, by one space, so that columns stay the same.
+fn printable(text: impl Iterator<Item = char>) -> String {
+    text.map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
 /// Returns a note that lists the `places` other than `own`, or `None` if there are none. A place
@@ -373,12 +462,12 @@ fn other_locations_note(own: (&str, usize), mut places: Vec<(&str, usize)>) -> O
     let lines = (!lines.is_empty()).then(|| format!("line {}", lines.join(", ")));
     let there = there.iter().map(|(name, line)| format!("{name}:{line}"));
     let all: Vec<String> = lines.into_iter().chain(there).collect();
-    (!all.is_empty()).then(|| format!("the same in {}", all.join(", ")))
+    (!all.is_empty()).then(|| format!("also in {}", all.join(", ")))
 }
 
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.body(), closing_line(self.len(), 1))
+        write!(f, "{}{}", self.body(), closing_line(self.len(), self.files()))
     }
 }
 
@@ -386,7 +475,7 @@ impl std::error::Error for Diagnostics {}
 
 /// Returns the summary line of an error report, with the numbers of errors and files.
 pub fn closing_line(diagnostics: usize, files: usize) -> String {
-    format!("{} in {}", pluralize(diagnostics as u64, "mistake"), pluralize(files as u64, "file"))
+    format!("{} in {}", pluralize(diagnostics as u64, "error"), pluralize(files as u64, "file"))
 }
 
 /// Returns the item of `known` that `word` was most likely meant to be, if any is close enough.
@@ -443,9 +532,21 @@ mod tests {
         assert_eq!(places, ["b.reg:7:3", "a.toml:4:3"]);
         assert_eq!(
             notes[1].rendered,
-            "note: this key concerns no machine\n  a.toml:4:3\n    4 |   [HKEY_X]\n      |   \
-             ^^^^^^^^ passed over\n"
+            "warning: this key concerns no machine\n --> a.toml:4:3\n  |\n4 |   [HKEY_X]\n  |   \
+             ^^^^^^^^ passed over\n\n"
         );
+    }
+
+    #[test]
+    fn long_lines_are_clipped_and_control_characters_removed() {
+        let text = format!("\t{}\u{1b}bad{}", "é".repeat(5000), "x".repeat(5000));
+        let mut found = Diagnostics::new("a.toml", &text, &[], &[]);
+        let start = text.find("bad").unwrap() as u32;
+        found.refuse(Span { source: 0, start, end: start + 3 }, "a\u{7}b", "c\nd");
+        let shown = found.to_string();
+        assert!(shown.starts_with("error: a b\n --> a.toml:1:5003\n"), "{shown}");
+        assert!(shown.len() < 400 && shown.contains(" ^^^ c d\n"), "{shown}");
+        assert!(shown.ends_with("\n1 error in 1 file"), "{shown}");
     }
 
     #[test]
@@ -456,7 +557,7 @@ mod tests {
         found.repeat(&[span(0, 0), span(0, 3)]);
         assert_eq!(found.sorted()[0].notes, [] as [&str; 0]);
         found.repeat(&[span(0, 0), span(1, 5), span(0, 7), span(0, 3), span(0, 5), span(0, 7)]);
-        assert_eq!(found.sorted()[0].notes, ["the same in line 2, 3, --set:1"]);
+        assert_eq!(found.sorted()[0].notes, ["also in line 2, 3, --set:1"]);
     }
 
     #[test]

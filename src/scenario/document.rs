@@ -87,14 +87,33 @@ impl Item {
     pub fn items(&self) -> &[Item] {
         if let Toml::List(items) = &self.value { items } else { std::slice::from_ref(self) }
     }
-    /// Returns the name of the value's type for messages, such as "a list".
+    /// Like [`Item::items`], but mutable.
+    pub(crate) fn items_mut(&mut self) -> &mut [Item] {
+        match self {
+            Item { value: Toml::List(items), .. } => items,
+            single => std::slice::from_mut(single),
+        }
+    }
+    /// Sets the location of the value, and of all keys and values in it, to `span`.
+    pub(crate) fn relocate(&mut self, span: Span) {
+        self.span = span;
+        match &mut self.value {
+            Toml::List(items) => items.iter_mut().for_each(|item| item.relocate(span)),
+            Toml::Table(table) => table.entries.iter_mut().for_each(|entry| {
+                entry.key_span = span;
+                entry.node.relocate(span);
+            }),
+            _ => {}
+        }
+    }
+    /// Returns the name of the value's type for messages, such as "an array".
     pub fn type_name(&self) -> &'static str {
         match &self.value {
-            Toml::Text(_) => "a text",
-            Toml::Integer(_) => "a number",
+            Toml::Text(_) => "a string",
+            Toml::Integer(_) => "an integer",
             Toml::Other(name) => name,
-            Toml::Switch(_) => "a switch (true or false)",
-            Toml::List(_) => "a list",
+            Toml::Switch(_) => "a boolean",
+            Toml::List(_) => "an array",
             Toml::Table(_) => "a table",
         }
     }
@@ -103,10 +122,20 @@ impl Item {
 /// Parses a file's text. Syntax errors are added to `diagnostics`, and whatever could be recovered
 /// is returned.
 pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
+    parse_source(0, text, diagnostics)
+}
+
+/// Removes a byte order mark and converts CRLF to LF, so that neither affects the plan.
+pub(crate) fn with_unix_lines(text: &str) -> String {
+    text.strip_prefix('\u{feff}').unwrap_or(text).replace("\r\n", "\n")
+}
+
+/// Like [`parse`], for the text of source number `source`.
+pub(crate) fn parse_source(source: u32, text: &str, diagnostics: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let range = error.span().unwrap_or(0..0);
-        let span = span_of(0, range);
+        let span = span_of(source, range);
         let message = error.message().lines().next().unwrap_or("not TOML").to_string();
         let special =
             text.get(span.start as usize..).is_some_and(|rest| rest.starts_with(['{', '*']));
@@ -122,7 +151,7 @@ pub fn parse(text: &str, diagnostics: &mut Diagnostics) -> Table {
             _ => Diagnostic::new(span, format!("this is not TOML: {message}")),
         });
     }
-    convert_table(&|range| span_of(0, range), table.get_ref())
+    convert_table(&|range| span_of(source, range), table.get_ref())
 }
 
 /// Formats a value for an override, omitting the quotes of a string if that does not change its
@@ -202,7 +231,7 @@ fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) ->
             let digits = n.as_str().replace('_', "");
             Toml::Integer(i64::from_str_radix(&digits, n.radix()).ok())
         }
-        DeValue::Float(_) => Toml::Other("a decimal number"),
+        DeValue::Float(_) => Toml::Other("a float"),
         DeValue::Boolean(on) => Toml::Switch(*on),
         DeValue::Datetime(_) => Toml::Other("a date"),
         DeValue::Array(items) => Toml::List(items.iter().map(|i| convert(place, i)).collect()),
@@ -250,6 +279,28 @@ impl Table {
             self.entries.len() - 1
         });
         &mut self.entries[place].node
+    }
+    /// Removes the entry `key` and returns it.
+    pub(crate) fn remove(&mut self, key: &str) -> Option<Entry> {
+        let index = self.entries.iter().position(|entry| entry.key == key)?;
+        Some(self.entries.remove(index))
+    }
+    /// Merges `later` into this table. Nested tables are merged, and other values are replaced.
+    pub(crate) fn merge(&mut self, later: Table) {
+        for entry in later.entries {
+            let Some(old) = self.entries.iter_mut().find(|old| old.key == entry.key) else {
+                self.entries.push(entry);
+                continue;
+            };
+            match (&mut old.node.value, entry.node.value) {
+                (Toml::Table(old), Toml::Table(new)) => old.merge(new),
+                // `wins = true` is shorthand for an empty table.
+                (Toml::Table(_), Toml::Switch(true)) => {}
+                (_, value) => {
+                    (old.key_span, old.node) = (entry.key_span, Item { span: entry.node.span, value });
+                }
+            }
+        }
     }
     /// Returns the boolean at `key`, which defaults to `false`.
     pub fn is_on(&self, key: &str) -> bool {

@@ -55,6 +55,41 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
     Ok(names)
 }
 
+/// Returns the number of names in a template without creating them, or `None` if it is invalid.
+pub(crate) fn size(template: &str) -> Option<usize> {
+    let mut parts = template.split('{');
+    parts.next().filter(|fixed| !fixed.contains('}'))?;
+    parts.try_fold(1usize, |size, part| {
+        let (inner, _) = part.split_once('}').filter(|(_, fixed)| !fixed.contains('}'))?;
+        let words = inner.split(',').map(|word| match word.split_once("..") {
+            Some((low, high)) => {
+                let (from, to, _) = parse_range(low, high, inner).ok()?;
+                Some((to - from) as usize + 1)
+            }
+            None => (!word.trim().is_empty()).then_some(1),
+        });
+        size.checked_mul(words.sum::<Option<usize>>()?).filter(|size| *size <= NAMES_MAX)
+    })
+}
+
+/// Returns `true` if `name` is one of the names of the valid template `template`.
+pub(crate) fn covers(template: &str, name: &str) -> bool {
+    let Some((fixed, rest)) = template.split_once('{') else { return template == name };
+    let (Some(name), Some((inner, rest))) = (name.strip_prefix(fixed), rest.split_once('}')) else {
+        return false;
+    };
+    inner.split(',').map(str::trim).any(|word| match word.split_once("..") {
+        None => name.strip_prefix(word).is_some_and(|name| covers(rest, name)),
+        Some((low, high)) => parse_range(low, high, inner).is_ok_and(|(from, to, width)| {
+            (1..=name.bytes().take_while(u8::is_ascii_digit).count()).any(|length| {
+                let (digits, name) = name.split_at(length);
+                let fits = |n: u32| (from..=to).contains(&n) && format!("{n:0width$}") == digits;
+                digits.parse().is_ok_and(fits) && covers(rest, name)
+            })
+        }),
+    })
+}
+
 /// Returns a valid template without its brace groups, such as `client`, for use in legends. If
 /// nothing remains, returns the first word in the braces.
 pub fn label(template: &str) -> String {
@@ -78,7 +113,10 @@ fn expand_group(inner: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     for part in inner.split(',').map(str::trim) {
         match part.split_once("..") {
-            Some((low, high)) => words.extend(expand_range(low, high, inner)?),
+            Some((low, high)) => {
+                let (from, to, width) = parse_range(low, high, inner)?;
+                words.extend((from..=to).map(|n| format!("{n:0width$}")));
+            }
             None if part.is_empty() => {
                 return Err(format!("`{{{inner}}}` names nothing; write {{1..200}}"));
             }
@@ -91,7 +129,8 @@ fn expand_group(inner: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
-fn expand_range(low: &str, high: &str, inner: &str) -> Result<Vec<String>, String> {
+/// Returns the first and last number of a range, and the width to which numbers are padded.
+fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), String> {
     let (low, high) = (low.trim(), high.trim());
     let (Ok(from), Ok(to)) = (low.parse::<u32>(), high.parse::<u32>()) else {
         return Err(format!("`{{{inner}}}` is no range of numbers; write {{1..200}}"));
@@ -103,7 +142,7 @@ fn expand_range(low: &str, high: &str, inner: &str) -> Result<Vec<String>, Strin
         return Err(format!("more than {NAMES_MAX} names"));
     }
     let width = if low.starts_with('0') && low.len() > 1 { low.len() } else { 0 };
-    Ok((from..=to).map(|n| format!("{n:0width$}")).collect())
+    Ok((from, to, width))
 }
 
 #[cfg(test)]
@@ -127,6 +166,16 @@ mod tests {
         {
             assert!(expand(bad).is_err(), "{bad} passed");
         }
+    }
+
+    #[test]
+    fn size_and_membership_agree_with_expansion() {
+        for template in ["a", "a{9..11}", "{n,s}-{01..12}x", "d{1..2,07,x}{1..11}"] {
+            assert_eq!(size(template), Some(names(template).len()));
+            assert!(names(template).iter().all(|name| covers(template, name)));
+        }
+        assert!(!covers("a{1..9}", "a01") && !covers("a{1..9}", "a10") && !covers("a{01..9}", "a1"));
+        assert_eq!(["a{", "a}", "a{}", "a{2..1}"].map(size), [None; 4]);
     }
 
     #[test]

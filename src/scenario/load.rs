@@ -2,14 +2,15 @@
 
 use super::cascading_errors::plan_of;
 use super::check::check_scenario;
-use super::diagnose::{Diagnostic, Diagnostics};
-use super::document::{self, Span, Table};
+use super::diagnose::{Basis, Diagnostic, Diagnostics};
+use super::document::{Span, Table, span_of, with_unix_lines};
+use super::include::{Includer, OUTSIDE, rebase_file_names};
 use super::lower::ReadFile;
-use super::overrides::{apply_override, vary_override};
+use super::overrides::apply_options;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
 use super::variants::VariantChecker;
-use super::vary::{Axis, axes, base, check_options, combinations, combined, pin};
+use super::vary::{Axis, axes, base, combinations, combined};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -35,10 +36,12 @@ pub fn load(
     read_file: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<Plan, Diagnostics> {
     let read_bytes = |file: &str| read_file(file).map(String::into_bytes);
-    load_checked(plugins, path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
+    let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, read_file);
+    loaded.map(|(plan, ..)| plan)
 }
 
-/// Parses and validates a scenario, and returns the plan with the document it was built from.
+/// Parses and validates a scenario. Returns the plan, the document it was built from, and an empty
+/// collection of diagnostics that knows the document's sources.
 fn load_checked(
     plugins: &Plugins,
     path: &str,
@@ -46,34 +49,50 @@ fn load_checked(
     overrides: &[String],
     varied: &[String],
     read_file: &ReadFile<'_>,
-) -> Result<(Plan, Table), Diagnostics> {
-    let mut diagnostics = Diagnostics::new(path, text, overrides, varied);
-    let mut root = document::parse(text, &mut diagnostics);
-    if !diagnostics.is_empty() {
-        // Syntax errors leave gaps in the document that would cause spurious errors.
+    read_included: &dyn Fn(&str) -> Result<String, String>,
+) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
+    let text = with_unix_lines(text);
+    let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
+    let open = Vec::from_iter(Path::new(path).file_name().map(|it| it.to_string_lossy().into()));
+    let out = &mut diagnostics;
+    let mut includer = Includer { plugins, read: read_included, out, open, has_gaps: false };
+    let mut root = includer.document(0, &text);
+    let start = span_of(0, 0..text.lines().next().map_or(0, str::len));
+    if includer.has_gaps {
+        check_incomplete(plugins, &root, start, &mut diagnostics);
         return Err(diagnostics);
     }
-    for (n, set) in overrides.iter().enumerate() {
-        apply_override(plugins.vocabulary(), &mut root, n as u32 + 1, set)
-            .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
-        pin(&mut root, set.split_once('=').map_or("", |(path, _)| path));
-    }
+    apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
     check_required_plugins(plugins, &root, &mut diagnostics)?;
-    check_options(overrides, varied, &mut diagnostics);
-    for (n, vary) in varied.iter().enumerate() {
-        let n = overrides.len() + n;
-        vary_override(plugins.vocabulary(), &mut root, n as u32 + 1, vary)
-            .unwrap_or_else(|diagnostic| diagnostics.add(diagnostic));
-    }
-    let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
-    let mut plan = plan_of(plugins, &root, opening_comment(text), &mut diagnostics, read_file);
-    (plan.notes, plan.text) = (diagnostics.notes(), text.into());
+    let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
+    let included = diagnostics.included().map(|(path, text)| format!("\n# Included: {path}\n{text}"));
+    (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
     let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
     variants.check_small(&root, &mut diagnostics);
     variants.check_kb(&root, &mut diagnostics);
-    if diagnostics.is_empty() { Ok((plan, root)) } else { Err(diagnostics) }
+    if diagnostics.is_empty() { Ok((plan, root, variants.no_errors)) } else { Err(diagnostics) }
+}
+
+/// Checks a document in which a syntax error or an unreadable included file has left gaps.
+///
+/// Adds only the errors that no gap can have caused: unknown keys and invalid values above the
+/// first error of their file.
+fn check_incomplete(plugins: &Plugins, root: &Table, start: Span, out: &mut Diagnostics) {
+    if check_required_plugins(plugins, root, &mut out.emptied()).is_err() {
+        return;
+    }
+    let mut found = out.emptied();
+    check_scenario(plugins.vocabulary(), root, start, &mut found);
+    let gaps = Vec::from_iter(out.sorted().iter().map(|error| error.span));
+    for error in found.sorted() {
+        let gap = gaps.iter().find(|gap| gap.source == error.span.source);
+        let is_above = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
+        if is_above && matches!(error.basis, Basis::Value | Basis::Name) {
+            out.add(error.clone());
+        }
+    }
 }
 
 /// Loads a scenario file. The files it refers to are read relative to its folder.
@@ -99,8 +118,8 @@ pub struct SweepPlan {
     /// index selects one of that setting's values. If nothing varies, there is one empty
     /// combination.
     pub combinations: Vec<Vec<usize>>,
-    name: String,
-    text: String,
+    /// An empty collection of diagnostics that knows the sources of `base`.
+    sources: Diagnostics,
     folder: PathBuf,
     base: Table,
     axes: Vec<Axis>,
@@ -139,23 +158,33 @@ pub fn load_text(
     let name = path.display().to_string();
     let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
     let files = RefCell::new(vec![path.to_path_buf()]);
-    let (plan, root) = load_checked(plugins, &name, &text, overrides, varied, &|file| {
+    let recorded = |file: &str| {
         let (path, mut files) = (folder.join(file), files.borrow_mut());
         if !files.contains(&path) {
             files.push(path.clone());
         }
-        read_named(&path)
-    })?;
+        path
+    };
+    let read_file = |file: &str| read_named(&recorded(file));
+    let read_included = |file: &str| read_included(&folder, &recorded(file));
+    let (plan, root, sources) =
+        load_checked(plugins, &name, &text, overrides, varied, &read_file, &read_included)?;
     let plan = Plan { files: files.into_inner(), ..plan };
     let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
     let combinations = combinations(&axes);
-    Ok(SweepPlan { plan, combinations, name, text, base: base(&root), folder, axes })
+    Ok(SweepPlan { plan, combinations, sources, base: base(&root), folder, axes })
 }
 
 impl SweepPlan {
-    /// Returns the document with the overrides applied and the variations removed.
-    pub fn document(&self) -> &Table {
-        &self.base
+    /// Returns the document with the included files merged in, the overrides applied and the
+    /// variations removed. All file names in it are relative to the scenario's folder.
+    pub fn document(&self) -> Table {
+        let was_read = |file: &str| self.plan.files.contains(&self.folder.join(file));
+        let mut root = self.base.clone();
+        for entry in &mut root.entries {
+            rebase_file_names(&mut entry.node, &self.sources, &was_read);
+        }
+        root
     }
 
     /// Builds the plan of the combination at `index`.
@@ -168,9 +197,9 @@ impl SweepPlan {
     ///
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
-        let mut diagnostics = Diagnostics::new(&self.name, &self.text, &[], &[]);
+        let mut diagnostics = self.sources.clone();
         let read_file = |file: &str| read_named(&self.folder.join(file));
-        let (plugins, comment) = (self.plan.plugins(), opening_comment(&self.text));
+        let (plugins, comment) = (self.plan.plugins(), self.plan.opening_comment.clone());
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
                 .map_err(|error| diagnostics.add(error))
@@ -209,12 +238,28 @@ fn read_text(path: &Path) -> Result<String, String> {
     String::from_utf8(bytes).map_err(|_| "the text is not UTF-8; save it as UTF-8".to_string())
 }
 
-/// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
-fn read_named(path: &Path) -> Result<Vec<u8>, String> {
-    // The file is read once per variant, so a pipe or terminal would block the loader.
+/// Reads an included file, which must lie within `folder` even after symbolic links are resolved.
+fn read_included(folder: &Path, path: &Path) -> Result<String, String> {
+    if let (Ok(folder), Ok(path)) = (folder.join(".").canonicalize(), path.canonicalize())
+        && !path.starts_with(folder)
+    {
+        return Err(format!("the path leads through a symbolic link; {OUTSIDE}"));
+    }
+    refuse_special_file(path)?;
+    read_text(path)
+}
+
+/// Fails for a pipe or terminal, which would block the loader when the file is read again.
+fn refuse_special_file(path: &Path) -> Result<(), String> {
     if path.exists() && !path.is_file() && !path.is_dir() {
         return Err("it is a device or a pipe, not a file".to_string());
     }
+    Ok(())
+}
+
+/// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
+fn read_named(path: &Path) -> Result<Vec<u8>, String> {
+    refuse_special_file(path)?;
     let why = |why| format!("{why}; export only the keys that matter");
     read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
         Some(kind) if kind.eq_ignore_ascii_case("reg") && error.contains("more than") => why(error),
@@ -224,7 +269,8 @@ fn read_named(path: &Path) -> Result<Vec<u8>, String> {
 
 /// Returns the lines of the file's opening comment, which describes the scenario.
 fn opening_comment(text: &str) -> Vec<String> {
-    let lines = text.lines().map(str::trim).skip_while(|line| line.is_empty());
+    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with("#:schema"));
+    let lines = lines.skip_while(|line| line.is_empty());
     let comment = lines.map_while(|line| line.strip_prefix('#'));
     comment.map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
 }

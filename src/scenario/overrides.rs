@@ -3,41 +3,75 @@
 //! Overrides modify the document before validation, so an error in one is reported like an error in
 //! the file, but points at the override.
 
-use super::diagnose::Diagnostic;
+use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Table, override_value, span_of};
+use super::normalize::Normalizer;
 use super::paths::{set, split_assignment, split_path};
-use super::vary::{apply_vary, choose};
+use super::vary::{apply_vary, check_options, choose, pin};
 use crate::grammar::Vocabulary;
+use crate::plugins::Plugins;
 
-/// Applies the `path=value` override number `n`, counted from 1.
+/// Applies the `--set` and `--vary` options to a normalized document, and normalizes the result.
+pub(crate) fn apply_options(
+    plugins: &Plugins,
+    root: &mut Table,
+    overrides: &[String],
+    varied: &[String],
+    out: &mut Diagnostics,
+) {
+    let mut paths = Vec::new();
+    for (n, text) in (1..).zip(overrides.iter().chain(varied)) {
+        let written = text.split_once('=').map_or("", |(path, _)| path);
+        let path = Normalizer { plugins, out }.option_path(root, written, span_of(n, 0..written.len()));
+        let applied = if n as usize <= overrides.len() {
+            let applied = apply_override(plugins.vocabulary(), root, n, text, &path);
+            pin(root, &path);
+            applied
+        } else {
+            vary_override(plugins.vocabulary(), root, n, text, &path)
+        };
+        applied.unwrap_or_else(|error| out.add(error));
+        Normalizer { plugins, out }.document(root);
+        paths.push(path);
+    }
+    check_options(overrides, varied, &paths, out);
+}
+
+/// Applies the `path=value` override number `n`, counted from 1. `current` is its path with
+/// renamed keys replaced.
 ///
 /// # Errors
 ///
 /// Fails if `text` has no `=`, or if its path or alternative does not exist.
-pub(crate) fn apply_override(
+fn apply_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
     n: u32,
     text: &str,
+    current: &str,
 ) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
     let (path, value) = split_assignment(text, whole)?;
     let node = override_value(n, path.len() + 1, value);
-    choose(vocabulary, root, path, value, whole)
-        .unwrap_or_else(|| set(vocabulary, root, &split_path(n, path), node))
+    let segments = split_path(n, current).into_iter().zip(split_path(n, path));
+    let segments = Vec::from_iter(segments.map(|((key, _), (_, span))| (key, span)));
+    choose(vocabulary, root, current, value, whole)
+        .unwrap_or_else(|| set(vocabulary, root, &segments, node))
 }
 
 /// Applies a `--vary` argument of the form `path=v1,v2`. The given values replace any values that
-/// the file lists for that path. `n` is the argument's number among the overrides.
+/// the file lists for that path. `n` is the argument's number among the overrides, and
+/// `current` is its path with renamed keys replaced.
 ///
 /// # Errors
 ///
 /// Fails if the path or a value is missing, or if the variation cannot be applied.
-pub(crate) fn vary_override(
+fn vary_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
     n: u32,
     text: &str,
+    current: &str,
 ) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
     let parts =
@@ -57,7 +91,7 @@ pub(crate) fn vary_override(
         }
         nodes.push(override_value(n, offset, value));
     }
-    apply_vary(vocabulary, root, path, span_of(n, 0..path.len()), nodes)
+    apply_vary(vocabulary, root, current, span_of(n, 0..path.len()), nodes)
 }
 
 /// Returns the byte ranges of the values in a list, split at commas outside quotes and brackets.

@@ -5,6 +5,7 @@ use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 use crate::grammar::Vocabulary;
+use crate::lower::template_of;
 
 /// A segment of a path, with its source location.
 type PathSegment = (String, Span);
@@ -163,6 +164,15 @@ pub(crate) fn set(
     node: Item,
 ) -> Result<(), Diagnostic> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
+    if let [(hosts, _), (name, span), _, ..] = path
+        && hosts == "host"
+        && root.inner(hosts).get(name).is_none()
+        && template_of(root.inner(hosts), name).is_some()
+    {
+        // A member of a template gets an entry of its own when one of its keys is first set.
+        let entry = Item { span: *span, value: Toml::Table(Table::default()) };
+        set_in(root, &path[..2], entry, 2)?;
+    }
     // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));

@@ -26,7 +26,8 @@ pub struct Plan {
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.
     pub opening_comment: Vec<String>,
-    /// The source text of the scenario file. Empty if this plan is one of the variations that a
+    /// The source text of the scenario file, followed by that of the included files.
+    /// Empty if this plan is one of the variations that a
     /// sweep generates.
     pub text: String,
     /// The simulated duration of a run.

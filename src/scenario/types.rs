@@ -32,10 +32,11 @@ index_type!(
     WorkloadRef
 );
 
-/// A byte range in the scenario file (source 0) or in the n-th override (source n).
+/// A byte range in the scenario file, in an override, or in an included file.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Span {
-    /// The source text: 0 for the file, n for the n-th override.
+    /// The source text: 0 for the file, n for the n-th override, and a number above those of all
+    /// overrides for an included file.
     pub source: u32,
     /// The offset of the first byte.
     pub start: u32,

@@ -237,12 +237,12 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
 }
 
 /// The bandwidth units, largest first. Each entry holds the unit's symbol, its value in bits per
-/// second, and common misspellings of the symbol.
+/// second, and other accepted spellings in lowercase.
 pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
-    ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
-    ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
-    ("kbit/s", 1_000, &["k", "kbit", "kbps", "kb/s", "kbit/s"]),
-    ("bit/s", 1, &["bps", "bit"]),
+    ("Gbit/s", 1_000_000_000, &["gbit", "gbps", "gb/s", "gbit/s"]),
+    ("Mbit/s", 1_000_000, &["mbit", "mbps", "mb/s", "mbit/s"]),
+    ("kbit/s", 1_000, &["kbit", "kbps", "kb/s", "kbit/s"]),
+    ("bit/s", 1, &["bps", "bit", "b/s", "bit/s"]),
 ];
 
 /// The size units, largest first, each with its number of bytes.
@@ -257,10 +257,14 @@ pub(crate) const SIZES: [(&str, u64); 4] =
 /// Gbit/s.
 pub fn bandwidth(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(name, ..)| *name == unit) else {
-        let right = BANDWIDTHS.iter().find(|(.., wrong)| wrong.contains(&&*unit.to_lowercase()));
+    let lower = unit.to_lowercase().replace("bits", "bit").replace("/sec", "/s");
+    if unit.contains('B') && !lower.contains("bit") {
+        return parse_error(format!("`{unit}` could mean bytes; give the bandwidth in bits per second"));
+    }
+    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(.., other)| other.contains(&&*lower)) else {
+        let right = BANDWIDTHS.iter().find(|(name, ..)| name[..1].eq_ignore_ascii_case(unit));
         let meant = right.map(|(right, ..)| format!("{number}{right}"));
-        return Err(ParseError { why: format!("`{unit}` is no unit of bandwidth"), meant });
+        return Err(ParseError { why: format!("unknown unit of bandwidth `{unit}`"), meant });
     };
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(0) => parse_error("a line must carry something"),
@@ -277,12 +281,14 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
 /// Returns an error if the number or unit is invalid, or the size exceeds 2^50 bytes.
 pub fn size(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let Some(&(_, scale)) = SIZES.iter().find(|(name, _)| *name == unit) else {
-        let upper = unit.to_uppercase();
-        let right = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper);
-        let meant = right.map(|(right, _)| format!("{number}{right}"));
-        return Err(ParseError { why: format!("`{unit}` is no unit of size"), meant });
+    let upper = unit.to_uppercase().replace("BYTES", "B").replace("BYTE", "B").replace("IB", "B");
+    let Some(&(name, scale)) = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper) else {
+        return parse_error(format!("unknown unit of size `{unit}`"));
     };
+    if matches!(unit, "Kb" | "Mb" | "Gb" | "b") {
+        let meant = Some(format!("{number}{name}"));
+        return Err(ParseError { why: format!("`{unit}` could mean bits"), meant });
+    }
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(bytes) if bytes <= 1 << 50 => Ok(bytes as u64),
         Some(_) => parse_error("larger than any disk"),
@@ -323,21 +329,22 @@ pub fn address(text: &str) -> Parsed<Ipv4Addr> {
     text.trim().parse().or_else(|_| parse_error(format!("`{text}` is no IPv4 address")))
 }
 
-/// Parses a range such as `10.1.0.20..10.1.0.29` into its first and last address. A single address
-/// is parsed as a range that starts and ends at that address.
+/// Parses a range such as `10.1.0.20..10.1.0.29` or `10.1.0.20 - 10.1.0.29` into its first and last
+/// address. A single address is parsed as a range that starts and ends at that address.
 pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
-    let (first, last) = text.split_once("..").unwrap_or((text, text));
+    let ends = text.split_once("..").or_else(|| text.split_once(['-', '\u{2013}']));
+    let (first, last) = ends.unwrap_or((text, text));
     address(first).ok().zip(address(last).ok())
 }
 
-/// Parses a network such as `10.1.0.0/24`.
+/// Parses a network such as `10.1.0.0/24` or `10.1.0.0/255.255.255.0`.
 ///
 /// # Errors
 ///
 /// Returns an error if the address is invalid, the prefix length is missing or outside 8 to 30, or
 /// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
-    let Some((network, prefix)) = text.trim().split_once('/') else {
+    let Some((network, prefix)) = text.split_once('/').or_else(|| text.trim().split_once(' ')) else {
         let meant = address(text).ok().map(|a| format!("{a}/24"));
         return Err(ParseError {
             why: "the length of the network prefix is missing".into(),
@@ -345,7 +352,12 @@ pub fn cidr(text: &str) -> Parsed<Prefix> {
         });
     };
     let network = address(network)?;
-    let prefix = prefix.parse().ok().and_then(|bits| Prefix::new(network, bits));
+    let bits = match address(prefix).map(Ipv4Addr::to_bits) {
+        Ok(mask) if mask.leading_ones() == mask.count_ones() => Some(mask.count_ones() as u8),
+        Ok(_) => return parse_error("the one bits of a subnet mask must be contiguous"),
+        Err(_) => prefix.trim().parse().ok(),
+    };
+    let prefix = bits.and_then(|bits| Prefix::new(network, bits));
     let Some(prefix) = prefix else { return parse_error("the prefix is a number from 8 to 30") };
     if prefix.network() != network {
         let meant = Some(prefix.to_string());
@@ -407,7 +419,7 @@ mod tests {
         assert_eq!(duration("1h 5min"), Ok(SimDuration::from_mins(65)));
         assert_eq!(duration("1.5s"), Ok(SimDuration::from_millis(1500)));
         assert_eq!(duration("2 d"), Ok(SimDuration::from_days(2)));
-        assert_eq!(duration("30m").unwrap_err().meant.as_deref(), Some("30min"));
+        assert_eq!(duration("30M").unwrap_err().meant.as_deref(), Some("30min"));
         assert_eq!(duration("30").unwrap_err().meant.as_deref(), Some("30s"));
         assert!(duration("").is_err() && duration("min").is_err() && duration("9999999d").is_err());
         assert_eq!(time("09:00:30").map(|t| t.to_string()), Ok("09:00:30.000".to_string()));
@@ -416,7 +428,9 @@ mod tests {
         assert_eq!(range("20ms..40ms").map(|r| r.high), Ok(SimDuration::from_millis(40)));
         assert_eq!(duration("9h10min"), duration("9h 10min"));
         assert_eq!(duration("1d2h3min4.5s"), Ok(SimDuration(93_784_500_000_000)));
-        assert_eq!(duration("9h10m").unwrap_err().meant.as_deref(), Some("9h10min"));
+        for text in ["9h10m", "9 hours 10 Minutes", "550m", "33000sec"] {
+            assert_eq!(duration(text), duration("9h 10min"), "{text}");
+        }
         assert!(duration("h10min").is_err() && duration("10min9").is_err());
         assert_eq!(range("40ms..20ms").unwrap_err().meant.as_deref(), Some("20ms..40ms"));
         assert_eq!(signed("-30min"), Ok(-1_800_000_000_000));
@@ -439,7 +453,17 @@ mod tests {
         assert!(odds("3/2").is_err() && odds("1/0").is_err() && odds("101%").is_err());
         assert_eq!(bandwidth("1.5Mbit/s"), Ok(1_500_000));
         assert_eq!(bandwidth("64k").unwrap_err().meant.as_deref(), Some("64kbit/s"));
-        assert_eq!(size("64KB"), Ok(65_536));
+        for text in ["1000000kbps", "1000Mbps", "1 Gbit", "1Gb/s", "1 Gbits/sec"] {
+            assert_eq!(bandwidth(text), Ok(1_000_000_000), "{text}");
+        }
+        for text in ["64KB", "64kb", "64 KiB", "64K", "65536 bytes"] {
+            assert_eq!(size(text), Ok(65_536), "{text}");
+        }
+        assert!(bandwidth("1MB/s").is_err() && size("64Kb").is_err() && size("64").is_err());
+        assert_eq!(cidr("10.1.0.0/255.255.255.0"), cidr("10.1.0.0/24"));
+        assert_eq!(cidr("10.1.0.0 255.255.0.0"), cidr("10.1.0.0/16"));
+        assert!(cidr("10.0.0.0/255.0.255.0").is_err());
+        assert_eq!(address_range("10.1.0.1 - 10.1.0.9"), address_range("10.1.0.1..10.1.0.9"));
         assert_eq!(cidr("10.1.0.7/24").unwrap_err().meant.as_deref(), Some("10.1.0.0/24"));
         assert!(cidr("10.1.0.0/31").is_err() && cidr("10.1.0/24").is_err());
     }

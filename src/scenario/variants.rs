@@ -9,11 +9,10 @@ use super::document::{Item, Span, Table, override_value};
 use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
+use super::vary_ranges::VALUES_MAX;
 use crate::plugins::Plugins;
 use std::cell::LazyCell;
 
-/// The maximum number of varied values in one file. Each value is checked as a whole scenario.
-const VALUES_MAX: usize = 1000;
 /// The maximum number of combinations of varied values. Each combination is checked as a whole
 /// scenario.
 const COMBINATIONS_MAX: usize = 1000;

@@ -20,7 +20,7 @@ use winstorm_base::SortedMap;
 const NAME_MAX: usize = 32;
 /// The name of the key under which an alternative in a `vary` table lists the paths to delete from
 /// the scenario.
-const REMOVE: &str = "remove";
+pub(crate) const REMOVE: &str = "remove";
 /// The key of the `[small]` table, which defines a scaled-down version of the scenario.
 const SMALL: &str = "small";
 /// The override that selects the scaled-down version of a scenario, which its `[small]` table
@@ -98,7 +98,7 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
             }
             _ => {
                 let message = "a varied value needs a list";
-                out.refuse(entry.node.span, message, "write [\"5ms\", \"50ms\"]");
+                out.refuse(entry.node.span, message, "write [\"5ms\", \"50ms\"] or \"5ms..50ms step 5ms\"");
                 continue;
             }
         };
@@ -341,16 +341,17 @@ fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
 /// Reports an error for each path that the `--set` and `--vary` options specify more than once.
 /// Without this check, the later option would silently replace the earlier one.
 ///
-/// In the spans of the errors, the `varied` arguments are numbered after the `overrides`.
-pub(crate) fn check_options(overrides: &[String], varied: &[String], out: &mut Diagnostics) {
-    let path = |text: &str| {
-        let path = text.split_once('=')?.0.trim();
+/// `paths` holds the path of each option, first those of `overrides` and then those of `varied`.
+pub(crate) fn check_options(overrides: &[String], varied: &[String], paths: &[String], out: &mut Diagnostics) {
+    let path = |text: &String| {
+        let index = overrides.iter().chain(varied).position(|other| other == text)?;
+        let path = Some(paths[index].trim()).filter(|path| !path.is_empty())?;
         Some(path.strip_prefix("vary.").unwrap_or(path).to_string())
     };
     let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
     for (n, text) in overrides.iter().enumerate() {
         let Some(name) = path(text) else { continue };
-        let lost = overrides[..n].iter().filter_map(|set| path(set)).find(|p| is_within(p, &name));
+        let lost = overrides[..n].iter().filter_map(path).find(|p| is_within(p, &name));
         if let Some(lost) = lost {
             let message = match lost == name {
                 true => format!("`{name}` is set twice"),
@@ -367,7 +368,7 @@ pub(crate) fn check_options(overrides: &[String], varied: &[String], out: &mut D
             let hint = format!("write --vary {first},{values}");
             out.refuse(span, format!("`{name}` is varied twice"), hint);
         }
-        let lost = overrides.iter().filter_map(|set| path(set)).find(|set| is_within(set, &name));
+        let lost = overrides.iter().filter_map(path).find(|set| is_within(set, &name));
         if let Some(lost) = lost {
             let message = match lost == name {
                 true => format!("`{name}` is set, and varied as well"),

@@ -39,7 +39,7 @@ fn load_with_overrides(
 ) -> Result<ScenarioNode, Rejection> {
     let loaded = load_sweep(plugins, file, overrides, &[])
         .map_err(|all| Rejection::Invalid(all.to_string()))?;
-    let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), loaded.document());
+    let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), &loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |node| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];

@@ -53,7 +53,7 @@ const PROFILES: &[&str] = &[
 pub static HOST: Spec = spec(
     "a host",
     &[
-        required_key("on", Ref("subnet"), "The subnet it stands on."),
+        required_key("on", Refs("subnet"), "The subnet it stands on."),
         key(
             "profile",
             Keyword(PROFILES),

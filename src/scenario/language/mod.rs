@@ -39,6 +39,13 @@ pub static SCENARIO: Spec = spec(
         key("step", List(&Table(&STEP)), "What operators and users do."),
         key("expect", List(&Table(&EXPECT)), "What must hold."),
         key("probe", List(&Table(&PROBE)), "What is measured beyond the standard measures."),
+        key(
+            "include",
+            Either(&[Text, List(&Text)]),
+            "Scenario files that this file builds on, in its folder or below. Tables merge and \
+             this file wins; faults, steps, expectations and probes are appended. \
+             Default: none.",
+        ),
         key("vary", Vary, VARY_DOC),
         key(
             "seed",

@@ -44,7 +44,7 @@ impl PlanBuilder<'_> {
                         "until" if !repeats => "none of them comes again: give `every`",
                         _ => "each of them says otherwise",
                     };
-                    self.out.refuse(entry.key_span, message, why);
+                    self.out.refuse_literal(entry.key_span, message, why);
                 }
             }
             all.extend(bundle_members(table).map(|part| (part, Some(bundle))));

@@ -2,7 +2,7 @@
 
 use super::PlanBuilder;
 use crate::check::has_key_or_misspelling;
-use crate::diagnose::Diagnostic;
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::language::EXPECT;
@@ -77,7 +77,7 @@ impl PlanBuilder<'_> {
     /// Reports an error for each of `keys` that `table` contains.
     fn misplaced(&mut self, table: &Table, keys: &[&str], hint: &str) {
         for entry in table.entries.iter().filter(|entry| keys.contains(&&*entry.key)) {
-            self.out.refuse(entry.key_span, format!("`{}` does not belong here", entry.key), hint);
+            self.out.refuse_literal(entry.key_span, format!("`{}` does not belong here", entry.key), hint);
         }
     }
 
@@ -85,7 +85,7 @@ impl PlanBuilder<'_> {
         // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
-            let error = Diagnostic::new(node.start(), "a goal needs a deadline");
+            let error = Diagnostic::new(node.start(), "a goal needs a deadline").based_on(Basis::Literal);
             self.out.add(error.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
@@ -103,7 +103,7 @@ impl PlanBuilder<'_> {
     /// limit.
     pub fn bounds<T: Setting>(&mut self, table: &Table, what: &str, span: Span) -> Bounds<T> {
         if table.get("at_least").or(table.get("at_most")).is_none() {
-            self.out.refuse(span, format!("{what} needs a limit"), "add at_most or at_least");
+            self.out.refuse_literal(span, format!("{what} needs a limit"), "add at_most or at_least");
         }
         Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
     }
@@ -118,10 +118,10 @@ impl PlanBuilder<'_> {
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
         if needed && table.get(low).is_none() && table.get(high).is_none() {
             let message = "nothing is said about the number";
-            self.out.refuse(table.start(), message, format!("add {high} or {low}"));
+            self.out.refuse_literal(table.start(), message, format!("add {high} or {low}"));
         }
         if within.at_least.zip(within.at_most).is_some_and(|(from, to)| from > to) {
-            self.report_error(table.span(high), format!("`{high}` is below `{low}`"));
+            self.out.refuse_literal(table.span(high), format!("`{high}` is less than `{low}`"), "no count can satisfy both");
         }
         within
     }

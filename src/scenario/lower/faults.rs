@@ -2,7 +2,7 @@
 
 use super::PlanBuilder;
 use crate::check::has_key_or_misspelling;
-use crate::diagnose::Diagnostic;
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Table, Toml};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::grammar::Vocabulary;
@@ -22,7 +22,7 @@ impl PlanBuilder<'_> {
             let lasts = table.parse("lasts", values::range);
             if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {
                 if lasts.high.is_zero() {
-                    self.report_error(node.span, "a fault lasts longer than 0");
+                    self.out.refuse_literal(node.span, "`lasts` is zero", "write a longer duration");
                 }
                 self.check_duration_fits_run(lasts.low, node);
                 let begins = match schedule {
@@ -68,7 +68,7 @@ impl PlanBuilder<'_> {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
             let message = "a label needs a letter or a digit: measures are named after it";
-            self.report_error(node.span, message);
+            self.out.refuse_literal(node.span, message, "metrics are named after the label");
         }
         let Some(existing) = self.find_similar_label(&label) else { return label };
         if let Some(node) = node {
@@ -78,7 +78,7 @@ impl PlanBuilder<'_> {
                     format!("measures would call both `{}`: choose another label", slug(&label))
                 }
             };
-            self.out.refuse(
+            self.out.refuse_literal(
                 node.span,
                 format!("another fault is labelled `{existing}` already"),
                 hint,
@@ -105,21 +105,21 @@ impl PlanBuilder<'_> {
         let until = self.time(table, "until");
         if let (Some(first), Some(second)) = (table.get("at"), table.get("between")) {
             let span = first.span.max(second.span);
-            self.report_error(span, "a fault takes only one of `at` and `between`");
+            self.out.refuse_literal(span, "a fault cannot have both `at` and `between`", "remove one of them");
         }
         if let (Some(until_node), None) = (table.get("until"), table.get("every")) {
-            self.out.refuse(until_node.span, "`until` belongs to `every`", "use `lasts` instead");
+            self.out.refuse_literal(until_node.span, "`until` belongs to `every`", "use `lasts` instead");
         }
         if let (Some(node), Some(every)) = (table.get("every"), every) {
             if every.low.is_zero() {
-                self.report_error(node.span, "the gap must be longer than 0");
+                self.out.refuse_literal(node.span, "`every` can be zero", "write a longer interval");
             }
             let first = at.unwrap_or(SimTime::ZERO + every.low);
             let until = until.unwrap_or(SimTime::ZERO + self.plan.duration);
             if until <= first {
                 let span = table.get("until").unwrap_or(node).span;
                 let message = "it ends before it begins";
-                self.out.refuse(span, message, format!("the first is at {first}"));
+                self.out.refuse_literal(span, message, format!("the first is at {first}"));
             }
             return Some(FaultSchedule::Every { first, every, until });
         }
@@ -129,7 +129,8 @@ impl PlanBuilder<'_> {
         let is_given = |key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT);
         if !["at", "between", "every"].into_iter().any(is_given) {
             let note = "write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\"";
-            self.out.add(Diagnostic::new(node.start(), "this fault has no time").note(note));
+            let error = Diagnostic::new(node.start(), "this fault has no start time");
+            self.out.add(error.note(note).based_on(Basis::Literal));
         }
         Some(FaultSchedule::At(at?))
     }

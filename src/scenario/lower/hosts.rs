@@ -3,15 +3,18 @@
 
 use super::PlanBuilder;
 use super::names::netbios_uppercase;
+use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Table, Toml};
-use crate::expand::{ExpandedName, label};
+use crate::expand::{ExpandedName, covers, label, size};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
 use crate::types::{GroupRef, HostRef, Span};
 use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
+use std::cmp::Reverse;
+use std::iter::successors;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_base::figures::pluralize;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
@@ -19,30 +22,72 @@ use winstorm_wire::{NameError, NetbiosName, Suffix};
 
 impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
+        let mut members: SortedMap<usize, Vec<usize>> = SortedMap::new();
+        for (index, entry) in self.host_entries.iter().enumerate() {
+            if let Some(parent) = entry.parent {
+                members.entry(parent).or_default().push(index);
+            }
+        }
         for (index, entry) in self.named("host").iter().enumerate() {
+            if self.host_entries[index].parent.is_some() {
+                continue;
+            }
+            if entry.key.contains('*') {
+                let hint = "write a template such as \"client-{1..20}\"";
+                self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
+                continue;
+            }
             let Some(mut names) = self.template(&entry.key, entry.key_span) else { continue };
             let Some(table) = entry.node.table() else { continue };
             if let (Some(count), Some(node)) = (table.count("count"), table.get("count")) {
                 if count > names.len() as u64 {
-                    let message = format!("`{}` stands for {} hosts only", entry.key, names.len());
-                    self.report_error(node.span, message);
+                    let hosts = pluralize(names.len() as u64, "host");
+                    let message = format!("`{}` defines only {hosts}", entry.key);
+                    self.out.refuse_literal(node.span, message, "lower `count`, or extend the template");
                 }
                 names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
             }
-            let subnet = table.get("on").and_then(|node| self.subnet(node));
             // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
             // host's name still resolves.
+            let subnet = self.primary_subnet(table);
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
-            let group = group(self.plugins, entry, table);
-            for (n, made) in names.iter().enumerate() {
-                if n == 0 || group.is_individual {
-                    self.plan.groups.push(group.clone());
-                    self.group_entries.push(index);
+            for made in &names {
+                let own = self.innermost_entry(&members, index, &made.name);
+                let merged = self.host_entry(own).expect("the index is that of an entry");
+                let is_shared = self.group_entries.last() == Some(&own)
+                    && self.plan.groups.last().is_some_and(|group| !group.is_individual);
+                if !is_shared {
+                    self.plan.groups.push(group(self.plugins, entry, merged.node.keys()));
+                    self.group_entries.push(own);
                 }
-                self.add_host(entry, made, names.len(), subnet);
+                self.add_host(merged, made, names.len(), subnet);
             }
         }
+    }
+
+    /// Returns the index of the most specific entry for the host `name` of the entry `index`.
+    /// `members` lists the entries that override each entry.
+    fn innermost_entry(&mut self, members: &SortedMap<usize, Vec<usize>>, index: usize, name: &str) -> usize {
+        let entries = self.named("host");
+        let mut inner = members.get(&index).into_iter().flatten().filter(|&&it| covers(&entries[it].key, name));
+        let Some(&first) = inner.next() else { return index };
+        if let Some(&second) = inner.next() {
+            let Entry { key, key_span, .. } = &entries[second];
+            let message = format!("`{key}` overlaps with `{}`", entries[first].key);
+            let hint = "overrides of a template must be disjoint, or one must contain the other";
+            self.out.refuse_literal(*key_span, message, hint);
+        }
+        self.innermost_entry(members, first, name)
+    }
+
+    /// Resolves the first subnet in a host's `on`.
+    fn primary_subnet(&mut self, table: &Table) -> Option<SubnetId> {
+        let node = table.get("on")?;
+        if node.items().is_empty() {
+            self.out.refuse_literal(node.span, "`on` is empty", "name at least one subnet");
+        }
+        self.subnet(node.items().first()?)
     }
 
     /// Reports that the value at `span` does not give a valid computer name.
@@ -87,24 +132,106 @@ impl PlanBuilder<'_> {
 
     /// Assigns the IP addresses of hosts and routers. Addresses written in the scenario are
     /// assigned first. Routers then get free addresses, followed by the remaining hosts in file
-    /// order.
+    /// order. Entries that override members of a template come last, so that they change the
+    /// address of no other host.
     pub(super) fn assign_addresses(&mut self) {
-        for (table, hosts) in self.hosts_by_entry() {
-            let Some(node) = table.get("address") else { continue };
-            let addresses =
-                self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
-            for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
-                let (subnet, owner) = self.owner_of(host);
-                if !self.take_address(subnet, address, &owner, node.span) {
-                    break;
-                }
-                self.plan.hosts[host].address = address;
+        let mut covered = vec![Vec::new(); self.host_entries.len()];
+        for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
+            let own = self.group_entries[plan.group.index()];
+            successors(Some(own), |&it| self.host_entries[it].parent).for_each(|it| covered[it].push(host));
+        }
+        let (mut templates, mut members) = (Vec::new(), Vec::new());
+        for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
+            match entry.parent {
+                None => templates.push((entry.own, hosts)),
+                Some(parent) => members.push((index, parent, hosts)),
             }
         }
-        self.interfaces(true);
+        templates.iter().for_each(|(table, hosts)| self.assign_written_addresses(table, hosts));
+        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, true));
         self.assign_router_addresses();
-        self.assign_remaining_addresses();
-        self.interfaces(false);
+        self.assign_remaining_addresses(&templates);
+        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, false));
+        sort_by_key(&mut members, |(index, ..)| Reverse(size(&self.named("host")[*index].key)));
+        for (index, parent, hosts) in members {
+            self.check_member(index, hosts.is_empty());
+            self.readdress_members(index, parent, &hosts);
+        }
+    }
+
+    fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostRef]) {
+        let Some(node) = table.get("address") else { return };
+        let addresses = self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
+        for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
+            let (subnet, owner) = self.owner_of(host);
+            if !self.take_address(subnet, address, &owner, node.span) {
+                break;
+            }
+            self.plan.hosts[host].address = address;
+        }
+    }
+
+    /// Checks the entry `index`, which overrides members of a template.
+    fn check_member(&mut self, index: usize, has_no_hosts: bool) {
+        let Entry { key, key_span, node } = &self.named("host")[index];
+        if let Some(span) = node.keys().key_span("count") {
+            let message = "`count` cannot be overridden for members of a template";
+            self.out.refuse_literal(span, message, "set it in the template's own table");
+        }
+        if has_no_hosts {
+            let warning = Diagnostic::new(*key_span, format!("`{key}` has no effect"));
+            self.out.warn(warning.hint("the template's `count` excludes these hosts"));
+        }
+    }
+
+    /// Applies the subnets and addresses of the entry `index` to `hosts`, which so far have those
+    /// of the entry `parent`.
+    fn readdress_members(&mut self, index: usize, parent: usize, hosts: &[HostRef]) {
+        let [merged, inherited] =
+            [index, parent].map(|it| self.host_entry(it).expect("both are entries").node.keys());
+        let (own, span) = (self.host_entries[index].own, self.named("host")[index].key_span);
+        let subnet = self.primary_subnet(own);
+        let is_leased = self.obtains_address(merged) && merged.get("address").is_none();
+        let lists_subnets = merged.items("on").len().max(inherited.items("on").len()) > 1;
+        let has_own_adapters = own.get("also_on").is_some() || subnet.is_some() && lists_subnets;
+        for host in hosts {
+            let plan = &mut self.plan.hosts[host.index()];
+            let mut released = Vec::new();
+            if has_own_adapters {
+                released.extend(plan.interfaces.drain(..).map(|adapter| adapter.address));
+            }
+            let moves_to = subnet.filter(|subnet| *subnet != plan.subnet);
+            if moves_to.is_some() || is_leased || own.get("address").is_some() {
+                released.push(std::mem::replace(&mut plan.address, Ipv4Addr::UNSPECIFIED));
+            }
+            plan.subnet = moves_to.unwrap_or(plan.subnet);
+            if plan.interfaces.iter().any(|adapter| adapter.subnet == plan.subnet) {
+                let message = format!("host `{}` is already attached to this subnet", plan.name);
+                self.out.refuse(own.span_or("on", span), message, "override `also_on` as well");
+            }
+            for address in released {
+                self.addresses.remove(&address);
+                self.reserved.insert(address);
+            }
+            let is_automatic = !is_leased && own.get("address").is_none();
+            if is_automatic && plan.address.is_unspecified() {
+                let (subnet, owner) = self.owner_of(host.index());
+                if let Some(address) = self.require_free_address(subnet, &owner, span) {
+                    self.plan.hosts[host.index()].address = address;
+                }
+            }
+        }
+        if !hosts.is_empty() {
+            self.assign_written_addresses(own, hosts);
+        }
+        if has_own_adapters {
+            self.interfaces(merged, hosts, true);
+            self.interfaces(merged, hosts, false);
+        }
+    }
+
+    fn obtains_address(&self, host: &Table) -> bool {
+        self.plugins.setups().any(|setup| setup.obtains_address(host))
     }
 
     /// Reads the addresses for a group of hosts. `hosts` is the number of hosts.
@@ -129,7 +256,7 @@ impl PlanBuilder<'_> {
                 values::address_range(text).filter(|(first, last)| first <= last)
             else {
                 let message = format!("`{text}` is neither an address nor a range of them");
-                self.out.refuse(item.span, message, "write 10.1.0.7 or 10.1.0.20..10.1.0.29");
+                self.out.refuse_literal(item.span, message, "write 10.1.0.7 or 10.1.0.20..10.1.0.29");
                 return Vec::new();
             };
             listed += u64::from(last.to_bits() - first.to_bits()) + 1;
@@ -149,18 +276,15 @@ impl PlanBuilder<'_> {
         (host.subnet, format!("host `{}`", host.name))
     }
 
-    fn assign_remaining_addresses(&mut self) {
-        let mut entries = self.hosts_by_entry();
+    fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostRef>)]) {
         let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
-        self.address_pools = entries.iter().flat_map(|(host, _)| pools(*host)).collect();
+        self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
-        entries.retain(|(host, _)| {
-            host.get("address").is_none()
-                && !self.plugins.setups().any(|setup| setup.obtains_address(host))
-        });
+        let is_automatic = |host: &Table| host.get("address").is_none() && !self.obtains_address(host);
+        let entries = Vec::from_iter(templates.iter().filter(|(host, _)| is_automatic(host)));
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
-        for host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
+        for &host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
             let (subnet, owner) = self.owner_of(host.index());
             let prefix = self.plan.subnets[subnet.index()].prefix;
             if full[subnet.index()] || prefix.network().is_unspecified() {

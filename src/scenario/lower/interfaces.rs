@@ -1,7 +1,7 @@
 //! Lowers the additional adapters of hosts, such as those on a cluster interconnect.
 
 use super::PlanBuilder;
-use crate::document::{Item, Span, Toml, text_node};
+use crate::document::{Item, Span, Table, text_node};
 use crate::types::HostRef;
 use crate::values;
 use std::net::Ipv4Addr;
@@ -12,29 +12,28 @@ use winstorm_sim::AdapterSpec;
 const INTERFACES_MAX: usize = 16;
 
 impl PlanBuilder<'_> {
-    /// Adds the extra network adapters that hosts list under `also_on`.
+    /// Adds the extra network adapters that hosts list under `also_on`, or after the first
+    /// subnet of `on`.
     ///
     /// If `given` is `true`, only adapters with an explicit address are added, and the hosts of a
     /// name template get consecutive addresses starting at that address. If `given` is `false`,
     /// only adapters without an address are added, and each gets the next free address.
-    pub(super) fn interfaces(&mut self, given: bool) {
-        for (table, hosts) in self.hosts_by_entry() {
-            let Some(node) = table.get("also_on") else { continue };
-            let wanted: Vec<(&str, Span, Option<&Item>)> = match &node.value {
-                Toml::Table(table) => {
-                    table.entries.iter().map(|e| (&*e.key, e.key_span, Some(&e.node))).collect()
-                }
-                _ => node.items().iter().filter_map(|n| Some((n.text()?, n.span, None))).collect(),
-            };
-            if wanted.len() > INTERFACES_MAX {
-                let message = format!("{} adapters are too many", wanted.len() + 1);
-                self.out.refuse(node.span, message, format!("{INTERFACES_MAX} more at most"));
-                continue;
-            }
-            for (name, span, address) in wanted {
-                if address.is_some() == given {
-                    self.interface(&hosts, name, span, address);
-                }
+    pub(super) fn interfaces(&mut self, table: &Table, hosts: &[HostRef], given: bool) {
+        let addressed = table.inner("also_on");
+        let further = table.items("on").iter().skip(1);
+        let further = further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
+        let named = further.chain(table.items("also_on")).filter_map(|it| Some((it.text()?, it.span, None)));
+        let addressed = addressed.entries.iter().map(|it| (&*it.key, it.key_span, Some(&it.node)));
+        let wanted: Vec<(&str, Span, Option<&Item>)> = named.chain(addressed).collect();
+        if wanted.len() > INTERFACES_MAX {
+            let message = format!("a host cannot have {} adapters", wanted.len() + 1);
+            let span = table.span_or("also_on", table.span("on"));
+            self.out.refuse_literal(span, message, format!("the maximum is {}", INTERFACES_MAX + 1));
+            return;
+        }
+        for (name, span, address) in wanted {
+            if address.is_some() == given {
+                self.interface(hosts, name, span, address);
             }
         }
     }

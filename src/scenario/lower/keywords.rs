@@ -16,7 +16,7 @@ impl PlanBuilder<'_> {
             table.entries.iter().find_map(|entry| Some((entry, self.find_keyword(entry, of)?)))?;
         if matches!(entry.node.value, Toml::Switch(false)) {
             let message = format!("`{} = false` says nothing", entry.key);
-            self.out.refuse(entry.node.span, message, "write true, or leave it out");
+            self.out.refuse_literal(entry.node.span, message, "write true, or leave it out");
             return None;
         }
         self.read_keyword(keyword, entry)

@@ -25,7 +25,7 @@ impl PlanBuilder<'_> {
         let definition = self.metric_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
             let message = format!("`{name}` is one number");
-            self.out.refuse(node.span, message, "it has no other figures: leave `figure` out");
+            self.out.refuse_literal(node.span, message, "it has no other figures: leave `figure` out");
         }
         let (what, unit) = match figure {
             Figure::Count => (format!("how many values `{name}` has"), "1"),
@@ -55,7 +55,7 @@ impl PlanBuilder<'_> {
             (_, LimitValue::Count(_)) => return value,
             _ => ("a number", "write one, without a unit".into()),
         };
-        self.out.refuse(at, format!("{what} is {wanted}"), write);
+        self.out.refuse_literal(at, format!("{what} is {wanted}"), write);
         None
     }
 

@@ -14,6 +14,7 @@ mod ineffective_keys;
 mod installed;
 mod interfaces;
 mod keywords;
+mod members;
 mod metrics;
 mod moments;
 mod names;
@@ -27,6 +28,7 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
+pub(crate) use members::template_of;
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::ReadFile;
@@ -63,6 +65,11 @@ pub(crate) fn lower(
     // Structural validation reports an unknown code page.
     plan.code_page = crate::check::code_page(root).unwrap_or_default();
     plan.parts.of_mut().push(plugins.clone());
+    if let Some(span) = root.key_span(crate::include::INCLUDE) {
+        // The loader has removed the key from every file, so an override has set it.
+        out.refuse_literal(span, "`include` cannot be set or varied", "write it in the scenario file");
+    }
+    let host_entries = members::host_entries(plugins, root.inner("host"));
     let mut builder = PlanBuilder {
         plugins,
         root,
@@ -78,6 +85,7 @@ pub(crate) fn lower(
         address_pools: Vec::new(),
         next_address: Vec::new(),
         islands: Vec::new(),
+        host_entries: &host_entries,
         group_entries: Vec::new(),
         installing: Vec::new(),
         fault_labels: SortedMap::new(),

@@ -60,7 +60,10 @@ impl PlanBuilder<'_> {
         let deadline = when.earliest + length;
         if deadline > end {
             let message = format!("the deadline, {deadline}, is after the end of the run");
-            self.out.refuse(node.span, message, format!("the run ends at {end}"));
+            let error = Diagnostic::new(node.span, message).hint(format!("the run ends at {end}"));
+            // A deadline after a time beyond the end only repeats the error about that time.
+            let basis = if when.earliest < end { Basis::Literal } else { Basis::Nearby };
+            self.out.add(error.based_on(basis));
         } else if when.latest + length > end && !when.repeats {
             let latest = when.latest + length;
             let message =

@@ -1,5 +1,6 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
+use super::members::HostEntry;
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
@@ -45,6 +46,8 @@ pub struct PlanBuilder<'a> {
     pub(super) next_address: Vec<u32>,
     /// The connected component of each subnet, once the links are known.
     pub(super) islands: Vec<usize>,
+    /// The entries of the `host` table, in file order.
+    pub(super) host_entries: &'a [HostEntry<'a>],
     /// For each host group, the index of the `[host]` entry that defines the group.
     pub(super) group_entries: Vec<usize>,
     /// While a key that installs a service is being read, the hosts on which that service will be
@@ -86,8 +89,8 @@ impl<'a> PlanBuilder<'a> {
     /// Reads the file that `node` names, or reports an error. The error has a note that says where
     /// files are searched for, and `more` is appended to that note.
     pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
-        let path = node.text()?;
-        let read = (self.files)(path).map_err(|why| {
+        let path = self.out.resolve(node.span, node.text()?);
+        let read = (self.files)(&path).map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
             let note = format!("files are looked for in the folder of the scenario{more}");
             self.out.add(diagnostic.note(note));
@@ -95,14 +98,20 @@ impl<'a> PlanBuilder<'a> {
         read.ok().inspect(|bytes| self.source_digest.fold_bytes(bytes))
     }
 
-    /// Returns whether `path`, relative to the scenario, is a readable file.
-    pub fn has_file(&self, path: &str) -> bool {
-        (self.files)(path).is_ok()
+    /// Returns whether `path`, relative to the scenario file that contains `span`, is readable.
+    pub fn has_file(&self, path: &str, span: Span) -> bool {
+        (self.files)(&self.out.resolve(span, path)).is_ok()
     }
 
-    /// Returns the file entry that defines `host`, or `None` if the host is part of a router.
+    /// Returns the file entry that defines `host`, or `None` if the host is part of a router. For
+    /// a member of a template that has its own entry, the template's keys are merged in.
     pub fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
-        self.named("host").get(self.group_entries[self.plan.hosts[host.index()].group.index()])
+        self.host_entry(self.group_entries[self.plan.hosts[host.index()].group.index()])
+    }
+
+    /// Returns the entry at `index` of the `host` table, with the keys that it inherits.
+    pub(super) fn host_entry(&self, index: usize) -> Option<&'a Entry> {
+        self.host_entries.get(index)?.merged.as_ref().or(self.named("host").get(index))
     }
 
     /// Returns the location of the file entry that defines `host`.
@@ -119,8 +128,8 @@ impl<'a> PlanBuilder<'a> {
 
     /// Returns each host entry with the hosts that it expands to.
     pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostRef>)> {
-        let mut all =
-            Vec::from_iter(self.named("host").iter().map(|e| (e.node.keys(), Vec::new())));
+        let entries = (0..).map_while(|index| self.host_entry(index));
+        let mut all = Vec::from_iter(entries.map(|entry| (entry.node.keys(), Vec::new())));
         for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
             if let Some((_, hosts)) = all.get_mut(self.group_entries[own.group.index()]) {
                 hosts.push(host);
@@ -160,7 +169,7 @@ impl<'a> PlanBuilder<'a> {
         let end = SimTime::ZERO + self.plan.duration;
         if time > end {
             let message = format!("{time} is after the end of the run");
-            self.out.refuse(span, message, format!("the run ends at {end}"));
+            self.out.refuse_literal(span, message, format!("the run ends at {end}"));
         }
     }
 
@@ -169,7 +178,7 @@ impl<'a> PlanBuilder<'a> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
             let message = "the run is over when this begins";
-            self.out.refuse(node.span, message, format!("the run ends at {time}"));
+            self.out.refuse_literal(node.span, message, format!("the run ends at {time}"));
         }
         Some(time)
     }
@@ -181,7 +190,7 @@ impl<'a> PlanBuilder<'a> {
         if let Some(node) = table.get("until")
             && until <= from
         {
-            self.out.refuse(node.span, "it ends before it begins", format!("it begins at {from}"));
+            self.out.refuse_literal(node.span, "it ends before it begins", format!("it begins at {from}"));
         }
         (from, until)
     }
@@ -198,7 +207,7 @@ impl<'a> PlanBuilder<'a> {
         for node in table.get("article").into_iter().chain(also) {
             let Some(article) = node.text().filter(|text| !is_article(text)) else { continue };
             let message = format!("`{article}` is no article");
-            self.out.refuse(node.span, message, "write Q and five or six digits");
+            self.out.refuse_literal(node.span, message, "write Q and five or six digits");
         }
         self.plan.kb = Some(KbPlan {
             article: text("article"),

@@ -5,7 +5,7 @@
 //! registry while it runs, and may crash.
 
 use super::PlanBuilder;
-use crate::diagnose::Diagnostic;
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Span, Table, Toml};
 use crate::registry_file::RegistryFile;
 use crate::types::{DurationRange, HostRef};
@@ -47,23 +47,17 @@ const RARE_DATA_HELP: &str = "rarer kinds: { qword = 7 }, or any kind with its b
 const REG_ERRORS_SHOWN: usize = 5;
 
 impl PlanBuilder<'_> {
-    /// Reads the path of a registry key, relative to HKLM.
+    /// Reads the path of a registry key, relative to HKLM or as copied from a registry editor.
     pub fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
-        let text = node.text()?;
-        let error = match KeyPath::parse(text) {
+        // Structural validation reports an empty string.
+        let text = node.text().filter(|text| !text.trim().is_empty())?;
+        let path = relative_to_hklm(text);
+        let error = match KeyPath::parse(&path) {
             Ok(key) => return Some(key.in_current_control_set()),
-            Err(PathError::Empty) => return None, // Structural validation reports it.
-            Err(error) => error,
+            Err(PathError::Empty) => format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE"),
+            Err(error) => error.to_string(),
         };
-        let meant = match &error {
-            PathError::LeadingBackslash(_) => Some(text.trim_start_matches('\\')),
-            PathError::TrailingBackslash(_) => Some(text.trim_end_matches('\\')),
-            PathError::RootNamed(_) => text.split_once('\\').map(|(_, rest)| rest),
-            _ => None,
-        };
-        let meant = meant.filter(|meant| KeyPath::parse(meant).is_ok());
-        let hint = meant.map(|meant| format!("write '{meant}'"));
-        self.out.add(Diagnostic { hint, ..Diagnostic::new(node.span, error.to_string()) });
+        self.out.add(Diagnostic::new(node.span, error).based_on(Basis::Literal));
         None
     }
 
@@ -109,7 +103,7 @@ impl PlanBuilder<'_> {
             let mut error = Diagnostic::new(node.span, "this is no data of a registry value");
             error.notes.push(format!("write {DATA_HELP}"));
             error.notes.extend(node.table().map(|_| RARE_DATA_HELP.to_string()));
-            self.out.add(error);
+            self.out.add(error.based_on(Basis::Literal));
         }
         data
     }
@@ -123,7 +117,7 @@ impl PlanBuilder<'_> {
             true => (String::new(), own.to_string()),
             false => {
                 let note = "; a text of several lines is taken as it stands";
-                (own.to_string(), reg_file_text(&self.read_file(node, note)?))
+                (self.out.resolve(node.span, own), reg_file_text(&self.read_file(node, note)?))
             }
         };
         let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
@@ -245,7 +239,7 @@ impl PlanBuilder<'_> {
         }
         let (written, every) = (self.value_in(table), table.parse("every", values::range)?);
         if every.low.is_zero() {
-            self.report_error(table.span("every"), "the gap must be longer than 0");
+            self.out.refuse_literal(table.span("every"), "`every` can be zero", "write a longer interval");
         }
         written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.bounds() })
     }
@@ -260,6 +254,32 @@ impl PlanBuilder<'_> {
         let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
         Some(ProgramFile { path, every: table.parse("every", values::range)?.bounds(), flush })
     }
+}
+
+/// Converts a key path as regedit, PowerShell or a `.reg` file shows it to one relative to
+/// HKEY_LOCAL_MACHINE. The root of a user's hive is left in place.
+fn relative_to_hklm(text: &str) -> String {
+    /// The roots that are part of HKEY_LOCAL_MACHINE: short name, long name and location.
+    const ROOTS: [(&str, &str, &str); 3] = [
+        ("HKLM", "HKEY_LOCAL_MACHINE", ""),
+        ("HKCR", "HKEY_CLASSES_ROOT", r"Software\Classes"),
+        ("HKCC", "HKEY_CURRENT_CONFIG", r"System\CurrentControlSet\Hardware Profiles\Current"),
+    ];
+    let is_rooted = |path: &&str| path.get(..5).is_some_and(|it| it.eq_ignore_ascii_case("HKEY_"));
+    let section = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
+    let path = section.filter(is_rooted).unwrap_or(text);
+    let path = path.strip_prefix('\\').unwrap_or(path);
+    let below_computer = ["Computer\\", "My Computer\\"].iter().find_map(|it| path.strip_prefix(it));
+    let path = below_computer.filter(is_rooted).unwrap_or(path);
+    let (first, rest) = path.split_once('\\').unwrap_or((path, ""));
+    let root = first.trim_end_matches(':').to_ascii_uppercase();
+    let path = match ROOTS.iter().find(|(short, long, _)| root == *short || root == *long) {
+        Some((.., "")) => rest.to_string(),
+        Some((.., location)) => format!("{location}\\{rest}"),
+        None if root == "HKCU" || root == "HKU" => format!("{root}\\{rest}"),
+        None => path.to_string(),
+    };
+    path.trim_end_matches('\\').to_string()
 }
 
 /// Reads a registry value type, given by number or by name.

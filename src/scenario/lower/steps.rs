@@ -13,7 +13,7 @@ impl PlanBuilder<'_> {
             let table = node.table().expect("bundles expand to tables");
             if let (None, Some(_)) = (table.get("at"), bundle) {
                 let hint = "give `at` here, or once for all beside `each_of`";
-                self.out.refuse(node.start(), "this step has no time", hint);
+                self.out.refuse_literal(node.start(), "this step has no time", hint);
             }
             let at = self.start(table, "at");
             if action(table).is_none() {

@@ -40,7 +40,7 @@ impl PlanBuilder<'_> {
                 if points > PROBE_POINTS_MAX && self.plan.duration != SimDuration::MAX {
                     let message = format!("that gives {points} points");
                     let hint = format!("a line has {PROBE_POINTS_MAX} at most");
-                    self.out.refuse(node.span, message, hint);
+                    self.out.refuse_literal(node.span, message, hint);
                 }
             }
             if let (Some(what), Some(every)) = (what, every) {
@@ -54,7 +54,7 @@ impl PlanBuilder<'_> {
     pub(super) fn check_duration_fits_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
             let hint = format!("the run takes {}", self.plan.duration);
-            self.out.refuse(node.span, format!("{d} is longer than the run"), hint);
+            self.out.refuse_literal(node.span, format!("{d} is longer than the run"), hint);
         }
     }
 }

@@ -17,6 +17,7 @@ pub mod merge;
 pub mod network;
 mod outcomes;
 mod picture;
+pub mod renamed;
 pub mod requirements;
 mod result;
 pub mod sampled;

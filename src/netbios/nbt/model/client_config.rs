@@ -10,7 +10,7 @@ use crate::wins::model::server_config::check_server;
 use std::net::Ipv4Addr;
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
-use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::{Setting, set_parameters};
 use winstorm_scenario::{
@@ -27,10 +27,36 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
         let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
+    // A host may also name an undeclared domain by its NetBIOS name. A name that is close to a
+    // declared one is left to be reported as a misspelling.
+    let declared = builder.plan.domains().to_vec();
+    for entry in builder.named("host") {
+        let Some(text) = entry.node.keys().inner("nbt").text("domain") else { continue };
+        let page = builder.plan.code_page;
+        let is_valid = ParsedName::parse_in(text, page).is_ok_and(|name| name.suffix().is_none());
+        let known = declared.iter().flat_map(|domain| [&*domain.name, &*domain.netbios]);
+        if is_valid && find_domain(builder, text).is_none() && nearest(text, known).is_none() {
+            let (name, netbios) = (text.to_string(), netbios_uppercase(text, page));
+            builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup: false });
+        }
+    }
 }
 
-/// Resolves the domain that `node` names.
+/// Returns the domain whose key in the scenario is `text`, or else the only domain with that
+/// NetBIOS name.
+fn find_domain(builder: &PlanBuilder<'_>, text: &str) -> Option<DomainRef> {
+    let all = || (0..).map(DomainRef).zip(builder.plan.domains());
+    let netbios = netbios_uppercase(text, builder.plan.code_page);
+    let mut same = all().filter(|(_, domain)| domain.netbios == netbios);
+    let only = same.next().filter(|_| same.next().is_none());
+    all().find(|(_, domain)| domain.name == text).or(only).map(|(domain, _)| domain)
+}
+
+/// Resolves the domain that `node` names, by its key in the scenario or by its NetBIOS name.
 pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainRef> {
+    if let Some(domain) = find_domain(builder, node.text()?) {
+        return Some(domain);
+    }
     let names = Vec::from_iter(builder.plan.domains().iter().map(|domain| domain.name.clone()));
     let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
     builder.one_of(node, "domain", &names, none).map(DomainRef)

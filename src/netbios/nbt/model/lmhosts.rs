@@ -59,7 +59,7 @@ fn included_file(
     let missing =
         || format!("there is no `{}` in the folder of the scenario", places.join("` or `"));
     let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
-    let name = spellings.find(|place| builder.has_file(place)).ok_or_else(missing)?;
+    let name = spellings.find(|place| builder.has_file(place, span)).ok_or_else(missing)?;
     let text = builder.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
     Ok(LmhostsFile { name, text })
 }

@@ -1,0 +1,59 @@
+//! Host entries that override keys for some members of a template.
+//!
+//! With `[host."client-{1..20}"]`, the entries `[host.client-7]` and `[host."client-{5..9}"]` define
+//! no hosts of their own. Each is merged onto the smallest entry that contains all its names.
+
+use crate::document::{Entry, Table, Toml};
+use crate::expand::{covers, expand, size};
+use crate::plugins::Plugins;
+
+/// An entry of the `host` table, with the keys that it inherits.
+pub(super) struct HostEntry<'a> {
+    /// The keys as written.
+    pub own: &'a Table,
+    /// The index of the entry that this one overrides, if any.
+    pub parent: Option<usize>,
+    /// The entry with its inherited keys, if it has a parent.
+    pub merged: Option<Entry>,
+}
+
+/// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
+pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
+    let (own_size, names) = (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
+    let prefix = |template: &'_ str| template.find('{').unwrap_or(template.len());
+    let templates = hosts.entries.iter().map(|entry| &entry.key).enumerate().filter(|(_, other)| {
+        // Comparing the fixed prefixes avoids expanding most keys.
+        let common = prefix(other).min(prefix(key));
+        other.contains('{') && other.as_bytes()[..common] == key.as_bytes()[..common]
+    });
+    let larger = templates.filter_map(|(index, other)| {
+        let size = size(other).filter(|size| *size > own_size)?;
+        names.iter().all(|made| covers(other, &made.name)).then_some((size, index))
+    });
+    larger.min().map(|(_, index)| index)
+}
+
+/// Resolves the inheritance between the entries of `hosts`.
+pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {
+    let parents = Vec::from_iter(hosts.entries.iter().map(|it| template_of(hosts, &it.key)));
+    let entry = |(index, entry): (usize, &'a Entry)| {
+        let merged = parents[index].map(|_| {
+            let mut merged = entry.clone();
+            merged.node.value = Toml::Table(inherited(plugins, hosts, &parents, index));
+            merged
+        });
+        HostEntry { own: entry.node.keys(), parent: parents[index], merged }
+    };
+    hosts.entries.iter().enumerate().map(entry).collect()
+}
+
+fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index: usize) -> Table {
+    let own = hosts.entries[index].node.keys();
+    let Some(parent) = parents[index] else { return own.clone() };
+    let mut table = inherited(plugins, hosts, parents, parent);
+    if plugins.setups().any(|setup| setup.obtains_address(own)) {
+        table.remove("address");
+    }
+    table.merge(own.clone());
+    table
+}
