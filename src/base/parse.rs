@@ -94,7 +94,8 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
             return Err(ParseError { why, meant: Some(text.replace('M', "min")) });
         }
         let lower = unit.to_lowercase();
-        let known = UNITS.iter().find(|(name, _, other)| *name == lower || other.contains(&&*lower));
+        let known =
+            UNITS.iter().find(|(name, _, other)| *name == lower || other.contains(&&*lower));
         let Some(&(_, size, _)) = known else {
             return parse_error(format!("unknown unit of time `{unit}`"));
         };

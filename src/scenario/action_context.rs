@@ -160,7 +160,7 @@ impl ActionContext<'_> {
     pub fn targets(&mut self, target: &HostTarget) -> Vec<HostRef> {
         let hosts = target.resolve(&target.draw(&mut self.rng("target")), self.world);
         if target.selection != Selection::All {
-            self.note(format!("that is {}", describe_hosts(self.plan, &hosts)));
+            self.note(format!("selected {}", describe_hosts(self.plan, &hosts)));
         }
         hosts
     }
@@ -202,9 +202,9 @@ impl ActionContext<'_> {
         let name = self.plan.name_of(first);
         let at = match hosts.len() {
             1 => String::new(),
-            all => format!(" at {} of {all}", idle.len()),
+            all => format!(" on {} of {all} hosts", idle.len()),
         };
-        self.note(format!("nothing comes of it{at}: {name} {why}"));
+        self.note(format!("no effect{at}: {name} {why}"));
     }
 
     /// Allocates an ID for a request that is answered later.
@@ -305,8 +305,8 @@ pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> 
     match world.host(host.id()).state() {
         HostState::On => None,
         HostState::Off => Some("is off"),
-        HostState::Booting => Some("is still starting"),
-        HostState::Paused => Some("stands still"),
+        HostState::Booting => Some("is still booting"),
+        HostState::Paused => Some("is paused"),
         HostState::ShuttingDown => Some("is shutting down"),
     }
 }

@@ -6,7 +6,9 @@
 use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
-use super::language::{AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of};
+use super::language::{
+    AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of,
+};
 use super::lower::template_of;
 use super::values::{self, ParseError};
 use winstorm_base::parse::parse_error;
@@ -26,7 +28,8 @@ pub(crate) fn check_scenario(
     out: &mut Diagnostics,
 ) {
     let page = code_page(root).unwrap_or_default();
-    Checker { vocabulary, page, hosts: root.inner("host"), out }.check_table(root, &SCENARIO, start);
+    Checker { vocabulary, page, hosts: root.inner("host"), out }
+        .check_table(root, &SCENARIO, start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
         let span = root.span_or("code_page", start);
@@ -78,9 +81,9 @@ fn unknown_key(
 ) -> (Diagnostic, Option<&'static str>) {
     let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
     let names = || spec.all_keys(vocabulary).map(|key| key.name);
-    let takes = |near| format!("{} takes: {}", spec.what, listed(near, names(), KEYS_LISTED));
+    let takes = |near| format!("{} accepts: {}", spec.what, listed(near, names(), KEYS_LISTED));
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
-        return (diagnostic.hint(format!("it belongs in `{inner}`")).note(takes(None)), None);
+        return (diagnostic.hint(format!("this key belongs in `{inner}`")).note(takes(None)), None);
     }
     let lead = resolve_alias(vocabulary, key, spec);
     if let Some(AliasTarget::Here(same)) = lead {
@@ -155,8 +158,10 @@ impl Checker<'_> {
         };
         let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
         for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
-            let error =
-                Diagnostic::new(span, format!("missing required key `{}` in {}", key.name, spec.what));
+            let error = Diagnostic::new(
+                span,
+                format!("missing required key `{}` in {}", key.name, spec.what),
+            );
             self.out.add(error.note(format!("`{}`: {}", key.name, key.doc)));
         }
         for choice in spec.choices {
@@ -165,12 +170,12 @@ impl Checker<'_> {
             let (first, second) = (given.next(), given.next());
             if let (Some(first), Some(second)) = (first, second) {
                 let message =
-                    format!("{} takes only one of `{}` and `{}`", spec.what, first.key, second.key);
-                self.out.refuse(second.key_span, message, "put it in an entry of its own");
+                    format!("{} cannot have both `{}` and `{}`", spec.what, first.key, second.key);
+                self.out.refuse(second.key_span, message, "move this key to a separate entry");
             } else if first.is_none() && !is_unclear && !keys.iter().any(|key| may_be_meant(key)) {
                 let names = listed(None, keys.iter().map(|key| key.name), KEYS_LISTED);
-                let message = format!("{} must say {}", spec.what, choice.decides);
-                self.out.add(Diagnostic::new(span, message).note(format!("one of: {names}")));
+                let message = format!("{} must specify {}", spec.what, choice.decides);
+                self.out.add(Diagnostic::new(span, message).note(format!("add one of: {names}")));
             }
         }
     }
@@ -217,13 +222,16 @@ impl Checker<'_> {
         match &Vec::from_iter(kinds.iter().copied().filter(same_type))[..] {
             [one] => self.check(node, one, key, key_span),
             [] => {
-                let message =
-                    format!("expected {} for `{key}`, found {}", describe_any(kinds), node.type_name());
+                let message = format!(
+                    "expected {} for `{key}`, found {}",
+                    describe_any(kinds),
+                    node.type_name()
+                );
                 self.out.add(Diagnostic::new(node.span, message));
             }
             several if several.iter().any(|kind| self.accepts(node, kind)) => {}
             several => {
-                let error = Diagnostic::new(node.span, format!("bad value for `{key}`"));
+                let error = Diagnostic::new(node.span, format!("invalid value for `{key}`"));
                 self.out.add(error.note(format!("write {}", describe_any(several))));
             }
         }
@@ -239,7 +247,7 @@ impl Checker<'_> {
             // Many services are installed by `true`, so users try it for the others too.
             let has_defaults =
                 spec.choices.is_empty() && spec.required(self.vocabulary, false).next().is_none();
-            let hint = (*on && has_defaults).then(|| "write {} for its defaults".into());
+            let hint = (*on && has_defaults).then(|| "write {} to use the defaults".into());
             let hint = hint.or_else(|| Some(format!("write {}", self.wrapped(node, kind)?)));
             let message = format!("expected {} for `{key}`, found `{on}`", describe(kind));
             return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
@@ -251,15 +259,15 @@ impl Checker<'_> {
             _ if why.is_empty() => {
                 format!("expected {} for `{key}`, found {}", describe(kind), node.type_name())
             }
-            Some(text) => format!("bad value `{text}` for `{key}`"),
-            None => format!("bad value for `{key}`"),
+            Some(text) => format!("invalid value `{text}` for `{key}`"),
+            None => format!("invalid value for `{key}`"),
         };
         let diagnostic = Diagnostic::new(node.span, message);
         if is_blank || why.is_empty() {
             let top_level = SCENARIO.find(self.vocabulary, key);
             let is_entry = top_level.is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
             let hint = match node.table() {
-                Some(_) if is_entry => Some(format!("write [[{key}]] above the keys of each")),
+                Some(_) if is_entry => Some(format!("write [[{key}]] above each entry")),
                 _ => self.wrapped(node, kind).map(|right| format!("write {right}")),
             };
             return Diagnostic { hint, ..diagnostic };
@@ -316,7 +324,7 @@ pub fn check_scalar(
         }
         (Toml::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
         (Toml::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
-            let why = "a number needs a unit, in quotes".to_string();
+            let why = "a duration is a string with a unit".to_string();
             return Err(ParseError { why, meant: Some(format!("\"{n}s\"")) });
         }
         (Toml::Text(text), _) => text.as_str(),
@@ -345,7 +353,7 @@ pub fn check_scalar(
         Kind::Cidr => values::cidr(text).map(drop),
         Kind::Keyword(words) if words.contains(&text) => Ok(()),
         Kind::Keyword(words) => Err(ParseError {
-            why: "no such word".to_string(),
+            why: "unknown keyword".to_string(),
             meant: keys_for_alias(vocabulary, text)
                 .find(|word| words.contains(word))
                 .or_else(|| nearest(text, words.iter().copied()))
@@ -354,7 +362,7 @@ pub fn check_scalar(
         Kind::Name | Kind::BareName => match ParsedName::parse_in(text, page) {
             Ok(name) if matches!(kind, Kind::BareName) && name.suffix().is_some() => {
                 let meant = Some(name.with_default_suffix(Suffix::SERVER).text_in(page));
-                Err(ParseError { why: "no suffix here".to_string(), meant })
+                Err(ParseError { why: "a suffix is not allowed here".to_string(), meant })
             }
             parsed => parsed.map(drop).or_else(|error| parse_error(error.to_string())),
         },
@@ -368,7 +376,7 @@ pub fn check_scalar(
         | Kind::Vary
         | Kind::Either(_) => {
             if text.trim().is_empty() {
-                parse_error("it is empty")
+                parse_error("the string is empty")
             } else {
                 Ok(())
             }
@@ -383,14 +391,14 @@ fn describe_any(kinds: &[Kind]) -> String {
 /// Describes the values that `kind` accepts, for use in messages.
 pub(crate) fn describe(kind: &Kind) -> String {
     match kind {
-        Kind::Text => "a text".into(),
-        Kind::Switch => "true or false".into(),
-        Kind::Number(low, high) => format!("a whole number from {low} to {high}"),
+        Kind::Text => "a string".into(),
+        Kind::Switch => "a boolean".into(),
+        Kind::Number(low, high) => format!("an integer from {low} to {high}"),
         Kind::Duration | Kind::Interval => "a duration such as \"30min\", \"1h 5min\" or \
                                             \"500ms\" (units: d, h, min, s, ms, us, ns)"
             .into(),
         Kind::Range => "a duration such as \"30ms\" or a range such as \"20ms..40ms\"".into(),
-        Kind::Signed => "a duration forwards or back, such as \"+2h\" or \"-30min\"".into(),
+        Kind::Signed => "a signed duration such as \"+2h\" or \"-30min\"".into(),
         Kind::SignedRange => "a duration such as \"+2s\" or a range such as \"-2s..+2s\"".into(),
         Kind::Drift => "a drift such as \"+50ppm\" or a range such as \"-20ppm..+20ppm\"".into(),
         Kind::Time => "a time of day such as \"09:00\" or \"2d 09:00\", or a duration from the \
@@ -411,17 +419,19 @@ pub(crate) fn describe(kind: &Kind) -> String {
         Kind::Address => "an address such as \"10.1.0.7\"".into(),
         Kind::Cidr => "a network such as \"10.1.0.0/24\"".into(),
         Kind::Name => "a NetBIOS name such as \"FILES\" or \"CORP#1C\"".into(),
-        Kind::BareName => "a NetBIOS name without suffix, such as \"CORP\"".into(),
+        Kind::BareName => "a NetBIOS name without a suffix, such as \"CORP\"".into(),
         Kind::Ref(what) => format!("the name of a {what}"),
-        Kind::HostOrAddress => "the name of a host or an address".into(),
+        Kind::HostOrAddress => "a host name or an IP address".into(),
         Kind::Hosts => "hosts such as \"client-*\", \"one of wins-*\" or [\"a\", \"b\"]".into(),
-        Kind::Refs(what) => format!("the name of a {what} or a list of names"),
+        Kind::Refs(what) => format!("the name of a {what} or an array of names"),
         Kind::Moment => "a time, the label of a fault or step, or \"heal\"".into(),
-        Kind::List(item) => format!("a list (each item {})", describe(item)),
+        Kind::List(item) => format!("an array (each item {})", describe(item)),
         Kind::Table(spec) => format!("a table ({})", spec.what),
         Kind::Named(what, _) => format!("a table of {what}s"),
         Kind::Either(kinds) => describe_any(kinds),
         Kind::Any => "anything".into(),
-        Kind::Vary => "a table of paths with lists of values, and of named alternatives".into(),
+        Kind::Vary => {
+            "a table that maps paths to arrays of values, and names to alternatives".into()
+        }
     }
 }

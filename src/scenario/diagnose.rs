@@ -99,7 +99,8 @@ struct SourceFile {
 
 impl Sources {
     fn included_file(&self, source: u32) -> Option<&(String, SourceFile)> {
-        self.included.get((source as usize).checked_sub(1 + self.overrides.len() + self.varied.len())?)
+        self.included
+            .get((source as usize).checked_sub(1 + self.overrides.len() + self.varied.len())?)
     }
 
     /// Returns the file with the number `source`, or `None` for a command-line option.
@@ -247,7 +248,12 @@ impl Diagnostics {
 
     /// Adds an error with a hint, for a problem that depends only on literal values
     /// ([`Basis::Literal`]). Errors elsewhere in the scenario never suppress it.
-    pub fn refuse_literal(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
+    pub fn refuse_literal(
+        &mut self,
+        span: Span,
+        message: impl Into<String>,
+        hint: impl Into<String>,
+    ) {
         self.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Literal));
     }
 
@@ -522,7 +528,7 @@ mod tests {
         let (start, end) = (text.find("'''").unwrap() as u32, text.len() as u32 - 1);
         let span = Span { source: 0, start, end };
         let second = found.line_within(span, 2);
-        found.warn(Diagnostic::new(second, "this key concerns no machine").hint("passed over"));
+        found.warn(Diagnostic::new(second, "this key is ignored").hint("remove it"));
         let other = Diagnostic::new(span, "no effect").in_line("b.reg", 7, "  \"A\"=\"1\"\r");
         found.warn(other);
         assert!(found.is_empty());
@@ -532,8 +538,8 @@ mod tests {
         assert_eq!(places, ["b.reg:7:3", "a.toml:4:3"]);
         assert_eq!(
             notes[1].rendered,
-            "warning: this key concerns no machine\n --> a.toml:4:3\n  |\n4 |   [HKEY_X]\n  |   \
-             ^^^^^^^^ passed over\n\n"
+            "warning: this key is ignored\n --> a.toml:4:3\n  |\n4 |   [HKEY_X]\n  |   \
+             ^^^^^^^^ remove it\n\n"
         );
     }
 

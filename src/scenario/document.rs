@@ -136,19 +136,20 @@ pub(crate) fn parse_source(source: u32, text: &str, diagnostics: &mut Diagnostic
     for error in errors {
         let range = error.span().unwrap_or(0..0);
         let span = span_of(source, range);
-        let message = error.message().lines().next().unwrap_or("not TOML").to_string();
+        let message = error.message().lines().next().unwrap_or("syntax error").to_string();
         let special =
             text.get(span.start as usize..).is_some_and(|rest| rest.starts_with(['{', '*']));
         diagnostics.add(match message.as_str() {
-            "duplicate key" => Diagnostic::new(span, "this is given twice")
-                .hint("a key and a [table] stand once in a file: put both together"),
-            _ if message.starts_with("string values must be quoted") => {
-                Diagnostic::new(span, "a text stands in quotes")
-                    .hint("write it as \"office\" or \"1h\"")
+            "duplicate key" => {
+                Diagnostic::new(span, "this key is defined twice").hint("merge the two definitions")
             }
-            _ if special => Diagnostic::new(span, "a name with such characters stands in quotes")
+            _ if message.starts_with("string values must be quoted") => {
+                Diagnostic::new(span, "strings must be quoted")
+                    .hint("write \"office\" or \"1h\", with quotes")
+            }
+            _ if special => Diagnostic::new(span, "a name that contains `{` or `*` must be quoted")
                 .hint("write [host.\"client-{1..20}\"]"),
-            _ => Diagnostic::new(span, format!("this is not TOML: {message}")),
+            _ => Diagnostic::new(span, format!("invalid TOML: {message}")),
         });
     }
     convert_table(&|range| span_of(source, range), table.get_ref())
@@ -297,7 +298,8 @@ impl Table {
                 // `wins = true` is shorthand for an empty table.
                 (Toml::Table(_), Toml::Switch(true)) => {}
                 (_, value) => {
-                    (old.key_span, old.node) = (entry.key_span, Item { span: entry.node.span, value });
+                    (old.key_span, old.node) =
+                        (entry.key_span, Item { span: entry.node.span, value });
                 }
             }
         }

@@ -36,11 +36,11 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
             return Err(bad(format!("`{}` has no matching brace", &rest[open..=open])));
         };
         if inner[close..].starts_with('{') {
-            return Err(bad("braces inside braces".to_string()));
+            return Err(bad("braces cannot be nested".to_string()));
         }
         let words = expand_group(&inner[..close]).map_err(bad)?;
         if names.len().saturating_mul(words.len()) > NAMES_MAX {
-            return Err(bad(format!("more than {NAMES_MAX} names")));
+            return Err(bad(format!("a template can have at most {NAMES_MAX} names")));
         }
         let longer = |made: &ExpandedName, word: &String| ExpandedName {
             name: format!("{}{before}{word}", made.name),
@@ -118,12 +118,12 @@ fn expand_group(inner: &str) -> Result<Vec<String>, String> {
                 words.extend((from..=to).map(|n| format!("{n:0width$}")));
             }
             None if part.is_empty() => {
-                return Err(format!("`{{{inner}}}` names nothing; write {{1..200}}"));
+                return Err(format!("`{{{inner}}}` has an empty item; write {{1..200}}"));
             }
             None => words.push(part.to_string()),
         }
         if words.len() > NAMES_MAX {
-            return Err(format!("more than {NAMES_MAX} names"));
+            return Err(format!("a template can have at most {NAMES_MAX} names"));
         }
     }
     Ok(words)
@@ -133,13 +133,13 @@ fn expand_group(inner: &str) -> Result<Vec<String>, String> {
 fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), String> {
     let (low, high) = (low.trim(), high.trim());
     let (Ok(from), Ok(to)) = (low.parse::<u32>(), high.parse::<u32>()) else {
-        return Err(format!("`{{{inner}}}` is no range of numbers; write {{1..200}}"));
+        return Err(format!("`{{{inner}}}` is not a range of numbers; write {{1..200}}"));
     };
     if from > to {
-        return Err(format!("`{{{inner}}}` counts backwards"));
+        return Err(format!("the range `{{{inner}}}` ends before it starts"));
     }
     if (to - from) as usize >= NAMES_MAX {
-        return Err(format!("more than {NAMES_MAX} names"));
+        return Err(format!("a template can have at most {NAMES_MAX} names"));
     }
     let width = if low.starts_with('0') && low.len() > 1 { low.len() } else { 0 };
     Ok((from, to, width))
@@ -174,7 +174,9 @@ mod tests {
             assert_eq!(size(template), Some(names(template).len()));
             assert!(names(template).iter().all(|name| covers(template, name)));
         }
-        assert!(!covers("a{1..9}", "a01") && !covers("a{1..9}", "a10") && !covers("a{01..9}", "a1"));
+        assert!(
+            !covers("a{1..9}", "a01") && !covers("a{1..9}", "a10") && !covers("a{01..9}", "a1")
+        );
         assert_eq!(["a{", "a}", "a{}", "a{2..1}"].map(size), [None; 4]);
     }
 

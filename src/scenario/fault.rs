@@ -143,8 +143,8 @@ impl Fault {
 }
 
 /// Checks whether a fault would have no effect because its target hosts are already powered off.
-/// Returns the reason "off already" if `hosts` is not empty and all of them are off.
+/// Returns the reason "already off" if `hosts` is not empty and all of them are off.
 pub fn off_already(hosts: &[HostRef], world: &World) -> Option<&'static str> {
     let is_off = |host: &HostRef| world.host(host.id()).state() == HostState::Off;
-    (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("off already")
+    (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("already off")
 }

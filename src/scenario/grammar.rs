@@ -253,4 +253,8 @@ pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
 }
 
 /// The required `key` field, which names the registry key that a keyword acts on.
-pub const REGISTRY_KEY: Key = required_key("key", Kind::Text, "The key, relative to HKLM.");
+pub const REGISTRY_KEY: Key = required_key(
+    "key",
+    Kind::Text,
+    "The registry key, relative to HKEY_LOCAL_MACHINE or with a root such as `HKLM`.",
+);

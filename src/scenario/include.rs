@@ -62,7 +62,8 @@ impl Includer<'_> {
             let message = format!("expected a file name for `include`, found {}", item.type_name());
             return Err(Diagnostic::new(item.span, message));
         };
-        let error = |why: &str| Diagnostic::new(item.span, format!("cannot include `{name}`")).hint(why);
+        let error =
+            |why: &str| Diagnostic::new(item.span, format!("cannot include `{name}`")).hint(why);
         let path = confined(self.out.folder_of(item.span), name).ok_or_else(|| error(OUTSIDE))?;
         if let Some(first) = self.open.iter().position(|open| *open == path) {
             let cycle = format!("the cycle is {} -> {path}", self.open[first..].join(" -> "));
@@ -137,7 +138,11 @@ fn spell_out(table: &mut Table, other: &Table, key: &str) {
 
 /// Makes the file names from included files relative to the scenario's folder, so that the document
 /// keeps its meaning when it is written out as one file. `was_read` identifies the file names.
-pub(crate) fn rebase_file_names(node: &mut Item, sources: &Diagnostics, was_read: &dyn Fn(&str) -> bool) {
+pub(crate) fn rebase_file_names(
+    node: &mut Item,
+    sources: &Diagnostics,
+    was_read: &dyn Fn(&str) -> bool,
+) {
     let rebase = |item| rebase_file_names(item, sources, was_read);
     match &mut node.value {
         Toml::List(items) => items.iter_mut().for_each(rebase),

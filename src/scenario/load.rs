@@ -66,7 +66,8 @@ fn load_checked(
     check_required_plugins(plugins, &root, &mut diagnostics)?;
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
-    let included = diagnostics.included().map(|(path, text)| format!("\n# Included: {path}\n{text}"));
+    let included =
+        diagnostics.included().map(|(path, text)| format!("\n# Included: {path}\n{text}"));
     (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
     let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
@@ -233,9 +234,10 @@ fn read_text(path: &Path) -> Result<String, String> {
     let bytes = read_bytes(path, FILE_BYTES_MAX)?;
     // Detect UTF-16 by its byte order mark, or by the zero byte of an initial ASCII character.
     if let [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [1..=0xFF, 0, ..] | [0, 1..=0xFF, ..] = bytes[..] {
-        return Err("the text is UTF-16; save it as UTF-8".to_string());
+        return Err("the file is encoded as UTF-16; save it as UTF-8".to_string());
     }
-    String::from_utf8(bytes).map_err(|_| "the text is not UTF-8; save it as UTF-8".to_string())
+    String::from_utf8(bytes)
+        .map_err(|_| "the file is not valid UTF-8; save it as UTF-8".to_string())
 }
 
 /// Reads an included file, which must lie within `folder` even after symbolic links are resolved.
@@ -260,7 +262,7 @@ fn refuse_special_file(path: &Path) -> Result<(), String> {
 /// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
 fn read_named(path: &Path) -> Result<Vec<u8>, String> {
     refuse_special_file(path)?;
-    let why = |why| format!("{why}; export only the keys that matter");
+    let why = |why| format!("{why}; export only the relevant keys");
     read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
         Some(kind) if kind.eq_ignore_ascii_case("reg") && error.contains("more than") => why(error),
         _ => error,
@@ -299,7 +301,10 @@ mod tests {
         for page in [1, 932, 2000] {
             let varied = only_error("", &[format!("code_page=850,{page}")]);
             for error in [varied, only_error(&format!("code_page = {page}"), &[])] {
-                assert!(error.message.starts_with(&format!("`{page}` is no code page")));
+                assert!(
+                    error.message.contains(&page.to_string())
+                        && error.message.contains("code page")
+                );
             }
         }
     }
@@ -307,14 +312,14 @@ mod tests {
     #[test]
     fn a_name_outside_the_code_page_is_not_said_to_be_too_long() {
         let error = only_error("code_page = 866\nhost.h.computer = 'MÜLLER'", &[]);
-        assert_eq!(error.hint.as_deref(), Some("set `computer` to another one"));
+        assert_eq!(error.hint.as_deref(), Some("set `computer` to another name"));
     }
 
     #[test]
-    fn a_switch_in_place_of_a_table_is_told_what_is_needed() {
+    fn a_boolean_in_place_of_a_table_gets_a_hint() {
         let error = only_error("host.h.clock = true", &[]);
-        assert_eq!(error.message, "`clock` needs a table (a clock), not `true`");
-        assert_eq!(error.hint.as_deref(), Some("write {} for its defaults"));
+        assert_eq!(error.message, "expected a table (a clock) for `clock`, found `true`");
+        assert_eq!(error.hint.as_deref(), Some("write {} to use the defaults"));
         assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
         assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");
     }

@@ -54,7 +54,9 @@ impl Position {
     }
 
     fn tables(&self) -> impl Iterator<Item = &'static Spec> {
-        self.kinds.iter().filter_map(|it| if let Kind::Table(spec) = it { Some(*spec) } else { None })
+        self.kinds
+            .iter()
+            .filter_map(|it| if let Kind::Table(spec) = it { Some(*spec) } else { None })
     }
 
     /// Returns the position of an array's items or of the values in a table of named entries.
@@ -82,7 +84,8 @@ impl Normalizer<'_> {
                 ("vary", Toml::Table(axes)) => self.paths(axes, true),
                 ("small", Toml::Table(changes)) => self.paths(changes, false),
                 ("kb", Toml::Table(kb)) => {
-                    let lists = kb.entries.iter_mut().filter(|it| it.key == "cure" || it.key == "harm");
+                    let lists =
+                        kb.entries.iter_mut().filter(|it| it.key == "cure" || it.key == "harm");
                     lists.flat_map(|it| it.node.items_mut()).for_each(|it| self.assignment(it));
                 }
                 _ => {}
@@ -211,7 +214,8 @@ impl Normalizer<'_> {
     /// Returns the current name of `key` and warns, if `key` is an old name at `position`.
     fn renamed(&mut self, position: &Position, key: &str, span: Span) -> Option<&'static str> {
         let (old, new) = RENAMED_KEYS.into_iter().find(|(old, _)| *old == key)?;
-        let has = |key| position.tables().any(|it| it.find(self.plugins.vocabulary(), key).is_some());
+        let has =
+            |key| position.tables().any(|it| it.find(self.plugins.vocabulary(), key).is_some());
         (has(new) && !has(old)).then_some(new).inspect(|new| self.warn_renamed(span, old, new))
     }
 

@@ -42,7 +42,7 @@ pub struct Occurrence {
     /// The affected hosts.
     pub hosts: Vec<HostRef>,
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
-    /// phrase to print after the host names, such as "off already".
+    /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(super) sent: Option<CounterSpan>,

@@ -22,7 +22,8 @@ pub(crate) fn apply_options(
     let mut paths = Vec::new();
     for (n, text) in (1..).zip(overrides.iter().chain(varied)) {
         let written = text.split_once('=').map_or("", |(path, _)| path);
-        let path = Normalizer { plugins, out }.option_path(root, written, span_of(n, 0..written.len()));
+        let path =
+            Normalizer { plugins, out }.option_path(root, written, span_of(n, 0..written.len()));
         let applied = if n as usize <= overrides.len() {
             let applied = apply_override(plugins.vocabulary(), root, n, text, &path);
             pin(root, &path);
@@ -77,7 +78,7 @@ fn vary_override(
     let parts =
         text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
     let Some((path, values)) = parts else {
-        let diagnostic = Diagnostic::new(whole, "what varies needs a path and values");
+        let diagnostic = Diagnostic::new(whole, "`--vary` needs a path and values");
         return Err(diagnostic.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
     };
     let mut nodes = Vec::new();
@@ -86,8 +87,8 @@ fn vary_override(
         let value = &values[range];
         if value.trim().is_empty() {
             let diagnostic =
-                Diagnostic::new(span_of(n, offset..offset + value.len()), "an empty value");
-            return Err(diagnostic.hint("a comma stands between two values"));
+                Diagnostic::new(span_of(n, offset..offset + value.len()), "this value is empty");
+            return Err(diagnostic.hint("remove the extra comma"));
         }
         nodes.push(override_value(n, offset, value));
     }

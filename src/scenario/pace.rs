@@ -33,10 +33,14 @@ enum GapDistribution {
 impl WorkPace {
     /// The scenario keys that configure the pace.
     pub const KEYS: &[Key] = &[
-        required_key("every", Interval, "Mean time between two requests of one host."),
-        key("distribution", Keyword(&["exponential", "uniform", "fixed"]), "Default exponential."),
-        key("from", Time, "When it begins. Default 00:00."),
-        key("until", Time, "When it ends. Default: the end of the run."),
+        required_key("every", Interval, "The mean time between two requests of one host."),
+        key(
+            "distribution",
+            Keyword(&["exponential", "uniform", "fixed"]),
+            "The distribution of the time between two requests. Default: `exponential`.",
+        ),
+        key("from", Time, "The time at which the workload starts. Default: `00:00`."),
+        key("until", Time, "The time at which the workload ends. Default: the end of the run."),
     ];
 
     /// Reads [`WorkPace::KEYS`] from `table`. Returns `None` if `every` is missing or invalid.
@@ -54,11 +58,11 @@ impl WorkPace {
     pub fn describe(self) -> String {
         let usual = match self.law {
             GapDistribution::Exponential => "on average",
-            GapDistribution::Uniform => "on average, evenly from none to twice that",
+            GapDistribution::Uniform => "on average (uniformly distributed)",
             GapDistribution::Fixed => "exactly",
         };
         let (every, span) = (amounts::time(self.every), amounts::span(self.from, self.until));
-        format!("each every {every} {usual}, {span}")
+        format!("each host every {every} {usual}, {span}")
     }
 
     /// Returns a random time for a host's first request. The time is chosen as if the workload had

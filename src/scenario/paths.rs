@@ -66,7 +66,8 @@ const GAP: &str = "a gap";
 fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
     let ((key, span), rest) = path.split_first().expect("a path has a segment");
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
-        let error = Diagnostic::new(*span, format!("there is no `{key}` to remove"));
+        let error =
+            Diagnostic::new(*span, format!("cannot remove `{key}`, because it does not exist"));
         return Err(with_known_keys(table, key, error));
     };
     if rest.is_empty() {
@@ -99,13 +100,17 @@ fn table_above<'n>(
     node: &'n mut Item,
     (key, span): &PathSegment,
 ) -> Result<&'n mut Table, Diagnostic> {
-    let message = format!("`{key}` lies below {}, not below a table", node.type_name());
+    let message = format!("cannot access `{key}`: expected a table, found {}", node.type_name());
     let Toml::Table(table) = &mut node.value else { return Err(Diagnostic::new(*span, message)) };
     Ok(table)
 }
 
 fn with_known_keys(table: &Table, key: &str, diagnostic: Diagnostic) -> Diagnostic {
-    diagnostic.suggest_among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
+    diagnostic.suggest_among(
+        key,
+        "available keys",
+        &Vec::from_iter(table.entries.iter().map(|e| &e.key)),
+    )
 }
 
 fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
@@ -219,7 +224,7 @@ fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> 
     };
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));
     found.ok_or_else(|| {
-        Diagnostic::new(span, format!("no entry `{key}` in this list"))
-            .note(format!("entries have numbers from 1 to {count}, or the label the file gives"))
+        Diagnostic::new(span, format!("this array has no entry `{key}`"))
+            .note(format!("select an entry by its label, or by a number from 1 to {count}"))
     })
 }

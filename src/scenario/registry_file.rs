@@ -63,4 +63,4 @@ pub fn service_key(service: &str) -> KeyPath {
 }
 
 /// The hint shown when a service rejects a value that a step writes.
-pub const KEEPS_OLD_VALUE: &str = "the service stays with what it had";
+pub const KEEPS_OLD_VALUE: &str = "the service keeps its previous value";

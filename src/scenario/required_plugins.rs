@@ -23,9 +23,10 @@ pub(crate) fn check_required_plugins(
     let known = Vec::from_iter(plugins.iter().map(|plugin| plugin.name));
     let mut missing = out.emptied();
     for (name, span) in listed.clone().filter(|(name, _)| !known.contains(name)) {
-        let message = format!("the scenario needs the plugin `{name}`, which this program lacks");
+        let message =
+            format!("the scenario needs the plugin `{name}`, which this program does not include");
         let error = Diagnostic::new(span, message).suggest(nearest(name, known.iter().copied()));
-        missing.add(error.note(format!("this program has: {}", known.join(", "))));
+        missing.add(error.note(format!("available plugins: {}", known.join(", "))));
     }
     if !missing.is_empty() {
         return Err(missing);

@@ -37,8 +37,8 @@ const INTERVAL_MIN: SimDuration = SimDuration::from_millis(1);
 /// Returns an error if `text` is not a duration of at least 1 ms.
 pub fn interval(text: &str) -> Parsed<SimDuration> {
     match duration(text)? {
-        d if d.is_zero() => parse_error("it must be longer than 0"),
-        d if d < INTERVAL_MIN => parse_error("it must be 1ms at least"),
+        d if d.is_zero() => parse_error("the duration must be greater than zero"),
+        d if d < INTERVAL_MIN => parse_error("the minimum is 1ms"),
         d => Ok(d),
     }
 }
@@ -53,7 +53,7 @@ pub fn range(text: &str) -> Parsed<DurationRange> {
     let (low, high) = (duration(low)?, duration(high)?);
     if low > high {
         let meant = Some(format!("{}..{}", high.to_exact_string(), low.to_exact_string()));
-        return Err(ParseError { why: "the range runs backwards".to_string(), meant });
+        return Err(ParseError { why: "the range ends before it starts".to_string(), meant });
     }
     Ok(DurationRange { low, high })
 }
@@ -79,7 +79,7 @@ fn sign(text: &str) -> (i64, &str) {
 ///
 /// Returns an error if either end is invalid or the range is reversed.
 pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, "the range runs backwards", signed)
+    pair(text, "the range ends before it starts", signed)
 }
 
 /// Parses a clock drift such as `+50ppm` or `-20ppm..20ppm` into a range in parts per billion.
@@ -88,18 +88,18 @@ pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 ///
 /// Returns an error if either end is malformed or exceeds 100,000 ppm, or the range is reversed.
 pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, "the range runs backwards", |text| {
+    pair(text, "the range ends before it starts", |text| {
         let text = text.trim();
         let Some(number) = text.strip_suffix("ppm") else {
-            return parse_error("the unit is `ppm`");
+            return parse_error("expected the unit `ppm`");
         };
         let (sign, digits) = sign(number);
         match decimal(digits.trim()) {
             Some((mantissa, scale)) if mantissa <= 100_000 * scale => {
                 Ok(sign * (mantissa * 1000 / scale) as i64)
             }
-            Some(_) => parse_error("a clock is off by 100000ppm at most"),
-            None => parse_error(format!("`{digits}` is no number")),
+            Some(_) => parse_error("the maximum drift is 100000ppm"),
+            None => parse_error(format!("`{digits}` is not a number")),
         }
     })
 }
@@ -128,7 +128,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
         Some((days, clock)) => match days.trim().strip_suffix('d').map(|n| n.trim().parse::<u64>())
         {
             Some(Ok(n)) if n < 36_525 => (SimDuration::from_days(n), clock),
-            _ => return parse_error(format!("`{days}` is no number of days such as `2d`")),
+            _ => return parse_error(format!("`{days}` is not a number of days such as `2d`")),
         },
     };
     Ok(SimTime::ZERO + days + time_of_day(clock)?)
@@ -140,7 +140,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
 ///
 /// Returns an error if either end is invalid or the range is reversed.
 pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
-    pair(text, "it ends before it starts", time)
+    pair(text, "the range ends before it starts", time)
 }
 
 /// Parses a time of day such as `02:00` or `02:00:30` into the time since midnight.
@@ -154,8 +154,8 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
         let part = parts.next().unwrap_or("0");
         match decimal(part) {
             Some((n, 1)) if n < limit => Ok(n),
-            Some((n, 1)) => parse_error(format!("there is no {name} {n}")),
-            _ => parse_error(format!("`{part}` is no {name}")),
+            Some((n, 1)) => parse_error(format!("{name} {n} is out of range")),
+            _ => parse_error(format!("`{part}` is not a valid {name}")),
         }
     };
     let (hours, minutes) = (field("hour", 24)?, field("minute", 60)?);
@@ -165,7 +165,7 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
             let ns = n * 1_000_000_000 / scale;
             Ok(SimDuration(((hours * 60 + minutes) * 60_000_000_000 + ns) as u64))
         }
-        _ => parse_error(format!("`{seconds}` is no second")),
+        _ => parse_error(format!("`{seconds}` is not a valid number of seconds")),
     }
 }
 
@@ -179,9 +179,9 @@ pub fn odds(text: &str) -> Parsed<Odds> {
     let text = text.trim();
     if let Some(number) = text.strip_suffix('%') {
         let Some((mantissa, scale)) = decimal(number.trim()) else {
-            return parse_error(format!("`{number}` is no number"));
+            return parse_error(format!("`{number}` is not a number"));
         };
-        return ratio(mantissa, scale * 100, "more than 100%");
+        return ratio(mantissa, scale * 100, "the maximum is 100%");
     }
     let Some((numerator, denominator)) = text.split_once('/') else {
         let meant = decimal(text).filter(|&(m, s)| m <= s && s > 1).map(|(m, s)| {
@@ -189,15 +189,15 @@ pub fn odds(text: &str) -> Parsed<Odds> {
             let text = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
             format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
         });
-        let why = "a bare number says neither ratio nor percentage".into();
+        let why = "expected a ratio or a percentage".into();
         return Err(ParseError { why, meant });
     };
     match (numerator.trim().parse::<u32>(), denominator.trim().parse::<u32>()) {
-        (Ok(_), Ok(0)) => parse_error("nothing is divided by 0"),
+        (Ok(_), Ok(0)) => parse_error("the denominator is zero"),
         (Ok(numerator), Ok(denominator)) => {
-            ratio(numerator.into(), denominator.into(), "more often than always")
+            ratio(numerator.into(), denominator.into(), "the ratio is greater than 1")
         }
-        _ => parse_error(format!("`{text}` is no ratio")),
+        _ => parse_error(format!("`{text}` is not a ratio of two integers")),
     }
 }
 
@@ -259,18 +259,21 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
     let lower = unit.to_lowercase().replace("bits", "bit").replace("/sec", "/s");
     if unit.contains('B') && !lower.contains("bit") {
-        return parse_error(format!("`{unit}` could mean bytes; give the bandwidth in bits per second"));
+        return parse_error(format!(
+            "`{unit}` could mean bytes; give the bandwidth in bits per second"
+        ));
     }
-    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(.., other)| other.contains(&&*lower)) else {
+    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(.., other)| other.contains(&&*lower))
+    else {
         let right = BANDWIDTHS.iter().find(|(name, ..)| name[..1].eq_ignore_ascii_case(unit));
         let meant = right.map(|(right, ..)| format!("{number}{right}"));
         return Err(ParseError { why: format!("unknown unit of bandwidth `{unit}`"), meant });
     };
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
-        Some(0) => parse_error("a line must carry something"),
+        Some(0) => parse_error("the bandwidth must be greater than zero"),
         Some(bits) if bits <= 1_000_000_000_000 => Ok(bits as u64),
-        Some(_) => parse_error("faster than 1000 Gbit/s"),
-        None => parse_error(format!("`{number}` is no number")),
+        Some(_) => parse_error("the maximum is 1000Gbit/s"),
+        None => parse_error(format!("`{number}` is not a number")),
     }
 }
 
@@ -282,7 +285,8 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
 pub fn size(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
     let upper = unit.to_uppercase().replace("BYTES", "B").replace("BYTE", "B").replace("IB", "B");
-    let Some(&(name, scale)) = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper) else {
+    let Some(&(name, scale)) = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper)
+    else {
         return parse_error(format!("unknown unit of size `{unit}`"));
     };
     if matches!(unit, "Kb" | "Mb" | "Gb" | "b") {
@@ -291,8 +295,8 @@ pub fn size(text: &str) -> Parsed<u64> {
     }
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(bytes) if bytes <= 1 << 50 => Ok(bytes as u64),
-        Some(_) => parse_error("larger than any disk"),
-        None => parse_error(format!("`{number}` is no number")),
+        Some(_) => parse_error("the maximum is 1048576GB"),
+        None => parse_error(format!("`{number}` is not a number")),
     }
 }
 
@@ -326,7 +330,7 @@ pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
 ///
 /// Returns an error if `text` is not a dotted-decimal address.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
-    text.trim().parse().or_else(|_| parse_error(format!("`{text}` is no IPv4 address")))
+    text.trim().parse().or_else(|_| parse_error(format!("`{text}` is not an IPv4 address")))
 }
 
 /// Parses a range such as `10.1.0.20..10.1.0.29` or `10.1.0.20 - 10.1.0.29` into its first and last
@@ -344,12 +348,10 @@ pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
 /// Returns an error if the address is invalid, the prefix length is missing or outside 8 to 30, or
 /// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
-    let Some((network, prefix)) = text.split_once('/').or_else(|| text.trim().split_once(' ')) else {
+    let Some((network, prefix)) = text.split_once('/').or_else(|| text.trim().split_once(' '))
+    else {
         let meant = address(text).ok().map(|a| format!("{a}/24"));
-        return Err(ParseError {
-            why: "the length of the network prefix is missing".into(),
-            meant,
-        });
+        return Err(ParseError { why: "the prefix length is missing".into(), meant });
     };
     let network = address(network)?;
     let bits = match address(prefix).map(Ipv4Addr::to_bits) {
@@ -358,10 +360,13 @@ pub fn cidr(text: &str) -> Parsed<Prefix> {
         Err(_) => prefix.trim().parse().ok(),
     };
     let prefix = bits.and_then(|bits| Prefix::new(network, bits));
-    let Some(prefix) = prefix else { return parse_error("the prefix is a number from 8 to 30") };
+    let Some(prefix) = prefix else { return parse_error("the prefix length must be from 8 to 30") };
     if prefix.network() != network {
         let meant = Some(prefix.to_string());
-        return Err(ParseError { why: "bits are set beyond the prefix".to_string(), meant });
+        return Err(ParseError {
+            why: "the host bits of the address are not zero".to_string(),
+            meant,
+        });
     }
     Ok(prefix)
 }
@@ -376,10 +381,10 @@ pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
     let &[year, month, day] = fields.as_slice() else {
-        return parse_error(format!("`{date}` is no date such as 1998-03-02"));
+        return parse_error(format!("`{date}` is not a date such as 1998-03-02"));
     };
     if !(1980..=2100).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return parse_error("a date from 1980 to 2100 is wanted");
+        return parse_error("expected a valid date from 1980 to 2100");
     }
     let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).expect("checked above");
     let Some(midnight) = first.with_day(day as u32) else {
@@ -389,7 +394,7 @@ pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     // midnight.
     if time_of_day(clock)?.secs() != 0 {
         let meant = Some(date.to_string());
-        return Err(ParseError { why: "the first day begins at 00:00".into(), meant });
+        return Err(ParseError { why: "the first day must start at 00:00".into(), meant });
     }
     Ok(midnight.to_epoch_days() as u64 * 86_400)
 }

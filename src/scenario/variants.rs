@@ -48,7 +48,7 @@ impl VariantChecker<'_> {
         let mut all = axes.iter().flat_map(|axis| &axis.variants);
         self.check_each(&base, all.by_ref().take(VALUES_MAX), out);
         if let Some(beyond) = all.next() {
-            let message = format!("a sweep takes {VALUES_MAX} values at most");
+            let message = format!("a sweep can have at most {VALUES_MAX} values");
             out.add(Diagnostic::new(beyond.span, message));
         }
         if out.len() > before || axes.len() < 2 {
@@ -57,16 +57,24 @@ impl VariantChecker<'_> {
         let count = axes.iter().fold(1usize, |n, axis| n.saturating_mul(axis.variants.len()));
         if count > COMBINATIONS_MAX {
             let message = format!(
-                "these values have {count} combinations, and a sweep takes {COMBINATIONS_MAX}"
+                "these values have {count} combinations, but a sweep can have at most \
+                 {COMBINATIONS_MAX}"
             );
-            out.refuse(root.key_span("vary").unwrap_or(self.start), message, "vary fewer at once");
+            out.refuse(
+                root.key_span("vary").unwrap_or(self.start),
+                message,
+                "vary fewer settings at once",
+            );
             return;
         }
         let (new_errors, last) = (self.errors_added_to(&base), axes.len() - 1);
         for choice in combinations(&axes) {
             let others = axes.iter().zip(&choice[..last]);
             let picks = others.map(|(axis, &i)| format!("{} {}", axis.name, axis.variants[i].name));
-            let with = format!("together with {}", picks.collect::<Vec<_>>().join(", "));
+            let with = format!(
+                "this error occurs in combination with {}",
+                picks.collect::<Vec<_>>().join(", ")
+            );
             let span = axes[last].variants[choice[last]].span;
             let relocate = |error| Diagnostic { span, ..error }.note(&with);
             match combined(vocabulary, &base, &axes, &choice) {
@@ -92,7 +100,7 @@ impl VariantChecker<'_> {
             let Some(list) = root.inner("kb").get(key) else { continue };
             if list.items().is_empty() {
                 let hint = "write [\"host.wins.profile=nt40-sp5\"]";
-                out.refuse(list.span, format!("`{key}` sets nothing"), hint);
+                out.refuse(list.span, format!("`{key}` is empty"), hint);
             }
             let mut base = base(root);
             base.entries.retain(|entry| entry.key != "kb");

@@ -67,7 +67,8 @@ impl Axis {
 pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
     let Some(node) = root.get("vary") else { return Vec::new() };
     let Some(table) = node.table() else {
-        let message = "`vary` is a table of paths with lists of values, and of named alternatives";
+        let message =
+            "`vary` must be a table that maps paths to arrays of values, and names to alternatives";
         out.add(Diagnostic::new(node.span, message));
         return Vec::new();
     };
@@ -77,14 +78,15 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
         let variants: Vec<Variant> = match &entry.node.value {
             Toml::List(items) => {
                 if items.is_empty() {
-                    out.add(Diagnostic::new(entry.node.span, "the list of values is empty"));
+                    out.add(Diagnostic::new(entry.node.span, "the array of values is empty"));
                 }
                 let all = items.iter().enumerate();
                 all.map(|(i, node)| one_value(name, span, i, node)).collect()
             }
             Toml::Table(_) if SCENARIO.find(vocabulary, name).is_some() => {
-                let message = format!("`{name}` is a table of the scenario itself");
-                let hint = "put a path in quotes: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
+                let message =
+                    format!("`{name}` is a top-level key, so it cannot name a set of alternatives");
+                let hint = "quote the whole path: \"link.wan.delay\" = [\"5ms\", \"50ms\"]";
                 out.refuse(span, message, hint);
                 continue;
             }
@@ -97,8 +99,12 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
                 all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect()
             }
             _ => {
-                let message = "a varied value needs a list";
-                out.refuse(entry.node.span, message, "write [\"5ms\", \"50ms\"] or \"5ms..50ms step 5ms\"");
+                let message = "expected an array of values or a range with a step";
+                out.refuse(
+                    entry.node.span,
+                    message,
+                    "write [\"5ms\", \"50ms\"] or \"5ms..50ms step 5ms\"",
+                );
                 continue;
             }
         };
@@ -112,15 +118,19 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
                 known.insert(plain.unwrap_or(variant.pick.clone()), &variant.name)
             {
                 let message = match *duplicate == variant.name {
-                    true => format!("`{name}` is to be `{duplicate}` twice"),
-                    false => format!("`{name}` has an alternative `{duplicate}` already"),
+                    true => format!("`{name}` has the value `{duplicate}` twice"),
+                    false => format!("`{name}` already has an alternative `{duplicate}`"),
                 };
-                out.refuse(variant.span, message, "each is run once");
+                out.refuse(variant.span, message, "remove the duplicate");
             }
         }
         let mut settings = variants.iter().flat_map(|variant| &variant.set);
         if let Some(span) = settings.find(|it| it.key == "seed").map(|it| it.key_span) {
-            out.refuse(span, "every setting is run with the same seeds", "give them with --seeds");
+            out.refuse(
+                span,
+                "`seed` cannot be varied, because every setting runs with the same seeds",
+                "use --seeds instead",
+            );
         }
         axes.push(Axis { name: name.clone(), variants });
     }
@@ -147,12 +157,12 @@ fn alternative(
 ) -> Option<Variant> {
     let (name, span, node) = (entry.key.as_str(), entry.key_span, &entry.node);
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
-        let message = format!("`{name}` is no name for an alternative");
-        out.refuse(span, message, "it has no comma, quote, dot or `=`");
+        let message = format!("invalid name `{name}` for an alternative");
+        out.refuse(span, message, "the name cannot contain a comma, a quote, a dot or `=`");
         return None;
     }
     let Some(table) = node.table() else {
-        let message = format!("an alternative is a table, and `{name}` is {}", node.type_name());
+        let message = format!("expected a table for `{name}`, found {}", node.type_name());
         let hint = "write { \"link.wan.delay\" = \"5ms\", remove = [\"host.old\"] }";
         out.refuse(node.span, message, hint);
         return None;
@@ -165,14 +175,16 @@ fn alternative(
             for item in entry.node.items() {
                 match item.text() {
                     Some(path) => variant.removed.push((path.to_string(), item.span)),
-                    None => out.add(Diagnostic::new(item.span, "`remove` is a list of paths")),
+                    None => {
+                        out.add(Diagnostic::new(item.span, "`remove` must be an array of paths"))
+                    }
                 }
             }
             continue;
         }
         if entry.node.table().is_some() && SCENARIO.find(vocabulary, &entry.key).is_some() {
             let message = format!("this would replace everything below `{}`", entry.key);
-            let hint = "put the path in quotes: \"host.wins-a.profile\" = \"nt40\"";
+            let hint = "quote the whole path: \"host.wins-a.profile\" = \"nt40\"";
             out.refuse(entry.key_span, message, hint);
             continue;
         }
@@ -199,7 +211,8 @@ impl Variant {
             return diagnostic;
         }
         if self.pick.starts_with("vary.") {
-            return diagnostic.note(format!("so it is with the alternative `{}`", self.name));
+            return diagnostic
+                .note(format!("this error occurs with the alternative `{}`", self.name));
         }
         Diagnostic { span: self.span, ..diagnostic }
     }
@@ -240,8 +253,8 @@ pub(crate) fn small(
 /// Applies `--small` by making the changes that the document's `[small]` table lists.
 fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Diagnostic> {
     let Some(variant) = small(vocabulary, root, &mut Diagnostics::default()) else {
-        let diagnostic = Diagnostic::new(span, "the scenario names no small size of itself");
-        return Err(diagnostic.hint("give it a table [small] of paths and values"));
+        let diagnostic = Diagnostic::new(span, "the scenario does not define a small version");
+        return Err(diagnostic.hint("add a [small] table of paths and values"));
     };
     *root = apply(vocabulary, root, &variant)?;
     root.entries.retain(|entry| entry.key != SMALL);
@@ -265,7 +278,7 @@ pub(crate) fn choose(
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
         let named_axes = known?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, named_axes.map(|entry| entry.key.as_str()))?;
-        let diagnostic = Diagnostic::new(span, format!("nothing varies as `{axis}`"));
+        let diagnostic = Diagnostic::new(span, format!("`vary` has no entry `{axis}`"));
         return Some(Err(diagnostic.suggest(Some(near))));
     };
     alternatives.table()?;
@@ -287,7 +300,7 @@ fn axis_named(vocabulary: &Vocabulary, root: &Table, name: &str) -> Option<Axis>
 fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
     let names: Vec<&str> = axis.variants.iter().map(|v| v.name.as_str()).collect();
     let message = format!("`{}` has no alternative `{value}`", axis.name);
-    Diagnostic::new(span, message).suggest_among(value, "there is", &names)
+    Diagnostic::new(span, message).suggest_among(value, "alternatives", &names)
 }
 
 /// Applies `--vary path=v1,v2`, which replaces the file's values, or `--vary NAME=a,b`, which
@@ -342,7 +355,12 @@ fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
 /// Without this check, the later option would silently replace the earlier one.
 ///
 /// `paths` holds the path of each option, first those of `overrides` and then those of `varied`.
-pub(crate) fn check_options(overrides: &[String], varied: &[String], paths: &[String], out: &mut Diagnostics) {
+pub(crate) fn check_options(
+    overrides: &[String],
+    varied: &[String],
+    paths: &[String],
+    out: &mut Diagnostics,
+) {
     let path = |text: &String| {
         let index = overrides.iter().chain(varied).position(|other| other == text)?;
         let path = Some(paths[index].trim()).filter(|path| !path.is_empty())?;
@@ -355,9 +373,11 @@ pub(crate) fn check_options(overrides: &[String], varied: &[String], paths: &[St
         if let Some(lost) = lost {
             let message = match lost == name {
                 true => format!("`{name}` is set twice"),
-                false => format!("this replaces `{lost}`, which is set before it"),
+                false => format!("this option overwrites `{lost}`, which an earlier --set changes"),
             };
-            out.add(Diagnostic::new(span(n, text), message).hint("leave out one --set"));
+            out.add(
+                Diagnostic::new(span(n, text), message).hint("remove one of the --set options"),
+            );
         }
     }
     for (n, text) in varied.iter().enumerate() {
@@ -371,10 +391,12 @@ pub(crate) fn check_options(overrides: &[String], varied: &[String], paths: &[St
         let lost = overrides.iter().filter_map(path).find(|set| is_within(set, &name));
         if let Some(lost) = lost {
             let message = match lost == name {
-                true => format!("`{name}` is set, and varied as well"),
-                false => format!("every value of `{name}` replaces `{lost}`, which is set"),
+                true => format!("`{name}` is both set and varied"),
+                false => {
+                    format!("every value of `{name}` overwrites `{lost}`, which --set changes")
+                }
             };
-            out.refuse(span, message, "leave out --set or --vary");
+            out.refuse(span, message, "remove either --set or --vary");
         }
     }
 }

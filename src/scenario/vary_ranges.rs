@@ -56,7 +56,9 @@ pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnosti
         };
         has_range = true;
         match range {
-            Ok(values) => all.extend(values.into_iter().map(|value| Item { span: item.span, value })),
+            Ok(values) => {
+                all.extend(values.into_iter().map(|value| Item { span: item.span, value }))
+            }
             Err(why) => {
                 let error = Diagnostic::new(item.span, "invalid range of values").hint(why);
                 out.add(error.based_on(Basis::Value));

@@ -137,9 +137,7 @@ impl HostProfile {
             Nt35 { .. } | Nt351 { .. } | Nt40 { .. } | W2k | W2k3 => None,
             Later(later) if later.is_server() => None,
             Wfw | W95 | W98 | Xp | Later(_) => Some(format!("{self} has no {service}")),
-            Samba => {
-                Some(format!("no {service} is modelled for Samba: put it on a Windows server"))
-            }
+            Samba => Some(format!("Samba's {service} is not simulated; use a Windows server")),
         }
     }
 }

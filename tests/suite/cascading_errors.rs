@@ -28,19 +28,19 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"on = ["office", "branch"], addresses = { office = "10.1.0.1" }"#,
         r#"addresses = { office = "10.1.0.1" }"#,
-        "a router needs the key `on`",
+        "missing required key `on` in a router",
     ),
     (r#"on = ["office", "branch"]"#, r#"on = ["office", "brnch"]"#, "unknown subnet `brnch`"),
     ("gate = { on =", "gate = { subnets =", "unknown key `subnets`"),
     (
         r#"router.gate = { on = ["office", "branch"], addresses = { office = "10.1.0.1" } }"#,
         r#"router.gate = "office""#,
-        "`gate` is a text, not a table (a router)",
+        "expected a table (a router) for `gate`",
     ),
     (
         r#"link.wan = { joins = ["branch", "far"], "#,
         "link.wan = { ",
-        "a link needs the key `joins`",
+        "missing required key `joins` in a link",
     ),
     (
         r#"joins = ["branch", "far"]"#,
@@ -51,23 +51,23 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"joins = ["branch", "far"]"#,
         r#"joins = ["branch", "far", "office"]"#,
-        "a link joins two routers or subnets",
+        "a link must join exactly two routers or subnets",
     ),
     (
         r#"subnet.office = "10.1.0.0/24""#,
         r#"subnet.office = "10.1.0.0/33""#,
-        "bad value `10.1.0.0/33` for `office`",
+        "invalid value `10.1.0.0/33` for `office`",
     ),
     (
         r#"subnet.office = "10.1.0.0/24""#,
         r#"subnet.office = "10.1.0/24""#,
-        "bad value `10.1.0/24` for `office`",
+        "invalid value `10.1.0/24` for `office`",
     ),
-    (r#"network = "10.2.0.0/24", "#, "", "a subnet needs the key `network`"),
+    (r#"network = "10.2.0.0/24", "#, "", "missing required key `network` in a subnet"),
     (
         r#"subnet.office = "10.1.0.0/24""#,
         "subnet.office = 10",
-        r#"`office` is a number, not a network such as "10.1.0.0/24""#,
+        r#"expected a network such as "10.1.0.0/24" for `office`"#,
     ),
     (
         r#"subnet.far = "10.3.0.0/24""#,
@@ -78,10 +78,10 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"corp = "CORP""#,
         r#"corp = "A NAME OF TWENTY LETTERS""#,
-        "bad value `A NAME OF TWENTY LETTERS` for `corp`",
+        "invalid value `A NAME OF TWENTY LETTERS` for `corp`",
     ),
-    (r#"corp = "CORP""#, "corp = 7", "`corp` is a number, not a NetBIOS name without suffix, such"),
-    ("[host.wins-a]\non = \"office\"\n", "[host.wins-a]\n", "a host needs the key `on`"),
+    (r#"corp = "CORP""#, "corp = 7", "expected a NetBIOS name without a suffix"),
+    ("[host.wins-a]\non = \"office\"\n", "[host.wins-a]\n", "missing required key `on` in a host"),
     ("[host.wins-a]\non = \"office\"", "[host.wins-a]\non = \"offce\"", "unknown subnet `offce`"),
     (
         r#"wins = { partners = ["wins-b"], renewal_interval = "40min" }"#,
@@ -91,12 +91,12 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"wins = { partners = ["wins-b"], renewal_interval = "40min" }"#,
         r#"wins = "yes""#,
-        "`wins` is a text, not true or false or a table (a WINS serve",
+        "expected a boolean or a table",
     ),
     (
         r#"renewal_interval = "40min""#,
         r#"renewal_interval = "40""#,
-        "bad value `40` for `renewal_interval`",
+        "invalid value `40` for `renewal_interval`",
     ),
     (
         r#"renewal_interval = "40min""#,
@@ -107,20 +107,20 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"address = "10.1.0.5""#,
         r#"address = "10.7.0.5""#,
-        "10.7.0.5 lies outside subnet `office` (10.1.0.0/24)",
+        "10.7.0.5 is outside subnet `office` (10.1.0.0/24)",
     ),
     (
         r#"address = "10.1.0.5""#,
         r#"address = "10.1.0.1""#,
         "10.1.0.1 already belongs to router `gate`",
     ),
-    ("client-{1..4}", "client-{1..x}", "bad template `client-{1..x}`"),
-    ("client-{1..4}", "client-{1..4", "bad template `client-{1..4`"),
+    ("client-{1..4}", "client-{1..x}", "invalid template `client-{1..x}`"),
+    ("client-{1..4}", "client-{1..4", "invalid template `client-{1..4`"),
     (
         "[host.\"client-{1..4}\"]\non = \"branch\"\n\
          nbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
         "[host]\n\"client-{1..4}\" = \"branch\"",
-        "`client-{1..4}` is a text, not a table (a host)",
+        "expected a table (a host) for `client-{1..4}`",
     ),
     (
         "[host.pdc]\non = \"far\"",
@@ -130,15 +130,15 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         "[host.\"client-{1..4}\"]\n",
         "[host.\"client-{1..4}\"]\ncount = 9\n",
-        "`client-{1..4}` stands for 4 hosts only",
+        "`client-{1..4}` defines only 4 hosts",
     ),
-    (r#"role = "pdc""#, r#"role = "bcd""#, "bad value `bcd` for `role`"),
+    (r#"role = "pdc""#, r#"role = "bcd""#, "invalid value `bcd` for `role`"),
     (
         "[host.pdc]",
         "[host.far]\non = \"far\"\n[host.pdc]",
-        "the name `far` is already that of a subnet",
+        "the name `far` is already used by a subnet",
     ),
-    (r#"profile = "w2k""#, r#"profile = "w2kk""#, "bad value `w2kk` for `profile`"),
+    (r#"profile = "w2k""#, r#"profile = "w2kk""#, "invalid value `w2kk` for `profile`"),
     (r#"profile = "w2k""#, r#"profil = "w2k""#, "unknown key `profil`"),
     (r#"registry = "stock.reg""#, r#"registry = "stck.reg""#, "cannot read `stck.reg`"),
     ("needs = { key = ", "needs = { kye = ", "unknown key `kye`"),
@@ -154,16 +154,20 @@ const CASES: &[(&str, &str, &str)] = &[
         "nodes = [\"node-1\", \"node-3\"]\nnetworks",
         "unknown host `node-3`",
     ),
-    ("nodes = [\"node-1\", \"node-2\"]\nnetworks", "networks", "a cluster needs the key `nodes`"),
+    (
+        "nodes = [\"node-1\", \"node-2\"]\nnetworks",
+        "networks",
+        "missing required key `nodes` in a cluster",
+    ),
     (r#"heart = "internal""#, r#"hart = "internal""#, "unknown subnet `hart`"),
-    (r#"heart = "internal""#, r#"heart = "intern""#, "bad value `intern` for `heart`"),
+    (r#"heart = "internal""#, r#"heart = "intern""#, "invalid value `intern` for `heart`"),
     (
         "networks = { office = \"all\", heart = \"internal\" }\n",
         "",
-        "a cluster needs the key `networks`",
+        "missing required key `networks` in a cluster",
     ),
     (r#"quorum = "quorum""#, r#"quorum = "qorum""#, "no shared disk is called `qorum`"),
-    ("quorum = \"quorum\"\n", "", "a cluster needs the key `quorum`"),
+    ("quorum = \"quorum\"\n", "", "missing required key `quorum` in a cluster"),
     (
         r#"disk.data = { letter = "F" }"#,
         r#"disk.data = { letter = "FF" }"#,
@@ -175,20 +179,28 @@ const CASES: &[(&str, &str, &str)] = &[
         r#"address = "10.7.0.40""#,
         "10.7.0.40 fits no network of the cluster",
     ),
-    ("[cluster.mars]\n", "[cluster.mars]\nprofile = \"w2kk\"\n", "bad value `w2kk` for `profile`"),
+    (
+        "[cluster.mars]\n",
+        "[cluster.mars]\nprofile = \"w2kk\"\n",
+        "invalid value `w2kk` for `profile`",
+    ),
     ("[cluster.mars]\n", "[cluster.mars]\nnods = 1\n", "unknown key `nods`"),
     (r#"failback = "immediate""#, r#"failback = "immedate""#, "`immedate` is no time to go back"),
     (r#"preferred = ["node-1"]"#, r#"preferred = ["node-9"]"#, "unknown host `node-9`"),
     (
         r#"data = { type = "physical-disk" }"#,
         r#"data = { type = "phisical-disk" }"#,
-        "bad value `phisical-disk` for `type`",
+        "invalid value `phisical-disk` for `type`",
     ),
-    (r#"data = { type = "physical-disk" }"#, "data = { }", "a resource needs the key `type`"),
+    (
+        r#"data = { type = "physical-disk" }"#,
+        "data = { }",
+        "missing required key `type` in a resource",
+    ),
     (
         r#"address = "10.1.0.50""#,
         r#"address = "10.1.0.500""#,
-        "bad value `10.1.0.500` for `address`",
+        "invalid value `10.1.0.500` for `address`",
     ),
     (
         r#"address = "10.1.0.50""#,
@@ -210,7 +222,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"inventory = { type = "generic-service", service = "Inventory", depends_on = ["name", "data"], possible_owners = ["node-1", "node-2"], checkpoints = ['Software\Inventory'] }"#,
         r#"inventory = "generic-service""#,
-        "`inventory` is a text, not a table (a resource)",
+        "expected a table (a resource) for `inventory`",
     ),
     (
         r#"database_path = 'F:\wins\'"#,
@@ -226,11 +238,15 @@ const CASES: &[(&str, &str, &str)] = &[
     ("[workload.look.lookups]", "[workload.look.lokups]", "unknown key `lokups`"),
     (r#"hosts = "client-*""#, r#"hosts = "dsk-*""#, "`dsk-*` matches no host"),
     (r#"link_down = "wan""#, r#"link_dwn = "wan""#, "unknown key `link_dwn`"),
-    ("link_down = \"wan\"\n", "", "a fault must say what breaks"),
+    ("link_down = \"wan\"\n", "", "a fault must specify what fails"),
     (r#"link_down = "wan""#, r#"link_down = "wn""#, "unknown link `wn`"),
-    ("at = \"1h\"\nlasts", "at = \"1hr\"\nlasts", "bad value `1hr` for `at`"),
-    ("at = \"1h\"\nlasts", "lasts", "this fault has no time"),
-    ("at = \"1h\"\nlasts = \"10min\"", "at = \"1h\"\nlasts = \"10\"", "bad value `10` for `lasts`"),
+    ("at = \"1h\"\nlasts", "at = \"1hh\"\nlasts", "invalid value `1hh` for `at`"),
+    ("at = \"1h\"\nlasts", "lasts", "this fault has no start time"),
+    (
+        "at = \"1h\"\nlasts = \"10min\"",
+        "at = \"1h\"\nlasts = \"10\"",
+        "invalid value `10` for `lasts`",
+    ),
     ("at = \"1h\"\nlasts = \"10min\"", "at = \"1h\"\nlast = \"10min\"", "unknown key `last`"),
     (
         "at = \"1h\"\nlasts = \"10min\"",
@@ -238,10 +254,10 @@ const CASES: &[(&str, &str, &str)] = &[
         "unknown key `duration`",
     ),
     (r#"label = "cut""#, r#"lable = "cut""#, "unknown key `lable`"),
-    (r#"label = "outage""#, r#"label = "outge""#, "unknown moment `outage`"),
+    (r#"label = "outage""#, r#"label = "outge""#, "unknown time or label `outage`"),
     (r#"power_cut = "owner-of files""#, r#"power_cut = "owner-of fles""#, "unknown group `fles`"),
-    ("label = \"sync\"\nat = \"5h\"", "label = \"sync\"\nat = \"5\"", "bad value `5` for `at`"),
-    ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "a step needs the key `at`"),
+    ("label = \"sync\"\nat = \"5h\"", "label = \"sync\"\nat = \"5\"", "invalid value `5` for `at`"),
+    ("label = \"sync\"\nat = \"5h\"", r#"label = "sync""#, "missing required key `at` in a step"),
     (
         r#"replicate = { server = "wins-a", partner = "wins-b" }"#,
         r#"replicat = { server = "wins-a", partner = "wins-b" }"#,
@@ -255,14 +271,14 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"replicate = { server = "wins-a", "#,
         "replicate = { ",
-        "a forced replication needs the key `server`",
+        "missing required key `server` in a forced replication",
     ),
     (
         "label = \"sync\"\nat = \"5h\"",
         "label = \"sync\"\nat = \"50h\"",
         "2d 02:00:00.000 is after the end of the run",
     ),
-    (r#"label = "sync""#, r#"label = "snc""#, "unknown moment `sync`"),
+    (r#"label = "sync""#, r#"label = "snc""#, "unknown time or label `sync`"),
     (
         r#"import_reg = { on = "node-1", file = "stock.reg" }"#,
         r#"import_reg = { on = "node-1", file = "stok.reg" }"#,
@@ -270,10 +286,10 @@ const CASES: &[(&str, &str, &str)] = &[
     ),
     (r#"records = "wins-servers""#, r#"recrds = "wins-servers""#, "unknown key `recrds`"),
     (r#"group_online = "files""#, r#"group_onlin = "files""#, "unknown key `group_onlin`"),
-    ("replication.lag", "replication.lga", "unknown measure `replication.lga`"),
+    ("replication.lag", "replication.lga", "unknown metric `replication.lga`"),
     (r#"reach = "known""#, r#"rech = "known""#, "unknown key `rech`"),
-    ("duration = \"10h\"\n", "", "a scenario needs the key `duration`"),
-    (r#"duration = "10h""#, r#"duration = "10""#, "bad value `10` for `duration`"),
+    ("duration = \"10h\"\n", "", "missing required key `duration` in a scenario"),
+    (r#"duration = "10h""#, r#"duration = "10""#, "invalid value `10` for `duration`"),
     ("[host.wins-a]", "[hosts.wins-a]", "unknown key `hosts`"),
     (
         r#"goal = "all agree after the cut""#,
@@ -294,11 +310,11 @@ fn one_root_error_produces_one_message() {
     assert_eq!(diagnostics(EVERYTHING), "");
     let mut wrong = String::new();
     for (from, to, message) in CASES {
-        assert!(EVERYTHING.contains(from), "`{from}` is nowhere");
+        assert!(EVERYTHING.contains(from), "`{from}` not found");
         let text = EVERYTHING.replacen(from, to, 1);
         let found = diagnostics(&text);
         let is_it = found.starts_with(&format!("error: {message}"));
-        if !is_it || !found.ends_with("\n1 mistake in 1 file") {
+        if !is_it || !found.ends_with("\n1 error in 1 file") {
             wrong += &format!("## {from:?} as {to:?}\n{found}\n");
         }
     }
@@ -315,13 +331,13 @@ fn unrelated_errors_are_all_reported() {
         .replacen("from = \"sync\"", "from = \"snc\"", 1);
     let found = diagnostics(&text);
     assert_contains(&found, &["`adresses`", "`40`", "`dsk-4`", "`fles`", "`snc`"]);
-    assert!(found.ends_with("5 mistakes in 1 file"), "{found}");
+    assert!(found.ends_with("5 errors in 1 file"), "{found}");
 }
 
 #[test]
 fn an_undefined_name_is_reported_once_with_all_its_locations() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
     let found = diagnostics(&text);
-    assert_contains(&found, &["did you mean `wins-b`?", "the same in line "]);
-    assert!(found.ends_with("1 mistake in 1 file"), "{found}");
+    assert_contains(&found, &["did you mean `wins-b`?", "also in line "]);
+    assert!(found.ends_with("1 error in 1 file"), "{found}");
 }

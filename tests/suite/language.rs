@@ -206,7 +206,7 @@ fn explains_the_smallest_scenario() {
                                        H-node, asks wins, workstation
 
     workloads
-      work  client look up files, each every 1min on average, 00:02..00:10
+      work  client look up files, each host every 1min on average, 00:02..00:10
 
     expectations
       always  the client finds the file server

@@ -23,6 +23,7 @@ mod each_of;
 mod expectations;
 mod fault_effects;
 mod file_safety;
+mod forgiving_language;
 mod formats;
 mod fuzz;
 mod fuzzing;

@@ -74,14 +74,11 @@ fn labels_that_metrics_cannot_distinguish_are_rejected() {
     let step = "[[step]]\nlabel = \"POWER cut\"\nat = \"2h\"\nboot = \"wins-a\"\n";
     let vary = "[vary.design]\n\"as it is\" = {}\n\"as-it-is\" = {}\n";
     for (added, expected) in [
-        (
-            fault("power cut") + &fault("Power: cut!"),
-            "another fault is labelled `power cut` already",
-        ),
-        (fault("power cut") + &fault("power-cut"), "measures would call both `power-cut`"),
-        (fault("power cut") + step, "something else is labelled `power cut` already"),
-        (fault("!?"), "a label needs a letter or a digit"),
-        (vary.to_string(), "`design` has an alternative `as it is` already"),
+        (fault("power cut") + &fault("Power: cut!"), "the label `power cut` is already in use"),
+        (fault("power cut") + &fault("power-cut"), "both would be `power-cut`"),
+        (fault("power cut") + step, "the label `power cut` is already in use"),
+        (fault("!?"), "a label must contain a letter or a digit"),
+        (vary.to_string(), "`design` already has an alternative `as it is`"),
     ] {
         let errors =
             load(&winstorm::plugins(), "case.toml", &format!("{BASE}{added}"), &[], &read_file);

@@ -10,12 +10,13 @@ use crate::grammar::KeywordKind;
 const BACKGROUND: Key = key(
     "background",
     Text,
-    "Why no expectation depends on it. Without this, one must fail when it does not happen.",
+    "The reason why no expectation depends on this entry, which exempts it from `check \
+     --each-entry`. Default: an expectation must fail if the entry is removed.",
 );
 
 /// The keys of a `[workload.…]` entry.
 pub static WORKLOAD: Spec = Spec {
-    choices: &[Choice::among("what clients do", KeywordKind::Workload)],
+    choices: &[Choice::among("what the clients do", KeywordKind::Workload)],
     ..spec("a workload", &[BACKGROUND])
 };
 
@@ -27,7 +28,7 @@ pub static FAULT: Spec = Spec {
     more: &[BACKGROUND],
     choices: &[Choice {
         fixed: std::slice::from_ref(&SEVERAL_FAULTS),
-        ..Choice::among("what breaks", KeywordKind::Fault)
+        ..Choice::among("what fails", KeywordKind::Fault)
     }],
     ..spec("a fault", FAULT_KEYS)
 };
@@ -35,35 +36,75 @@ pub static FAULT: Spec = Spec {
 static SEVERAL_FAULTS: Key = key(
     EACH_OF,
     List(&Table(&ONE_FAULT)),
-    "Several faults that belong together; times given beside it count for each.",
+    "Several faults that belong together. Timing keys next to `each_of` apply to each fault that \
+     does not set them itself.",
 );
 
 static ONE_FAULT: Spec = Spec {
-    choices: &[Choice::among("what breaks", KeywordKind::Fault)],
+    choices: &[Choice::among("what fails", KeywordKind::Fault)],
     ..spec("one of several faults", FAULT_KEYS)
 };
 
 const FAULT_KEYS: &[Key] = &[
-    key("label", Text, "What `after` and charts call it."),
-    key("at", Time, "When; with `every`, the first time."),
-    key("between", TimeRange, "Instead of `at`: a window from which the moment is drawn."),
-    key("every", Range, "Again and again, from start to start."),
-    key("until", Time, "With `every`: nothing starts at or after this."),
-    key("lasts", Range, "How long. Default: for the rest of the run."),
-    key("family", Text, "In a swarm: with which others a seed has it or not. Default: its kind."),
+    key(
+        "label",
+        Text,
+        "The name of the fault in expectations, metrics and charts. Default: the fault's kind and \
+         target.",
+    ),
+    key(
+        "at",
+        Time,
+        "The time at which the fault starts; with `every`, the first such time. A fault needs \
+         `at`, `between` or `every`. Default: with `every`, after the shortest interval.",
+    ),
+    key(
+        "between",
+        TimeRange,
+        "A time range from which the start is drawn at random, instead of `at`. Default: the \
+         fault starts at `at`.",
+    ),
+    key(
+        "every",
+        Range,
+        "Repeats the fault at this interval, measured from one start to the next. Default: the \
+         fault occurs once.",
+    ),
+    key(
+        "until",
+        Time,
+        "With `every`, the time from which the fault no longer starts. Default: the end of the \
+         run.",
+    ),
+    key(
+        "lasts",
+        Range,
+        "How long the fault lasts before it heals. Default: for the rest of the run.",
+    ),
+    key(
+        "family",
+        Text,
+        "In a swarm, the group of faults that each seed enables or disables together. Default: \
+         the fault's kind.",
+    ),
 ];
 
 /// The keys of a `[[step]]` entry.
 pub static STEP: Spec = Spec {
     choices: &[Choice {
         fixed: std::slice::from_ref(&SEVERAL_STEPS),
-        ..Choice::among("what is done", KeywordKind::Step)
+        ..Choice::among("an action", KeywordKind::Step)
     }],
     ..spec(
         "a step",
         &[
-            key("label", Text, "What `after` calls it."),
-            required_key("at", Time, "When."),
+            key(
+                "label",
+                Text,
+                "The name by which expectations refer to the step. Default: the step's action and \
+                 time.",
+            ),
+            required_key("at", Time, "The time at which the step is performed."),
             BACKGROUND,
         ],
     )
@@ -72,25 +113,38 @@ pub static STEP: Spec = Spec {
 static SEVERAL_STEPS: Key = key(
     EACH_OF,
     List(&Table(&ONE_STEP)),
-    "Several steps that belong together; `at` beside it counts for each without.",
+    "Several steps that belong together. An `at` next to `each_of` applies to each step that does \
+     not set its own.",
 );
 
 static ONE_STEP: Spec = Spec {
-    choices: &[Choice::among("what is done", KeywordKind::Step)],
+    choices: &[Choice::among("an action", KeywordKind::Step)],
     ..spec(
         "one of several steps",
-        &[key("label", Text, "What `after` calls it."), key("at", Time, "When.")],
+        &[
+            key(
+                "label",
+                Text,
+                "The name by which expectations refer to the step. Default: the step's action and \
+             time.",
+            ),
+            key(
+                "at",
+                Time,
+                "The time at which the step is performed. Default: the `at` next to `each_of`.",
+            ),
+        ],
     )
 };
 
 /// The keys of a `[[probe]]` entry.
 pub static PROBE: Spec = Spec {
-    choices: &[Choice::among("what is measured", KeywordKind::Probe)],
+    choices: &[Choice::among("what to measure", KeywordKind::Probe)],
     ..spec(
         "a probe",
         &[
-            required_key("name", Text, "The line in the chart."),
-            required_key("every", Interval, "How often."),
+            required_key("name", Text, "The name of the probe's line in the chart."),
+            required_key("every", Interval, "The interval between two samples of the probe."),
         ],
     )
 };

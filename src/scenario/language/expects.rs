@@ -7,29 +7,62 @@ use crate::grammar::KeywordKind;
 /// The keys of an `[[expect]]` entry.
 pub static EXPECT: Spec = Spec {
     choices: &[
-        Choice { decides: "when it must hold", keywords: None, fixed: WHEN },
-        Choice::among("what must hold", KeywordKind::Condition),
+        Choice { decides: "when its condition must be true", keywords: None, fixed: WHEN },
+        Choice::among("a condition", KeywordKind::Condition),
     ],
     ..spec(
         "an expectation",
         &[
-            key("from", Moment, "When the period begins. Default 00:00."),
-            key("until", Moment, "When the period ends. Default: the end of the run."),
-            key("after", Moment, "Of a goal: from when its deadline runs."),
-            key("within", Duration, "Of a goal: its deadline."),
-            key("stays", Duration, "Of a goal: how long it must then hold."),
+            key(
+                "from",
+                Moment,
+                "The start of the period in which the condition is checked. Default: `00:00`.",
+            ),
+            key(
+                "until",
+                Moment,
+                "The end of the period in which the condition is checked. Default: the end of the \
+                 run.",
+            ),
+            key(
+                "after",
+                Moment,
+                "For a goal, the moment from which the deadline is measured. Default: `00:00`.",
+            ),
+            key(
+                "within",
+                Duration,
+                "For a goal, the time allowed for the condition to become true. Default: none; \
+                 every goal must set it.",
+            ),
+            key(
+                "stays",
+                Duration,
+                "For a goal, how long the condition must then remain true. Default: it only has \
+                 to become true.",
+            ),
             key(
                 "lookups_min",
                 Number(1, u32::MAX as u64),
-                "Of lookups: it fails if fewer are judged. Default: without any it is not judged.",
+                "For a condition about lookups, the minimum number of lookups; with fewer, the \
+                 expectation fails. Default: the expectation is inconclusive if there are no \
+                 lookups.",
             ),
         ],
     )
 };
 
 const WHEN: &[Key] = &[
-    key("never", Text, "The condition holds at no moment of the period."),
-    key("always", Text, "The condition holds throughout the period."),
-    key("goal", Text, "The condition holds by a deadline."),
-    key("reach", Text, "The condition holds at least once in the period."),
+    key(
+        "never",
+        Text,
+        "Names an expectation whose condition must never be true during the period.",
+    ),
+    key("always", Text, "Names an expectation whose condition must be true throughout the period."),
+    key("goal", Text, "Names an expectation whose condition must become true by a deadline."),
+    key(
+        "reach",
+        Text,
+        "Names an expectation whose condition must be true at least once during the period.",
+    ),
 ];

@@ -53,41 +53,79 @@ const PROFILES: &[&str] = &[
 pub static HOST: Spec = spec(
     "a host",
     &[
-        required_key("on", Refs("subnet"), "The subnet it stands on."),
+        required_key(
+            "on",
+            Refs("subnet"),
+            "The subnet to which the host is attached. In an array, the first subnet is the \
+             primary one, and the others are added as with `also_on`.",
+        ),
         key(
             "profile",
             Keyword(PROFILES),
-            "The version it behaves like. Default nt40 (service pack 6).",
+            "The operating system version that the host simulates. Default: `nt40` (service pack \
+             6).",
         ),
         key(
             "address",
             Either(&[Address, List(&Text)]),
-            "Its address; of a template the first, or a list of addresses and ranges. Default: \
-             the next free.",
+            "The host's IP address. For a template, either the first of consecutive addresses or \
+             an array of addresses and ranges. Default: the next free address.",
         ),
         key(
             "boot",
             Either(&[TimeRange, Keyword(&["off"])]),
-            "When it is switched on. Default 00:00.",
+            "The time at which the host is powered on, a range to draw it from, or `off`. \
+             Default: `00:00`.",
         ),
         key(
             "also_on",
             Either(&[Named("subnet", &Address), Refs("subnet")]),
-            "Its other adapters: subnets, or subnets and its address there; of a template, the \
-             first.",
+            "The subnets of the host's additional adapters, or a table of subnets and addresses. \
+             A template's hosts get consecutive addresses. Default: no additional adapters.",
         ),
-        key("service", Named("service", &Table(&PROGRAM)), "Services the scenario invents."),
-        key("registry", Either(&[Text, List(&Text)]), "`.reg` files, or texts of several lines."),
+        key(
+            "service",
+            Named("service", &Table(&PROGRAM)),
+            "Custom services that run on the host, by name. Default: none.",
+        ),
+        key(
+            "registry",
+            Either(&[Text, List(&Text)]),
+            "The host's initial registry contents, as names of `.reg` files or as multi-line \
+             strings in that format. Default: none.",
+        ),
         key(
             "count",
             Number(1, 1_000_000),
-            "Of a template, how many of its hosts there are. Default: all.",
+            "For a template, the number of its hosts to create. Default: all hosts.",
         ),
-        key("computer", Text, "Its NetBIOS name. Default: its name in capitals."),
-        key("boot_takes", Range, "From power-on to the first packet. Default 30s."),
-        key("clock", Table(&CLOCK), "Its clock."),
-        key("cpu", Table(&CPU), "Its processor."),
-        key("disk", Table(&DISK), "Its disk."),
+        key(
+            "computer",
+            Text,
+            "The host's NetBIOS computer name. Default: the host's name in uppercase.",
+        ),
+        key(
+            "boot_takes",
+            Range,
+            "The time from power-on to the host's first packet. Default: `30s`.",
+        ),
+        key(
+            "clock",
+            Table(&CLOCK),
+            "The offset and drift of the host's clock. Default: an exact clock.",
+        ),
+        key(
+            "cpu",
+            Table(&CPU),
+            "The processing times and queue limits of the host's server services. Default: the \
+             default of each key in the table.",
+        ),
+        key(
+            "disk",
+            Table(&DISK),
+            "The speed and capacity of the host's disk. Default: the default of each key in the \
+             table.",
+        ),
     ],
 )
 .with_services(KeywordKind::HostService);
@@ -96,44 +134,99 @@ pub static HOST: Spec = spec(
 static PROGRAM: Spec = spec(
     "a service",
     &[
-        key("automatic", Switch, "Whether it starts with its host. Default false."),
-        key("starts_in", Range, "How long its start takes. Default 1s."),
-        key("stops_in", Range, "How long its stop takes. Default 1s."),
-        key("start_fails", Odds, "How often a start fails. Default never."),
-        key("crashes_every", Interval, "Mean time it runs until it crashes. Default: never."),
-        key("needs", Either(&[Table(&NEED), List(&Table(&NEED))]), "Without it, no start."),
-        key("writes", Either(&[Table(&WRITE), List(&Table(&WRITE))]), "What it writes as it runs."),
-        key("keeps_open", List(&Text), "Registry keys it has open while it runs."),
-        key("leaks_handles", Switch, "Whether they stay open at its stop (Q316772)."),
+        key(
+            "automatic",
+            Switch,
+            "Whether the service starts when its host boots. Default: `false`.",
+        ),
+        key("starts_in", Range, "How long the service takes to start. Default: `1s`."),
+        key("stops_in", Range, "How long the service takes to stop. Default: `1s`."),
+        key(
+            "start_fails",
+            Odds,
+            "The probability that an attempt to start the service fails. Default: `0%`.",
+        ),
+        key(
+            "crashes_every",
+            Interval,
+            "The mean time that the service runs before it crashes. Default: it never crashes.",
+        ),
+        key(
+            "needs",
+            Either(&[Table(&NEED), List(&Table(&NEED))]),
+            "Registry values without which the service fails to start. Default: none.",
+        ),
+        key(
+            "writes",
+            Either(&[Table(&WRITE), List(&Table(&WRITE))]),
+            "Registry values or files that the service writes while it runs. Default: none.",
+        ),
+        key(
+            "keeps_open",
+            List(&Text),
+            "Registry keys that the service keeps open while it runs. Default: none.",
+        ),
+        key(
+            "leaks_handles",
+            Switch,
+            "Whether the keys in `keeps_open` stay open after the service stops (Q316772). \
+             Default: `false`.",
+        ),
     ],
 );
 
 static NEED: Spec = spec(
-    "a needed value",
+    "a required value",
     &[
-        required_key("key", Text, "The registry key, relative to HKLM."),
-        key("value", Text, "The value's name. Default: the key's default value."),
-        data("data", "What it must be. Default: anything."),
+        required_key(
+            "key",
+            Text,
+            "The registry key, relative to HKEY_LOCAL_MACHINE or with a root such as `HKLM`.",
+        ),
+        key("value", Text, "The name of the registry value. Default: the key's default value."),
+        data("data", "The data that the value must have. Default: any data."),
     ],
 );
 
 static WRITE: Spec = spec(
     "a written value",
     &[
-        key("key", Text, "The registry key, relative to HKLM."),
-        key("delayed", Switch, "Whether a file's writes wait in the node's cache. Default false."),
-        key("file", Text, "Instead of a key: a file on a disk of the cluster, with its path."),
-        key("value", Text, "The value's name. Default: the key's default value."),
-        data("data", "What is written. Default: a number, one more each time."),
-        required_key("every", Range, "From one write to the next."),
+        key("key", Text, "The registry key to write to. Default: the service writes to `file`."),
+        key(
+            "delayed",
+            Switch,
+            "Whether writes to the file wait in the node's cache before they reach the disk. \
+             Default: `false`.",
+        ),
+        key(
+            "file",
+            Text,
+            "The full path of a file on a cluster disk, to write instead of a registry key. \
+             Default: the service writes to `key`.",
+        ),
+        key("value", Text, "The name of the registry value. Default: the key's default value."),
+        data(
+            "data",
+            "The data that the service writes. Default: a number that increases by one with each \
+             write.",
+        ),
+        required_key("every", Range, "The time from one write to the next."),
     ],
 );
 
 static CLOCK: Spec = spec(
     "a clock",
     &[
-        key("offset", SignedRange, "How far ahead it is. Default 0s."),
-        key("drift", Drift, "How much it gains, such as +50ppm. Default 0ppm."),
+        key(
+            "offset",
+            SignedRange,
+            "How far the clock is ahead of the true time at the start. Default: `0s`.",
+        ),
+        key(
+            "drift",
+            Drift,
+            "The rate at which the clock gains time, such as `+50ppm`. Default: `0ppm`.",
+        ),
     ],
 );
 
@@ -142,12 +235,12 @@ static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 /// The keys of a host's `cpu` table.
 pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
     CpuConfig {
-        registration: Duration, "Time of a registration or refresh. Default 1ms.";
-        release: Duration, "Time of a release. Default 1ms.";
-        query: Duration, "Time of a query. Default 300us.";
-        replication: Duration, "Time of a replication segment. Default 500us.";
-        name_changes_max: Number(1, 1_000_000), "Name changes waiting. Default 25000 (Q154410).";
-        queries_max: Number(1, 1_000_000), "Queries waiting. Default 25000.";
+        registration: Duration, "The time to process a name registration or refresh. Default: `1ms`.";
+        release: Duration, "The time to process a name release. Default: `1ms`.";
+        query: Duration, "The time to process a name query. Default: `300us`.";
+        replication: Duration, "The time to process a replication segment. Default: `500us`.";
+        name_changes_max: Number(1, 1_000_000), "The maximum number of queued name changes (Q154410). Default: 25000.";
+        queries_max: Number(1, 1_000_000), "The maximum number of queued name queries. Default: 25000.";
     }
     without {}
 };
@@ -157,11 +250,11 @@ static DISK: Spec = spec("a disk", DISK_PARAMETERS.keys);
 /// The keys of a host's `disk` table.
 pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
     DiskParams {
-        write: Duration, "Time of a write. Default 1ms.";
-        read: Duration, "Time of a read. Default 200us.";
-        per_page: Duration, "Time per 4096 bytes. Default 1ms.";
-        sync: Duration, "Time of a flush. Default 10ms.";
-        capacity: Size, "Its size. Default 2GB.";
+        write: Duration, "The base latency of a write. Default: `1ms`.";
+        read: Duration, "The base latency of a read. Default: `200us`.";
+        per_page: Duration, "The additional time for each 4096 bytes transferred. Default: `1ms`.";
+        sync: Duration, "The time to flush written data to the disk. Default: `10ms`.";
+        capacity: Size, "The storage capacity of the disk. Default: `2GB`.";
     }
     without {}
 };

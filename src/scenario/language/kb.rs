@@ -7,16 +7,26 @@ use super::{Spec, key, required_key, spec};
 pub(super) static KB: Spec = spec(
     "a reproduced failure",
     &[
-        required_key("article", Text, "The article that reports it: Q216585."),
-        key("also", List(&Text), "More articles about the same failure."),
-        required_key("affected", Text, "Versions that have it."),
-        required_key("cured", Text, "The version or the workaround that has not."),
-        required_key("symptom", Text, "What people see."),
-        required_key("cure", List(&Text), "Settings path=value that cure the affected side."),
+        required_key(
+            "article",
+            Text,
+            "The Knowledge Base article that reports the failure, such as `Q216585`.",
+        ),
+        key("also", List(&Text), "Further articles about the same failure. Default: none."),
+        required_key("affected", Text, "The product versions that have the failure."),
+        required_key("cured", Text, "The version or workaround that fixes the failure."),
+        required_key("symptom", Text, "The symptom that users or administrators see."),
+        required_key(
+            "cure",
+            List(&Text),
+            "Overrides of the form `path=value` that remove the failure from the affected part of \
+             the scenario.",
+        ),
         required_key(
             "harm",
             List(&Text),
-            "Settings path=value that give the failure to the other side.",
+            "Overrides of the form `path=value` that introduce the failure into the unaffected \
+             part of the scenario.",
         ),
     ],
 );

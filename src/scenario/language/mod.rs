@@ -28,17 +28,50 @@ use Kind::*;
 pub static SCENARIO: Spec = spec(
     "a scenario",
     &[
-        required_key("title", Text, "What the scenario is about, in one line."),
-        required_key("duration", Interval, "How much simulated time the run takes."),
-        key("subnet", Named("subnet", &Either(&[Cidr, Table(&SUBNET)])), "Broadcast domains."),
-        key("host", Named("host", &Table(&HOST)), "Hosts; client-{1..200} makes two hundred."),
-        key("link", Named("link", &Table(&LINK)), "Point-to-point links."),
-        key("router", Named("router", &Table(&ROUTER)), "Routers."),
-        key("workload", Named("workload", &Table(&WORKLOAD)), "What clients do."),
-        key("fault", List(&Table(&FAULT)), "What breaks."),
-        key("step", List(&Table(&STEP)), "What operators and users do."),
-        key("expect", List(&Table(&EXPECT)), "What must hold."),
-        key("probe", List(&Table(&PROBE)), "What is measured beyond the standard measures."),
+        required_key("title", Text, "A one-line description of the scenario."),
+        required_key("duration", Interval, "The length of the run in simulated time."),
+        key(
+            "subnet",
+            Named("subnet", &Either(&[Cidr, Table(&SUBNET)])),
+            "The subnets by name; each is one broadcast domain. Default: none.",
+        ),
+        key(
+            "host",
+            Named("host", &Table(&HOST)),
+            "The hosts by name. A template such as `client-{1..200}` defines many hosts, and a \
+             further entry such as `client-7` overrides keys for some of them. Default: none.",
+        ),
+        key(
+            "link",
+            Named("link", &Table(&LINK)),
+            "The point-to-point links between routers, by name. Default: none.",
+        ),
+        key(
+            "router",
+            Named("router", &Table(&ROUTER)),
+            "The routers that connect subnets, by name. Default: none.",
+        ),
+        key(
+            "workload",
+            Named("workload", &Table(&WORKLOAD)),
+            "The recurring activities of clients, by name. Default: none.",
+        ),
+        key("fault", List(&Table(&FAULT)), "The faults to inject during the run. Default: none."),
+        key(
+            "step",
+            List(&Table(&STEP)),
+            "The actions that operators and users perform at given times. Default: none.",
+        ),
+        key(
+            "expect",
+            List(&Table(&EXPECT)),
+            "The expectations that decide whether a run passes. Default: none.",
+        ),
+        key(
+            "probe",
+            List(&Table(&PROBE)),
+            "Values to sample over time, in addition to the standard metrics. Default: none.",
+        ),
         key(
             "include",
             Either(&[Text, List(&Text)]),
@@ -50,87 +83,132 @@ pub static SCENARIO: Spec = spec(
         key(
             "seed",
             Number(0, i64::MAX as u64),
-            "The seed when the command line names none. Default 1.",
+            "The random seed to use if the command line gives none. Default: 1.",
         ),
         key(
             "epoch",
             Calendar,
-            "The date of the first day (UTC), for hosts' clocks, captures and the timeline. \
-             Default 1998-03-02.",
+            "The date of the first day (UTC), used for host clocks, packet captures and the \
+             timeline. Default: `1998-03-02`.",
         ),
         key("small", Any, SMALL_DOC),
         key(
             "code_page",
             Number(437, 1258),
-            "The code page of NetBIOS names: 850 (the default), 437, 852, 866, 1252 and others.",
+            "The code page of NetBIOS names, such as 437, 850, 852, 866 or 1252. Default: 850.",
         ),
         key(
             "swarm",
             Table(&swarm::SWARM),
-            "Each seed has only some families of the faults; then all heal.",
+            "Enables swarm testing: each seed injects a random subset of the fault families, and \
+             then all faults heal. Default: every seed injects all faults.",
         ),
         key(
             "impact",
             Table(&IMPACT),
-            "Runs and sweeps end in a table of who cannot reach what since a change.",
+            "Adds a table to runs and sweeps that shows which clients can no longer resolve which \
+             names after a change. Default: no such table.",
         ),
-        key("kb", Table(&kb::KB), "The documented failure that the scenario reproduces."),
-        key("plugins", List(&Text), "The names of the third-party plugins that the file needs."),
+        key(
+            "kb",
+            Table(&kb::KB),
+            "The documented failure that the scenario reproduces. Default: none.",
+        ),
+        key(
+            "plugins",
+            List(&Text),
+            "The names of the third-party plugins that the scenario needs. Default: none.",
+        ),
     ],
 );
 
 static IMPACT: Spec = spec(
-    "an impact",
+    "an impact analysis",
     &[
         required_key(
             "since",
             Time,
-            "When the change begins: later lookups are compared with earlier ones.",
+            "The time at which the change begins. Later lookups are compared with earlier ones.",
         ),
         key(
             "caveats",
             List(&Text),
-            "What readers of the table must know, such as what is guessed.",
+            "Limitations to print with the table, such as which inputs are estimates. Default: \
+             none.",
         ),
     ],
 );
 
-const VARY_DOC: &str = "What a sweep tries: a path in quotes with a list of values, or a name \
-                        with a table of alternatives, each a table of paths and values, in which \
-                        `remove` lists paths taken out.";
+const VARY_DOC: &str = "The settings that a sweep varies. A quoted path maps to an array of values or to a range \
+     such as `5min..30min step 5min`. Any other name maps to a table of alternatives, each a \
+     table of paths and values in which `remove` lists paths to delete. Default: nothing varies.";
 
-const SMALL_DOC: &str = "A smaller size of the scenario in which everything expected holds too, \
-                         for quick runs: a table of paths and values, in which `remove` lists \
-                         paths taken out. `run --small` chooses it.";
+const SMALL_DOC: &str = "A smaller version of the scenario for quick runs with `--small`, in which all expectations \
+     still pass. It is a table of paths and values in which `remove` lists paths to delete. \
+     Default: no small version.";
 
 const MEDIUM: &[Key] = &[
-    key("delay", Range, "Delay of each datagram. Default 100us in a subnet, 5ms on a link."),
-    key("jitter", Duration, "Added on top, from zero to this. Default 0s."),
-    key("loss", Odds, "How often a datagram is lost. Default never."),
-    key("duplicate", Odds, "How often one arrives twice. Default never."),
-    key("reorder", Odds, "How often one is held back. Default never."),
-    key("reorder_by", Duration, "How long it is held back. Default 10ms."),
-    key("bandwidth", Bandwidth, "Bits a second, such as 64kbit/s. Default no limit."),
-    key("queue", Size, "What may wait for a slow line. Default 64KB."),
+    key(
+        "delay",
+        Range,
+        "The one-way delay of each datagram, or a range to draw it from. Default: `100us` in a \
+         subnet and `5ms` on a link.",
+    ),
+    key("jitter", Duration, "The maximum random delay that is added to `delay`. Default: `0s`."),
+    key("loss", Odds, "The probability that a datagram is lost. Default: `0%`."),
+    key("duplicate", Odds, "The probability that a datagram arrives twice. Default: `0%`."),
+    key(
+        "reorder",
+        Odds,
+        "The probability that a datagram is held back so that later ones overtake it. Default: \
+         `0%`.",
+    ),
+    key("reorder_by", Duration, "How long a reordered datagram is held back. Default: `10ms`."),
+    key(
+        "bandwidth",
+        Bandwidth,
+        "The data rate, such as `64kbit/s` or `100Mbps`. Default: no limit.",
+    ),
+    key(
+        "queue",
+        Size,
+        "The size of the queue in which packets wait if `bandwidth` is limited. Default: `64KB`.",
+    ),
 ];
 
 static SUBNET: Spec = Spec {
     more: MEDIUM,
-    ..spec("a subnet", &[required_key("network", Cidr, "Network address and prefix: 10.1.0.0/24.")])
+    ..spec(
+        "a subnet",
+        &[required_key(
+            "network",
+            Cidr,
+            "The network address with its prefix length or mask, such as `10.1.0.0/24`.",
+        )],
+    )
 };
 
 /// The keys of a `[router.…]` entry.
 pub static ROUTER: Spec = spec(
     "a router",
     &[
-        required_key("on", Refs("subnet"), "The subnets it stands on."),
+        required_key("on", Refs("subnet"), "The subnets to which the router is attached."),
         key(
             "addresses",
             Named("subnet", &Address),
-            "Its address on a subnet. Default: the lowest free.",
+            "The router's IP address on each subnet. Default: the lowest free address.",
         ),
-        key("forward_broadcasts", Switch, "Whether broadcasts pass. Default false."),
-        key("directed_broadcasts", Switch, "Whether directed broadcasts pass. Default false."),
+        key(
+            "forward_broadcasts",
+            Switch,
+            "Whether the router forwards broadcasts to its other subnets. Default: `false`.",
+        ),
+        key(
+            "directed_broadcasts",
+            Switch,
+            "Whether the router forwards broadcasts that are addressed to another subnet. \
+             Default: `false`.",
+        ),
     ],
 )
 .with_services(KeywordKind::RouterService);
@@ -142,7 +220,8 @@ static LINK: Spec = Spec {
         &[required_key(
             "joins",
             List(&Ref("subnet or router")),
-            "Two routers or subnets; a subnet without a router gets one.",
+            "The two routers or subnets that the link connects. A router is created for a subnet \
+             that does not have one.",
         )],
     )
 };

@@ -9,29 +9,45 @@ pub(super) static SWARM: Spec = spec(
         required_key(
             "heal_at",
             Time,
-            "No fault begins from then on, and all are over: the moment `heal`.",
+            "The time at which all faults heal and after which none starts. Expectations refer to \
+             it as `heal`.",
         ),
-        key("odds", Odds, "How many seeds have a family of faults. Default 50%."),
-        key("always", List(&Text), "Families that every seed has."),
-        key("budget", List(&Table(&BUDGET)), "What is promised to be survived."),
+        key(
+            "odds",
+            Odds,
+            "The probability that a seed enables a given family of faults. Default: `50%`.",
+        ),
+        key("always", List(&Text), "The fault families that every seed enables. Default: none."),
+        key(
+            "budget",
+            List(&Table(&BUDGET)),
+            "Limits on the faults that the system is expected to survive. Default: no limits.",
+        ),
         key(
             "beyond",
             Keyword(&["withhold", "safety-only"]),
-            "A fault beyond a budget is withheld (the default), or only rules and `never` can \
-             fail the run.",
+            "What happens if a fault would exceed a budget: `withhold` skips the fault, and \
+             `safety-only` injects it but lets only invariants and `never` expectations fail the \
+             run. Default: `withhold`.",
         ),
     ],
 );
 
 static BUDGET: Spec = spec(
-    "a budget of faults",
+    "a fault budget",
     &[
-        key("hosts", Hosts, "Whose faults count. Default: every fault, whatever it hits."),
+        key(
+            "hosts",
+            Hosts,
+            "The hosts whose faults count toward the budget. Default: every fault counts, \
+             whatever its target.",
+        ),
         key(
             "at_once",
             Number(1, 1_000_000),
-            "How many of these hosts, or how many faults, at a time.",
+            "The maximum number of these hosts, or without `hosts` of faults, that are affected \
+             or active at once. Default: no limit.",
         ),
-        key("lasts", Interval, "For how long at most."),
+        key("lasts", Interval, "The maximum time for which a fault may last. Default: no limit."),
     ],
 );

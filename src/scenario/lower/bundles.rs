@@ -34,15 +34,15 @@ impl PlanBuilder<'_> {
             self.plan.bundles.push(BundlePlan { label, background });
             let parts = || each.items().iter().filter_map(Item::table);
             if each.items().is_empty() {
-                self.report_error(each.span, format!("this entry stands for no {key}"));
+                self.report_error(each.span, format!("`each_of` must contain at least one {key}"));
             }
             for entry in table.entries.iter().filter(|e| is_shared(e)) {
                 if parts().next().is_some() && !parts().any(|part| inherits(part, table, entry)) {
-                    let message = format!("`{}` counts for none of these {key}s", entry.key);
+                    let message = format!("`{}` applies to none of these {key}s", entry.key);
                     let repeats = parts().any(|part| part.get("every").is_some());
                     let why = match entry.key.as_str() {
-                        "until" if !repeats => "none of them comes again: give `every`",
-                        _ => "each of them says otherwise",
+                        "until" if !repeats => "none of them repeats; add `every`",
+                        _ => "each of them overrides this key",
                     };
                     self.out.refuse_literal(entry.key_span, message, why);
                 }
@@ -66,7 +66,7 @@ impl PlanBuilder<'_> {
                 || self.fault_labels.contains_key(&label)
                 || self.step_labels.contains_key(&label);
             if let (true, Some(node)) = (taken, given) {
-                let message = format!("something else is labelled `{label}` already");
+                let message = format!("the label `{label}` is already in use");
                 self.out.refuse(node.span, message, "choose another label");
             }
             self.plan.bundles[index].label = label;
@@ -77,9 +77,9 @@ impl PlanBuilder<'_> {
     /// bundle has no single time, since each of its faults or steps has its own.
     pub(super) fn report_bundle_as_moment(&mut self, bundle: usize, label: &str, node: &Item) {
         let parts = self.plan.parts_of(BundleRef(bundle as u32));
-        let message = format!("`{label}` stands for several, each with a time of its own");
+        let message = format!("`{label}` names several entries, each with its own time");
         let diagnostic =
-            Diagnostic::new(node.span, message).hint("name one of them, or write a time");
+            Diagnostic::new(node.span, message).hint("name one of the entries, or write a time");
         self.out.add(diagnostic.note(format!("labels: {}", parts.join(", "))));
     }
 }

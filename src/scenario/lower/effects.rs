@@ -27,8 +27,8 @@ impl PlanBuilder<'_> {
     pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
         self.warn_no_effect_if(move |builder| {
             let name = builder.plan.name_of(*by.first()?);
-            let message = format!("this step does nothing: `{name}` is never on");
-            let hint = "boot it in a step before, or name another host";
+            let message = format!("this step has no effect: `{name}` is never powered on");
+            let hint = "boot the host in an earlier step, or name another host";
             by.iter().all(|host| builder.never_runs(*host)).then_some((message, hint))
         });
     }
@@ -58,9 +58,9 @@ impl PlanBuilder<'_> {
         let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");
         let same = links.clone();
         self.warn_no_effect_if(move |builder| {
-            let message = "this fault does nothing: no host stands behind the link".to_string();
+            let message = "this fault has no effect: one side of the link has no hosts".to_string();
             let all_dead_ends = same.iter().all(|link| builder.is_dead_end(*link));
-            all_dead_ends.then_some((message, "nobody's packets cross it"))
+            all_dead_ends.then_some((message, "no packets cross this link"))
         });
         (links, format!("link {named}"))
     }

@@ -21,7 +21,7 @@ impl PlanBuilder<'_> {
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");
                 if !condition.is_about_lookups() {
-                    let hint = "only a condition about lookups has it";
+                    let hint = "this key applies only to conditions about lookups";
                     self.misplaced(table, &["lookups_min"], hint);
                 }
                 let expect = ExpectPlan { name, kind, condition, lookups_min };
@@ -32,15 +32,15 @@ impl PlanBuilder<'_> {
 
     fn expect_kind(&mut self, node: &Item, table: &Table) -> Option<(String, ExpectKind)> {
         if let Some(name) = table.text("goal") {
-            self.misplaced(table, &["from", "until"], "a goal has `after`, `within` and `stays`");
+            self.misplaced(table, &["from", "until"], "a goal uses `after`, `within` and `stays`");
             return Some((name.to_string(), self.goal(node, table)?));
         }
         if !has_key_or_misspelling(self.plugins.vocabulary(), table, "goal", &EXPECT) {
-            let hint = "only a goal has it; use `from` and `until`";
+            let hint = "this key applies only to a goal; use `from` and `until`";
             self.misplaced(table, &["after", "within", "stays"], hint);
         }
         if table.get("metric").is_some() {
-            self.misplaced(table, &["from", "until"], "a measure is of the whole run");
+            self.misplaced(table, &["from", "until"], "a metric covers the whole run");
         }
         let period = self.period(table);
         let kinds =
@@ -61,7 +61,7 @@ impl PlanBuilder<'_> {
             && begins.earliest >= end
             && !is_reported
         {
-            let message = format!("nothing of the run is left after {}", begins.earliest);
+            let message = format!("the period starts at {}, when the run is over", begins.earliest);
             self.out.refuse(node.span, message, format!("the run ends at {end}"));
         }
         if let (Some(begins), Some(ends)) = (self.time_bounds(from), self.time_bounds(until))
@@ -69,7 +69,7 @@ impl PlanBuilder<'_> {
             && ends.latest <= begins.earliest
             && !ends.repeats
         {
-            self.report_error(node.span, "it ends before it begins");
+            self.report_error(node.span, "the period ends before it starts");
         }
         Period { from, until }
     }
@@ -77,7 +77,11 @@ impl PlanBuilder<'_> {
     /// Reports an error for each of `keys` that `table` contains.
     fn misplaced(&mut self, table: &Table, keys: &[&str], hint: &str) {
         for entry in table.entries.iter().filter(|entry| keys.contains(&&*entry.key)) {
-            self.out.refuse_literal(entry.key_span, format!("`{}` does not belong here", entry.key), hint);
+            self.out.refuse_literal(
+                entry.key_span,
+                format!("`{}` is not allowed here", entry.key),
+                hint,
+            );
         }
     }
 
@@ -85,7 +89,8 @@ impl PlanBuilder<'_> {
         // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
-            let error = Diagnostic::new(node.start(), "a goal needs a deadline").based_on(Basis::Literal);
+            let error =
+                Diagnostic::new(node.start(), "a goal needs a deadline").based_on(Basis::Literal);
             self.out.add(error.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
@@ -94,7 +99,7 @@ impl PlanBuilder<'_> {
         let stays = table.parse("stays", values::duration);
         self.check_deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
         if table.get("metric").is_some() {
-            self.misplaced(table, &["goal"], "a measure is of the whole run: write `always`");
+            self.misplaced(table, &["goal"], "a metric covers the whole run; use `always`");
         }
         Some(ExpectKind::Goal { after, within, stays })
     }
@@ -103,7 +108,11 @@ impl PlanBuilder<'_> {
     /// limit.
     pub fn bounds<T: Setting>(&mut self, table: &Table, what: &str, span: Span) -> Bounds<T> {
         if table.get("at_least").or(table.get("at_most")).is_none() {
-            self.out.refuse_literal(span, format!("{what} needs a limit"), "add at_most or at_least");
+            self.out.refuse_literal(
+                span,
+                format!("{what} needs a limit"),
+                "add `at_most` or `at_least`",
+            );
         }
         Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
     }
@@ -117,11 +126,15 @@ impl PlanBuilder<'_> {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };
         if needed && table.get(low).is_none() && table.get(high).is_none() {
-            let message = "nothing is said about the number";
-            self.out.refuse_literal(table.start(), message, format!("add {high} or {low}"));
+            let message = "the count needs a limit";
+            self.out.refuse_literal(table.start(), message, format!("add `{high}` or `{low}`"));
         }
         if within.at_least.zip(within.at_most).is_some_and(|(from, to)| from > to) {
-            self.out.refuse_literal(table.span(high), format!("`{high}` is less than `{low}`"), "no count can satisfy both");
+            self.out.refuse_literal(
+                table.span(high),
+                format!("`{high}` is less than `{low}`"),
+                "no count can satisfy both",
+            );
         }
         within
     }

@@ -22,7 +22,11 @@ impl PlanBuilder<'_> {
             let lasts = table.parse("lasts", values::range);
             if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {
                 if lasts.high.is_zero() {
-                    self.out.refuse_literal(node.span, "`lasts` is zero", "write a longer duration");
+                    self.out.refuse_literal(
+                        node.span,
+                        "`lasts` is zero",
+                        "write a longer duration",
+                    );
                 }
                 self.check_duration_fits_run(lasts.low, node);
                 let begins = match schedule {
@@ -32,8 +36,10 @@ impl PlanBuilder<'_> {
                 let end = SimTime::ZERO + self.plan.duration;
                 if begins < end && begins + lasts.low > end && lasts.low <= self.plan.duration {
                     let heals = begins + lasts.low;
-                    let warning = Diagnostic::new(node.span, "this fault outlives the run");
-                    self.out.warn(warning.hint(format!("it would end at {heals}, not before")));
+                    let warning =
+                        Diagnostic::new(node.span, "this fault lasts beyond the end of the run");
+                    self.out
+                        .warn(warning.hint(format!("it would heal at {heals} at the earliest")));
                 }
             }
             let family = self.family(table);
@@ -67,7 +73,7 @@ impl PlanBuilder<'_> {
     fn unique_label(&mut self, label: String, table: &Table) -> String {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
-            let message = "a label needs a letter or a digit: measures are named after it";
+            let message = "a label must contain a letter or a digit";
             self.out.refuse_literal(node.span, message, "metrics are named after the label");
         }
         let Some(existing) = self.find_similar_label(&label) else { return label };
@@ -75,12 +81,15 @@ impl PlanBuilder<'_> {
             let hint = match existing == label {
                 true => "choose another label".to_string(),
                 false => {
-                    format!("measures would call both `{}`: choose another label", slug(&label))
+                    format!(
+                        "both would be `{}` in metric names; choose another label",
+                        slug(&label)
+                    )
                 }
             };
             self.out.refuse_literal(
                 node.span,
-                format!("another fault is labelled `{existing}` already"),
+                format!("the label `{existing}` is already in use"),
                 hint,
             );
         }
@@ -105,21 +114,37 @@ impl PlanBuilder<'_> {
         let until = self.time(table, "until");
         if let (Some(first), Some(second)) = (table.get("at"), table.get("between")) {
             let span = first.span.max(second.span);
-            self.out.refuse_literal(span, "a fault cannot have both `at` and `between`", "remove one of them");
+            self.out.refuse_literal(
+                span,
+                "a fault cannot have both `at` and `between`",
+                "remove one of them",
+            );
         }
         if let (Some(until_node), None) = (table.get("until"), table.get("every")) {
-            self.out.refuse_literal(until_node.span, "`until` belongs to `every`", "use `lasts` instead");
+            self.out.refuse_literal(
+                until_node.span,
+                "`until` requires `every`",
+                "use `lasts` instead",
+            );
         }
         if let (Some(node), Some(every)) = (table.get("every"), every) {
             if every.low.is_zero() {
-                self.out.refuse_literal(node.span, "`every` can be zero", "write a longer interval");
+                self.out.refuse_literal(
+                    node.span,
+                    "`every` can be zero",
+                    "write a longer interval",
+                );
             }
             let first = at.unwrap_or(SimTime::ZERO + every.low);
             let until = until.unwrap_or(SimTime::ZERO + self.plan.duration);
             if until <= first {
                 let span = table.get("until").unwrap_or(node).span;
-                let message = "it ends before it begins";
-                self.out.refuse_literal(span, message, format!("the first is at {first}"));
+                let message = "the repetition ends before it starts";
+                self.out.refuse_literal(
+                    span,
+                    message,
+                    format!("the first occurrence is at {first}"),
+                );
             }
             return Some(FaultSchedule::Every { first, every, until });
         }

@@ -14,8 +14,8 @@ use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::cmp::Reverse;
 use std::iter::successors;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_base::figures::pluralize;
+use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -43,7 +43,11 @@ impl PlanBuilder<'_> {
                 if count > names.len() as u64 {
                     let hosts = pluralize(names.len() as u64, "host");
                     let message = format!("`{}` defines only {hosts}", entry.key);
-                    self.out.refuse_literal(node.span, message, "lower `count`, or extend the template");
+                    self.out.refuse_literal(
+                        node.span,
+                        message,
+                        "lower `count`, or extend the template",
+                    );
                 }
                 names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
             }
@@ -68,9 +72,15 @@ impl PlanBuilder<'_> {
 
     /// Returns the index of the most specific entry for the host `name` of the entry `index`.
     /// `members` lists the entries that override each entry.
-    fn innermost_entry(&mut self, members: &SortedMap<usize, Vec<usize>>, index: usize, name: &str) -> usize {
+    fn innermost_entry(
+        &mut self,
+        members: &SortedMap<usize, Vec<usize>>,
+        index: usize,
+        name: &str,
+    ) -> usize {
         let entries = self.named("host");
-        let mut inner = members.get(&index).into_iter().flatten().filter(|&&it| covers(&entries[it].key, name));
+        let mut inner =
+            members.get(&index).into_iter().flatten().filter(|&&it| covers(&entries[it].key, name));
         let Some(&first) = inner.next() else { return index };
         if let Some(&second) = inner.next() {
             let Entry { key, key_span, .. } = &entries[second];
@@ -93,7 +103,7 @@ impl PlanBuilder<'_> {
     /// Reports that the value at `span` does not give a valid computer name.
     pub fn refuse_computer_name(&mut self, span: Span, error: &NameError) {
         let other = if matches!(error, NameError::TooLong(..)) { "a shorter" } else { "another" };
-        self.out.refuse(span, error.to_string(), format!("set `computer` to {other} one"));
+        self.out.refuse(span, error.to_string(), format!("set `computer` to {other} name"));
     }
 
     fn add_host(&mut self, entry: &Entry, made: &ExpandedName, count: usize, subnet: SubnetId) {
@@ -110,8 +120,8 @@ impl PlanBuilder<'_> {
             self.refuse_computer_name(span, &error);
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = self.plan.name_of(*other);
-            let message = format!("computer name {computer} is already that of host `{other}`");
-            let hint = if count > 1 { "use {n} in it" } else { "choose another" };
+            let message = format!("the computer name {computer} is already used by host `{other}`");
+            let hint = if count > 1 { "include {n} in the name" } else { "choose another name" };
             self.out.refuse(span, message, hint);
         }
         let boot = match table.get("boot") {
@@ -138,7 +148,8 @@ impl PlanBuilder<'_> {
         let mut covered = vec![Vec::new(); self.host_entries.len()];
         for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
             let own = self.group_entries[plan.group.index()];
-            successors(Some(own), |&it| self.host_entries[it].parent).for_each(|it| covered[it].push(host));
+            successors(Some(own), |&it| self.host_entries[it].parent)
+                .for_each(|it| covered[it].push(host));
         }
         let (mut templates, mut members) = (Vec::new(), Vec::new());
         for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
@@ -255,17 +266,24 @@ impl PlanBuilder<'_> {
             let Some((first, last)) =
                 values::address_range(text).filter(|(first, last)| first <= last)
             else {
-                let message = format!("`{text}` is neither an address nor a range of them");
-                self.out.refuse_literal(item.span, message, "write 10.1.0.7 or 10.1.0.20..10.1.0.29");
+                let message = format!("`{text}` is not an address or a range of addresses");
+                self.out.refuse_literal(
+                    item.span,
+                    message,
+                    "write 10.1.0.7 or 10.1.0.20..10.1.0.29",
+                );
                 return Vec::new();
             };
             listed += u64::from(last.to_bits() - first.to_bits()) + 1;
             all.extend((first..=last).take(hosts - all.len()));
         }
         if listed < hosts as u64 || listed > hosts as u64 && !may_be_more {
-            let message =
-                format!("{} for {}", pluralize(listed, "address"), pluralize(hosts as u64, "host"));
-            self.out.refuse(node.span, message, "list one for each");
+            let message = format!(
+                "found {} for {}",
+                pluralize(listed, "address"),
+                pluralize(hosts as u64, "host")
+            );
+            self.out.refuse(node.span, message, "list one address per host");
         }
         all
     }
@@ -281,7 +299,8 @@ impl PlanBuilder<'_> {
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
-        let is_automatic = |host: &Table| host.get("address").is_none() && !self.obtains_address(host);
+        let is_automatic =
+            |host: &Table| host.get("address").is_none() && !self.obtains_address(host);
         let entries = Vec::from_iter(templates.iter().filter(|(host, _)| is_automatic(host)));
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
         for &host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
@@ -298,7 +317,7 @@ impl PlanBuilder<'_> {
             let name = &self.plan.subnets[subnet.index()].name;
             let message = format!("subnet `{name}` ({prefix}) is full");
             let (room, name) = (!prefix.netmask().to_bits() - 1, self.plan.name_of(host));
-            let hint = format!("it has {room} addresses, `{name}` does not fit");
+            let hint = format!("the subnet has {room} addresses, and none is left for `{name}`");
             self.out.refuse(self.span_of(host), message, hint);
         }
     }

@@ -13,8 +13,8 @@ impl<'a> PlanBuilder<'a> {
             for entry in self.named(kind) {
                 let Some(table) = entry.node.table() else { continue };
                 for (key, needs, why) in [
-                    ("queue", "bandwidth", "without `bandwidth` nothing waits"),
-                    ("reorder_by", "reorder", "without `reorder` no packet is late"),
+                    ("queue", "bandwidth", "packets are queued only if `bandwidth` is set"),
+                    ("reorder_by", "reorder", "packets are held back only if `reorder` is set"),
                 ] {
                     if table.get(needs).is_none()
                         && !self.is_varied(&format!("{kind}.{}", entry.key))
@@ -27,10 +27,10 @@ impl<'a> PlanBuilder<'a> {
         for (host, table) in self.unchanging_hosts() {
             let HostPlan { name, has_server, .. } = self.plan.hosts[host.index()].clone();
             if !has_server && !self.plan.has_registry(host) {
-                self.warn_no_effect(table, "disk", &format!("`{name}` writes nothing to it"));
+                self.warn_no_effect(table, "disk", &format!("`{name}` never writes to its disk"));
             }
             if !has_server {
-                let why = format!("`{name}` runs no server, and only that takes time");
+                let why = format!("`{name}` runs no server, and only servers use processor time");
                 self.warn_no_effect(table, "cpu", &why);
             }
         }

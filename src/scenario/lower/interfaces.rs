@@ -21,14 +21,21 @@ impl PlanBuilder<'_> {
     pub(super) fn interfaces(&mut self, table: &Table, hosts: &[HostRef], given: bool) {
         let addressed = table.inner("also_on");
         let further = table.items("on").iter().skip(1);
-        let further = further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
-        let named = further.chain(table.items("also_on")).filter_map(|it| Some((it.text()?, it.span, None)));
+        let further =
+            further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
+        let named = further
+            .chain(table.items("also_on"))
+            .filter_map(|it| Some((it.text()?, it.span, None)));
         let addressed = addressed.entries.iter().map(|it| (&*it.key, it.key_span, Some(&it.node)));
         let wanted: Vec<(&str, Span, Option<&Item>)> = named.chain(addressed).collect();
         if wanted.len() > INTERFACES_MAX {
             let message = format!("a host cannot have {} adapters", wanted.len() + 1);
             let span = table.span_or("also_on", table.span("on"));
-            self.out.refuse_literal(span, message, format!("the maximum is {}", INTERFACES_MAX + 1));
+            self.out.refuse_literal(
+                span,
+                message,
+                format!("the maximum is {}", INTERFACES_MAX + 1),
+            );
             return;
         }
         for (name, span, address) in wanted {
@@ -44,7 +51,8 @@ impl PlanBuilder<'_> {
         for (n, host) in hosts.iter().map(|host| host.index()).enumerate() {
             let plan = &self.plan.hosts[host];
             if plan.address_on(subnet).is_some() {
-                let message = format!("host `{}` is on subnet `{name}` already", plan.name);
+                let message =
+                    format!("host `{}` is already attached to subnet `{name}`", plan.name);
                 self.report_error(span, message);
                 return;
             }

@@ -15,8 +15,8 @@ impl PlanBuilder<'_> {
         let (entry, keyword) =
             table.entries.iter().find_map(|entry| Some((entry, self.find_keyword(entry, of)?)))?;
         if matches!(entry.node.value, Toml::Switch(false)) {
-            let message = format!("`{} = false` says nothing", entry.key);
-            self.out.refuse_literal(entry.node.span, message, "write true, or leave it out");
+            let message = format!("`{}` cannot be `false`", entry.key);
+            self.out.refuse_literal(entry.node.span, message, "write `true`, or remove the key");
             return None;
         }
         self.read_keyword(keyword, entry)

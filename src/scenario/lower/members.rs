@@ -19,13 +19,15 @@ pub(super) struct HostEntry<'a> {
 
 /// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
 pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
-    let (own_size, names) = (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
+    let (own_size, names) =
+        (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
     let prefix = |template: &'_ str| template.find('{').unwrap_or(template.len());
-    let templates = hosts.entries.iter().map(|entry| &entry.key).enumerate().filter(|(_, other)| {
-        // Comparing the fixed prefixes avoids expanding most keys.
-        let common = prefix(other).min(prefix(key));
-        other.contains('{') && other.as_bytes()[..common] == key.as_bytes()[..common]
-    });
+    let templates =
+        hosts.entries.iter().map(|entry| &entry.key).enumerate().filter(|(_, other)| {
+            // Comparing the fixed prefixes avoids expanding most keys.
+            let common = prefix(other).min(prefix(key));
+            other.contains('{') && other.as_bytes()[..common] == key.as_bytes()[..common]
+        });
     let larger = templates.filter_map(|(index, other)| {
         let size = size(other).filter(|size| *size > own_size)?;
         names.iter().all(|made| covers(other, &made.name)).then_some((size, index))

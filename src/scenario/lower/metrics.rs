@@ -21,14 +21,14 @@ impl PlanBuilder<'_> {
         let node = table.get("name")?;
         let name = node.text()?;
         let figure = table.value("figure").unwrap_or_default();
-        let given = self.bounds(table, "a measure", table.start());
+        let given = self.bounds(table, "a metric", table.start());
         let definition = self.metric_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
-            let message = format!("`{name}` is one number");
-            self.out.refuse_literal(node.span, message, "it has no other figures: leave `figure` out");
+            let message = format!("`{name}` is a single number, not a distribution");
+            self.out.refuse_literal(node.span, message, "remove `figure`");
         }
         let (what, unit) = match figure {
-            Figure::Count => (format!("how many values `{name}` has"), "1"),
+            Figure::Count => (format!("the count of `{name}`"), "1"),
             _ => (format!("`{name}`"), definition.unit),
         };
         let at_least = self.limit(given.at_least, table.span("at_least"), &what, unit);
@@ -48,14 +48,14 @@ impl PlanBuilder<'_> {
     ) -> Option<LimitValue> {
         let (wanted, write) = match (unit, value?) {
             ("s", LimitValue::Duration(_)) | ("%", LimitValue::Share(_)) => return value,
-            ("s", LimitValue::Count(n)) => ("a time", format!("write \"{n}s\"")),
-            ("s", _) => ("a time", "write one such as \"5s\"".into()),
-            ("%", LimitValue::Count(n)) if n <= 100 => ("a share", format!("write \"{n}%\"")),
-            ("%", _) => ("a share", "write one such as \"95%\"".into()),
+            ("s", LimitValue::Count(n)) => ("a duration", format!("write \"{n}s\"")),
+            ("s", _) => ("a duration", "write a duration such as \"5s\"".into()),
+            ("%", LimitValue::Count(n)) if n <= 100 => ("a percentage", format!("write \"{n}%\"")),
+            ("%", _) => ("a percentage", "write a percentage such as \"95%\"".into()),
             (_, LimitValue::Count(_)) => return value,
-            _ => ("a number", "write one, without a unit".into()),
+            _ => ("a number", "write a number without a unit".into()),
         };
-        self.out.refuse_literal(at, format!("{what} is {wanted}"), write);
+        self.out.refuse_literal(at, format!("the limit for {what} must be {wanted}"), write);
         None
     }
 
@@ -69,7 +69,7 @@ impl PlanBuilder<'_> {
             let parts = definition.parts(name).expect("the name fits the definition");
             let faults: Vec<_> = self.faults_named(parts.first().unwrap_or(&"")).collect();
             if let Some(why) = (definition.needs)(&self.plan, &faults) {
-                let message = format!("this scenario never measures `{name}`");
+                let message = format!("this scenario never records the metric `{name}`");
                 let diagnostic = Diagnostic::new(node.span, message).hint(why);
                 self.out.add(diagnostic.based_on(Basis::Scenario));
             }
@@ -78,11 +78,11 @@ impl PlanBuilder<'_> {
         let known = self.metric_names();
         let near = nearest(name, known.iter().map(String::as_str));
         let mut error =
-            Diagnostic::new(node.span, format!("unknown measure `{name}`")).suggest(near);
+            Diagnostic::new(node.span, format!("unknown metric `{name}`")).suggest(near);
         // If the name fits a pattern, the valid values of its placeholders help most.
         let pattern = self.plugins.catalogue().find(name);
         error.notes.extend(pattern.map(|definition| self.describe_placeholders(definition)));
-        self.out.add(error.note("`winstorm metrics` lists all, with what they mean"));
+        self.out.add(error.note("`winstorm metrics` lists and explains all metrics"));
         None
     }
 
@@ -174,16 +174,16 @@ impl PlanBuilder<'_> {
     /// Describes the values that the placeholders of `definition` can take in this scenario.
     fn describe_placeholders(&self, definition: &MetricDefinition) -> String {
         let all = definition.placeholders().map(|what| {
-            let any = || vec!["a number that a machine here can log".into()];
+            let any = || vec!["a number that a host in this scenario can log".into()];
             let known = self.placeholder_values(definition, what, None).unwrap_or_else(any);
             let shown = listed(None, known.iter().map(String::as_str), LISTED);
             match known.is_empty() {
-                true => format!("{what}: the scenario has none"),
+                true => format!("{what}: not defined in this scenario"),
                 false => format!("{what}: {shown}"),
             }
         });
         let all: Vec<String> = all.collect();
-        format!("it is `{}`; {}", definition.display_pattern(), all.join("; "))
+        format!("the pattern is `{}`; {}", definition.display_pattern(), all.join("; "))
     }
 }
 

@@ -67,7 +67,11 @@ pub(crate) fn lower(
     plan.parts.of_mut().push(plugins.clone());
     if let Some(span) = root.key_span(crate::include::INCLUDE) {
         // The loader has removed the key from every file, so an override has set it.
-        out.refuse_literal(span, "`include` cannot be set or varied", "write it in the scenario file");
+        out.refuse_literal(
+            span,
+            "`include` cannot be set or varied",
+            "write it in the scenario file",
+        );
     }
     let host_entries = members::host_entries(plugins, root.inner("host"));
     let mut builder = PlanBuilder {

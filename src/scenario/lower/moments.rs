@@ -68,7 +68,7 @@ impl PlanBuilder<'_> {
             let latest = when.latest + length;
             let message =
                 format!("the deadline can be as late as {latest}, after the end of the run");
-            let hint = "such a run does not judge it";
+            let hint = "the expectation is inconclusive in such a run";
             self.out.warn(Diagnostic::new(node.span, message).hint(hint));
         }
     }
@@ -82,8 +82,8 @@ impl PlanBuilder<'_> {
         if text == "heal" {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
             if !any && !self.has_invalid_faults() {
-                let diagnostic = Diagnostic::new(node.span, "no fault of this scenario ever heals");
-                self.out.add(diagnostic.hint("give one `lasts`").based_on(Basis::Faults));
+                let diagnostic = Diagnostic::new(node.span, "no fault in this scenario ever heals");
+                self.out.add(diagnostic.hint("add `lasts` to a fault").based_on(Basis::Faults));
             }
             return Some(Moment::LastHeal);
         }
@@ -113,7 +113,7 @@ impl PlanBuilder<'_> {
         };
         if self.plan.faults[fault?.index()].length().is_none() {
             let message = format!("the fault `{label}` never heals");
-            self.out.refuse(node.span, message, "give it `lasts`");
+            self.out.refuse(node.span, message, "add `lasts` to the fault");
         }
         fault.map(Moment::FaultHeals)
     }
@@ -121,10 +121,10 @@ impl PlanBuilder<'_> {
     fn unknown_moment(&mut self, text: &str, node: &Item) {
         let labels: Vec<&str> =
             self.fault_labels.keys().chain(self.step_labels.keys()).map(String::as_str).collect();
-        let diagnostic = Diagnostic::new(node.span, format!("unknown moment `{text}`"));
+        let diagnostic = Diagnostic::new(node.span, format!("unknown time or label `{text}`"));
         let diagnostic = diagnostic.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
         let known = match labels.is_empty() {
-            true => "the scenario has no fault and no step".to_string(),
+            true => "the scenario has no faults or steps".to_string(),
             false => format!("labels: {}", labels.join(", ")),
         };
         let syntax = "write a time, a label, \"heal\" or \"heal of LABEL\"";

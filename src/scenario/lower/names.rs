@@ -28,14 +28,18 @@ impl PlanBuilder<'_> {
                 self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))
             {
                 if items.len() > 1 {
-                    let message = "a word for nodes cannot be one of several in a list";
+                    let message =
+                        "a role such as `owner-of` cannot be combined with other items in an array";
                     self.report_error(item.span, message);
                 }
                 return owner.ok();
             }
             let (drawn, rest) = quantity(text);
             if drawn != Selection::All && items.len() > 1 {
-                self.report_error(item.span, "a part of a set cannot be one of several in a list");
+                self.report_error(
+                    item.span,
+                    "a random selection cannot be combined with other items in an array",
+                );
             }
             selection = drawn;
             match self.select(rest, item.span) {
@@ -44,7 +48,7 @@ impl PlanBuilder<'_> {
             }
         }
         if hosts.is_empty() && !failed {
-            self.report_error(node.span, "this names no host");
+            self.report_error(node.span, "expected at least one host");
         }
         (!hosts.is_empty()).then(|| HostTarget { hosts: hosts.into_iter().collect(), selection })
     }
@@ -55,11 +59,13 @@ impl PlanBuilder<'_> {
         let message = match target.selection {
             Selection::All => return target.hosts,
             Selection::One | Selection::Half | Selection::Count(_) => {
-                "only faults are drawn from a set"
+                "only faults can select hosts at random"
             }
-            Selection::Dynamic(_) => "nobody owns anything before the run",
+            Selection::Dynamic(_) => {
+                "a role cannot be used here, because roles are known only during the run"
+            }
         };
-        self.out.refuse(node.span, message, "name the hosts");
+        self.out.refuse(node.span, message, "name the hosts explicitly");
         target.hosts
     }
 
@@ -68,8 +74,12 @@ impl PlanBuilder<'_> {
     pub fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.selection, Selection::One | Selection::Half | Selection::Count(_)) {
-            let message = "only faults are drawn from a set";
-            self.out.refuse(node.span, message, "name the hosts, or say who owns what");
+            let message = "only faults can select hosts at random";
+            self.out.refuse(
+                node.span,
+                message,
+                "name the hosts explicitly, or by a role such as `owner-of`",
+            );
         }
         Some(target)
     }
@@ -119,7 +129,7 @@ impl PlanBuilder<'_> {
 
     /// Expands a template to its names, or reports an error.
     pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::ExpandedName>> {
-        let message = || format!("bad template `{text}`");
+        let message = || format!("invalid template `{text}`");
         expand::expand(text).map_err(|error| self.out.refuse(span, message(), error.why)).ok()
     }
 
@@ -153,7 +163,8 @@ impl PlanBuilder<'_> {
         });
         let diagnostic = Diagnostic::new(span, message).suggest(near.as_deref());
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
-        let sets = format!("or a set: {}, a pattern with *", self.host_selectors().join(", "));
+        let sets =
+            format!("sets of hosts: {}, or a pattern with *", self.host_selectors().join(", "));
         self.out.add(diagnostic.note(hosts).note(sets));
     }
 
@@ -190,8 +201,8 @@ impl PlanBuilder<'_> {
         let host = self.host(node)?;
         let address = self.plan.hosts[host.index()].address;
         if address.is_unspecified() && !self.plan.subnets.is_empty() {
-            let message = format!("`{text}` has no address before the run");
-            let hint = "others know it by its address: give it one of its own";
+            let message = format!("`{text}` has no static address");
+            let hint = "other hosts refer to it by address, so set its `address`";
             self.out.add(Diagnostic::new(node.span, message).hint(hint).based_on(Basis::Around));
         }
         Some((address, Some(host)))

@@ -42,7 +42,9 @@ impl PlanBuilder<'_> {
         }
         if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
             let diagnostic = Diagnostic::new(span, "the scenario has no subnet");
-            self.out.add(diagnostic.note("write [subnet] and below it: office = \"10.1.0.0/24\""));
+            self.out.add(
+                diagnostic.note("write subnet.office = \"10.1.0.0/24\" above the first [table]"),
+            );
         }
     }
 
@@ -62,7 +64,7 @@ impl PlanBuilder<'_> {
             for node in table.items("on") {
                 let Some(subnet) = self.subnet(node) else { continue };
                 if router.attached.iter().any(|(s, _)| *s == subnet) {
-                    self.report_error(node.span, "the router stands on this subnet already");
+                    self.report_error(node.span, "the router is already attached to this subnet");
                     continue;
                 }
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
@@ -71,7 +73,7 @@ impl PlanBuilder<'_> {
                 let subnet = self.subnet_named(&entry.key);
                 let place = router.attached.iter_mut().find(|(s, _)| Some(*s) == subnet);
                 let Some((subnet, place)) = place else {
-                    let message = format!("the router does not stand on `{}`", entry.key);
+                    let message = format!("the router is not attached to `{}`", entry.key);
                     let diagnostic = Diagnostic::new(entry.key_span, message);
                     self.out.add(diagnostic.based_on(Basis::Around));
                     continue;
@@ -94,7 +96,7 @@ impl PlanBuilder<'_> {
             let ends: Vec<RouterId> =
                 joins.items().iter().filter_map(|node| self.link_end(node)).collect();
             if joins.items().len() != 2 {
-                self.report_error(joins.span, "a link joins two routers or subnets");
+                self.report_error(joins.span, "a link must join exactly two routers or subnets");
             }
             let &[a, b] = ends.as_slice() else { continue };
             if a == b {
@@ -120,7 +122,7 @@ impl PlanBuilder<'_> {
             let known = Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|r| &r.name)));
             let diagnostic =
                 Diagnostic::new(node.span, format!("unknown subnet or router `{name}`"));
-            self.out.add(diagnostic.suggest_among(name, "there is", &known));
+            self.out.add(diagnostic.suggest_among(name, "subnets and routers", &known));
             return None;
         };
         let stands_on = |r: &RouterPlan| r.attached.iter().any(|(s, _)| *s == subnet);
@@ -176,7 +178,7 @@ impl PlanBuilder<'_> {
     /// Returns the index in `names` of each name that `node` lists.
     pub fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
         if node.items().is_empty() {
-            self.report_error(node.span, format!("this names no {what}"));
+            self.report_error(node.span, format!("expected at least one {what}"));
         }
         let none = format!("the scenario has no {what}");
         node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
@@ -213,7 +215,7 @@ impl PlanBuilder<'_> {
     ) -> bool {
         let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
         let message = if !prefix.contains(address) {
-            format!("{address} lies outside subnet `{name}` ({prefix})")
+            format!("{address} is outside subnet `{name}` ({prefix})")
         } else if !prefix.has_host(address) {
             let which = if address == prefix.network() { "network" } else { "broadcast" };
             format!("{address} is the {which} address of subnet `{name}` ({prefix})")
@@ -226,8 +228,8 @@ impl PlanBuilder<'_> {
         let first = Ipv4Addr::from_bits(prefix.network().to_bits() + 1);
         let last = Ipv4Addr::from_bits(prefix.broadcast().to_bits() - 1);
         let hint = match self.addresses.contains_key(&address) {
-            true => "choose another, or leave it out".to_string(),
-            false => format!("hosts there have {first} to {last}"),
+            true => "choose another address, or omit it to get a free one".to_string(),
+            false => format!("host addresses in this subnet range from {first} to {last}"),
         };
         self.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Around));
         false

@@ -92,7 +92,7 @@ impl<'a> PlanBuilder<'a> {
         let path = self.out.resolve(node.span, node.text()?);
         let read = (self.files)(&path).map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
-            let note = format!("files are looked for in the folder of the scenario{more}");
+            let note = format!("paths are relative to the folder of the scenario file{more}");
             self.out.add(diagnostic.note(note));
         });
         read.ok().inspect(|bytes| self.source_digest.fold_bytes(bytes))
@@ -147,9 +147,9 @@ impl<'a> PlanBuilder<'a> {
     /// subnet, router, link or host already has the name.
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
         if let Some(other) = self.entity_kinds.get(name) {
-            let message = format!("the name `{name}` is already that of a {other}");
-            let error = Diagnostic::new(span, message).hint("choose another");
-            self.out.add(error.note("subnets, routers, links and hosts share one set of names"));
+            let message = format!("the name `{name}` is already used by a {other}");
+            let error = Diagnostic::new(span, message).hint("choose another name");
+            self.out.add(error.note("subnets, routers, links and hosts share one namespace"));
             return false;
         }
         self.entity_kinds.insert(name.to_string(), what);
@@ -177,7 +177,7 @@ impl<'a> PlanBuilder<'a> {
     pub fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
-            let message = "the run is over when this begins";
+            let message = "this start time is at the very end of the run";
             self.out.refuse_literal(node.span, message, format!("the run ends at {time}"));
         }
         Some(time)
@@ -190,7 +190,11 @@ impl<'a> PlanBuilder<'a> {
         if let Some(node) = table.get("until")
             && until <= from
         {
-            self.out.refuse_literal(node.span, "it ends before it begins", format!("it begins at {from}"));
+            self.out.refuse_literal(
+                node.span,
+                "the period ends before it starts",
+                format!("it starts at {from}"),
+            );
         }
         (from, until)
     }
@@ -206,8 +210,8 @@ impl<'a> PlanBuilder<'a> {
         let also = table.items("also").iter();
         for node in table.get("article").into_iter().chain(also) {
             let Some(article) = node.text().filter(|text| !is_article(text)) else { continue };
-            let message = format!("`{article}` is no article");
-            self.out.refuse_literal(node.span, message, "write Q and five or six digits");
+            let message = format!("`{article}` is not an article number");
+            self.out.refuse_literal(node.span, message, "write Q followed by five or six digits");
         }
         self.plan.kb = Some(KbPlan {
             article: text("article"),

@@ -40,8 +40,8 @@ const KINDS: [&str; 12] = [
 const DATA_HELP: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a \
                          REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
 /// Help text on the syntax of the less common value types.
-const RARE_DATA_HELP: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \
-                              \"REG_NONE\", hex = \"0a ff\" }";
+const RARE_DATA_HELP: &str = "other types: { qword = 7 }, or any type with its bytes: { kind = \"REG_NONE\", hex = \"0a \
+     ff\" }";
 /// The maximum number of errors shown for one `.reg` text. Further errors are usually of the same
 /// kind.
 const REG_ERRORS_SHOWN: usize = 5;
@@ -54,7 +54,9 @@ impl PlanBuilder<'_> {
         let path = relative_to_hklm(text);
         let error = match KeyPath::parse(&path) {
             Ok(key) => return Some(key.in_current_control_set()),
-            Err(PathError::Empty) => format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE"),
+            Err(PathError::Empty) => {
+                format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE")
+            }
             Err(error) => error.to_string(),
         };
         self.out.add(Diagnostic::new(node.span, error).based_on(Basis::Literal));
@@ -100,7 +102,7 @@ impl PlanBuilder<'_> {
             _ => None,
         };
         if data.is_none() {
-            let mut error = Diagnostic::new(node.span, "this is no data of a registry value");
+            let mut error = Diagnostic::new(node.span, "invalid data for a registry value");
             error.notes.push(format!("write {DATA_HELP}"));
             error.notes.extend(node.table().map(|_| RARE_DATA_HELP.to_string()));
             self.out.add(error.based_on(Basis::Literal));
@@ -116,15 +118,16 @@ impl PlanBuilder<'_> {
         let (path, text) = match own.contains('\n') {
             true => (String::new(), own.to_string()),
             false => {
-                let note = "; a text of several lines is taken as it stands";
+                let note = "; a multi-line string is read as the file's contents";
                 (self.out.resolve(node.span, own), reg_file_text(&self.read_file(node, note)?))
             }
         };
         let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
         let file = RegistryFile { contents: Arc::new(parsed.ok()?), path, text: text.into() };
         for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
-            let message = format!("keys below {root} are passed over: it belongs to no machine");
-            let hint = format!("{sections} of them in all; only HKEY_LOCAL_MACHINE is simulated");
+            let message =
+                format!("keys below {root} are ignored, because they are not machine settings");
+            let hint = format!("only HKEY_LOCAL_MACHINE is simulated; ignored keys: {sections}");
             let warning = self.reg_text_diagnostic(node, &file, *line, message).hint(hint);
             self.out.warn(warning);
         }
@@ -147,13 +150,14 @@ impl PlanBuilder<'_> {
     }
 
     fn report_reg_errors(&mut self, node: &Item, path: &str, errors: &[RegParseError]) {
-        let name = if path.is_empty() { "the text".to_string() } else { format!("`{path}`") };
+        let name =
+            if path.is_empty() { "the registry text".to_string() } else { format!("`{path}`") };
         for error in errors.iter().take(REG_ERRORS_SHOWN) {
             self.out.refuse(node.span, format!("{name} cannot be imported"), error.to_string());
         }
         if errors.len() > REG_ERRORS_SHOWN {
             let more = errors.len() - REG_ERRORS_SHOWN;
-            self.out.add(Diagnostic::new(node.span, format!("{name} has {more} more mistakes")));
+            self.out.add(Diagnostic::new(node.span, format!("{name} has {more} more errors")));
         }
     }
 
@@ -177,8 +181,9 @@ impl PlanBuilder<'_> {
         let diagnostic = Diagnostic::new(span, format!("host `{name}` has no service `{program}`"));
         let template = &self.plan.group_of(host).template;
         let write = format!("[host.\"{template}\".service.{program}]");
-        let none = format!("it must be installed on every node that can run it: {write}");
-        self.out.add(diagnostic.suggest_among(program, "services there", &known).if_none(&none));
+        let none = format!("install the service on every node that can run it: {write}");
+        self.out
+            .add(diagnostic.suggest_among(program, "services of this host", &known).if_none(&none));
     }
 
     /// Reads the services and programs of a host entry.
@@ -188,7 +193,10 @@ impl PlanBuilder<'_> {
             let Some(table) = entry.node.table() else { continue };
             let other = programs.iter().find(|p| p.name.eq_ignore_ascii_case(&entry.key));
             if let Some(other) = other {
-                let message = format!("`{}` and `{}` are one service", other.name, entry.key);
+                let message = format!(
+                    "`{}` and `{}` are the same service, because service names ignore case",
+                    other.name, entry.key
+                );
                 self.report_error(entry.key_span, message);
                 continue;
             }
@@ -203,7 +211,7 @@ impl PlanBuilder<'_> {
         let keeps_open = Vec::from_iter(each("keeps_open").filter_map(|n| self.registry_key(n)));
         let leaks_handles = table.is_on("leaks_handles");
         if leaks_handles && keeps_open.is_empty() {
-            let message = "this service keeps no key open";
+            let message = "`leaks_handles` requires an open key";
             self.out.refuse(table.span("leaks_handles"), message, "add `keeps_open`");
         }
         ProgramSpec {
@@ -232,14 +240,21 @@ impl PlanBuilder<'_> {
     fn program_write(&mut self, node: &Item) -> Option<ProgramWrite> {
         let table = node.table()?;
         if table.get("key").is_some() == table.get("file").is_some() {
-            self.report_error(node.span, "write either `key` or `file`");
+            self.report_error(node.span, "expected exactly one of `key` and `file`");
         }
         if let Some(file) = table.get("value").or(table.get("data")).and(table.get("file")) {
-            self.report_error(file.span, "`value` and `data` are of a registry key");
+            self.report_error(
+                file.span,
+                "`value` and `data` apply to a registry key, not to a file",
+            );
         }
         let (written, every) = (self.value_in(table), table.parse("every", values::range)?);
         if every.low.is_zero() {
-            self.out.refuse_literal(table.span("every"), "`every` can be zero", "write a longer interval");
+            self.out.refuse_literal(
+                table.span("every"),
+                "`every` can be zero",
+                "write a longer interval",
+            );
         }
         written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.bounds() })
     }
@@ -248,7 +263,7 @@ impl PlanBuilder<'_> {
         let path = table.text("file")?.to_string();
         if !matches!(path.as_bytes(), [letter, b':', b'\\', _, ..] if letter.is_ascii_alphabetic())
         {
-            let message = "a file has a whole path, such as 'F:\\orders\\orders.mdb'";
+            let message = "expected a full path, such as 'F:\\orders\\orders.mdb'";
             self.report_error(table.span("file"), message);
         }
         let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
@@ -269,7 +284,8 @@ fn relative_to_hklm(text: &str) -> String {
     let section = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let path = section.filter(is_rooted).unwrap_or(text);
     let path = path.strip_prefix('\\').unwrap_or(path);
-    let below_computer = ["Computer\\", "My Computer\\"].iter().find_map(|it| path.strip_prefix(it));
+    let below_computer =
+        ["Computer\\", "My Computer\\"].iter().find_map(|it| path.strip_prefix(it));
     let path = below_computer.filter(is_rooted).unwrap_or(path);
     let (first, rest) = path.split_once('\\').unwrap_or((path, ""));
     let root = first.trim_end_matches(':').to_ascii_uppercase();

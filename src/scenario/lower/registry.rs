@@ -61,9 +61,9 @@ impl PlanBuilder<'_> {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
                 _ => (path.clone(), name.as_str()),
             };
-            let message = format!("`{name}` is {found}, where {expected} is expected");
+            let message = format!("expected {expected} for `{name}`, found {found}");
             let warning = self.registry_diagnostic(origin, &key, value, message);
-            self.out.warn(warning.hint("it counts as missing"));
+            self.out.warn(warning.hint("the value is treated as missing"));
         }
     }
 
@@ -80,14 +80,15 @@ impl PlanBuilder<'_> {
             let message = match (&value, belongs_in.is_some()) {
                 (None, _) => {
                     format!(
-                        "nothing reads the key `{name}`: what is in it is kept, and has no effect"
+                        "the key `{name}` is not simulated: its contents are stored but have no \
+                         effect"
                     )
                 }
                 (_, true) => format!("`{name}` has no effect in the key `{}`", path.name()),
                 (Some(name), _) if name.is_empty() => {
-                    "the default value is not modelled: it is kept, and nothing follows it".into()
+                    "the default value is not simulated: it is stored but has no effect".into()
                 }
-                _ => format!("`{name}` is not modelled: it is kept, and nothing follows it"),
+                _ => format!("`{name}` is not simulated: it is stored but has no effect"),
             };
             let warning = match &value {
                 Some(value) => self.registry_diagnostic(origin, &path, value, message),
@@ -97,7 +98,7 @@ impl PlanBuilder<'_> {
                 }
             };
             self.out.warn(match belongs_in {
-                Some(key) => warning.hint(format!("it belongs in `{key}`")),
+                Some(key) => warning.hint(format!("this value belongs in `{key}`")),
                 None => warning.suggest(nearest(name, known.iter().copied())),
             });
         }
@@ -105,9 +106,13 @@ impl PlanBuilder<'_> {
         if registry.get(&key, ServiceEntry::START)
             == Some(&Value::Dword(StartType::Disabled.number()))
         {
-            let message = format!("`Start` disables the service {}, which runs here", service.name);
+            let message = format!(
+                "`Start` disables the service {}, but the scenario runs it on this host",
+                service.name
+            );
             let warning = self.registry_diagnostic(origin, &key, ServiceEntry::START, message);
-            self.out.warn(warning.hint("the scenario says what runs, not the registry"));
+            self.out
+                .warn(warning.hint("the scenario, not the registry, decides which services run"));
         }
     }
 
@@ -132,7 +137,7 @@ impl PlanBuilder<'_> {
             return;
         }
         let key = self.first_named(origin, registry, key);
-        let message = format!("what is set for the service {service} has no effect");
+        let message = format!("the settings of the service {service} have no effect");
         let warning = self.registry_diagnostic(origin, &key, "", message).hint(why);
         self.out.warn(warning);
     }

@@ -12,7 +12,7 @@ impl PlanBuilder<'_> {
         for (node, bundle) in self.expand_bundles("step") {
             let table = node.table().expect("bundles expand to tables");
             if let (None, Some(_)) = (table.get("at"), bundle) {
-                let hint = "give `at` here, or once for all beside `each_of`";
+                let hint = "add `at` here, or next to `each_of` for all steps";
                 self.out.refuse_literal(node.start(), "this step has no time", hint);
             }
             let at = self.start(table, "at");
@@ -24,10 +24,7 @@ impl PlanBuilder<'_> {
             let label =
                 table.text("label").map_or_else(|| default_step_label(table), str::to_string);
             if let Some((other, node)) = self.find_similar_label(&label).zip(table.get("label")) {
-                self.report_error(
-                    node.span,
-                    format!("something else is labelled `{other}` already"),
-                );
+                self.report_error(node.span, format!("the label `{other}` is already in use"));
             }
             let (Some(at), Some(what)) = (at, what) else {
                 self.step_labels.entry(label).or_default();

@@ -19,10 +19,11 @@ impl PlanBuilder<'_> {
     pub(super) fn family(&mut self, fault: &Table) -> String {
         if let Some(node) = fault.get("family") {
             if self.root.get("swarm").is_none() {
-                let hint = "add [swarm], or leave it out";
-                self.out.refuse(node.span, "only a swarm has families", hint);
+                let hint = "add [swarm], or remove `family`";
+                self.out.refuse(node.span, "`family` requires a swarm", hint);
             } else if node.text().is_some_and(|name| slug(name).is_empty()) {
-                let message = "a family needs a letter or a digit: a measure is named after it";
+                let message = "a family name must contain a letter or a digit, because a metric is named \
+                     after it";
                 self.report_error(node.span, message);
             }
         }
@@ -40,7 +41,11 @@ impl PlanBuilder<'_> {
             }
         }
         if self.root.items("fault").is_empty() {
-            self.out.refuse(table.start(), "this swarm has no faults", "add some with [[fault]]");
+            self.out.refuse(
+                table.start(),
+                "this swarm has no faults",
+                "add at least one [[fault]]",
+            );
         }
         for node in table.items("always") {
             let Some(name) = node.text() else { continue };
@@ -55,15 +60,16 @@ impl PlanBuilder<'_> {
         }
         let budgets = table.items("budget").iter().filter_map(|node| self.budget(node)).collect();
         if table.get("beyond").is_some() && table.items("budget").is_empty() {
-            let message = "there is no budget to go beyond";
+            let message = "`beyond` requires a budget";
             self.out.refuse(table.span("beyond"), message, "add `budget`");
         }
         let heal_at = self.start(table, "heal_at");
         for (fault, plan) in (0..).map(FaultRef).zip(&self.plan.faults) {
             let begins = self.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
             if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
-                let message = format!("the fault `{}` would begin only after this", plan.label);
-                let hint = "heal later, or let it come earlier";
+                let message =
+                    format!("the fault `{}` would not start before `heal_at`", plan.label);
+                let hint = "heal later, or start the fault earlier";
                 self.out.refuse(table.span("heal_at"), message, hint);
             }
         }
@@ -77,7 +83,7 @@ impl PlanBuilder<'_> {
         let hosts = table.get("hosts").map(|node| self.host_set(node));
         let (at_once, lasts) = (table.count("at_once"), table.parse("lasts", values::interval));
         if table.entries.iter().all(|entry| entry.key == "hosts") {
-            self.out.refuse(node.span, "this budget limits nothing", "add at_once or lasts");
+            self.out.refuse(node.span, "this budget has no limit", "add `at_once` or `lasts`");
         }
         if let Some(hosts) =
             hosts.as_ref().filter(|hosts| !hosts.is_empty() && !self.has_invalid_faults())
@@ -86,14 +92,14 @@ impl PlanBuilder<'_> {
             let hit =
                 hosts.iter().filter(|host| targets().any(|it| it.hosts.contains(host))).count();
             if hit == 0 || lasts.is_none() && at_once.is_some_and(|most| most >= hit as u64) {
-                let hint = format!("faults have {hit} of its hosts among their victims");
-                let warning = Diagnostic::new(node.span, "no fault can go beyond this budget");
+                let hint = format!("faults target {hit} of its hosts");
+                let warning = Diagnostic::new(node.span, "no fault can exceed this budget");
                 self.out.warn(warning.hint(hint));
             }
         }
         let of = hosts.as_ref().map_or("faults".into(), |hosts| self.describer().hosts(hosts));
         let count = at_once.map(|n| format!("{n} at a time"));
-        let limits = count.into_iter().chain(lasts.map(|time| format!("for {time} at most")));
+        let limits = count.into_iter().chain(lasts.map(|time| format!("for at most {time}")));
         let description = format!("{of}: {}", Vec::from_iter(limits).join(", "));
         Some(FaultBudget { description, hosts, at_once, lasts })
     }
@@ -114,8 +120,8 @@ impl PlanBuilder<'_> {
             self.plan.expects.len() == self.root.items("expect").len() && heal_at > SimTime::ZERO;
         if are_read && !converges {
             let span = self.root.inner("swarm").span("heal_at");
-            let hint = "expect a goal with after = \"heal\"";
-            self.out.refuse(span, "nothing has to converge after this", hint);
+            let hint = "add a goal with after = \"heal\"";
+            self.out.refuse(span, "no expectation checks recovery after `heal_at`", hint);
         }
     }
 }

@@ -38,8 +38,8 @@ impl PlanBuilder<'_> {
                 self.check_duration_fits_run(every, node);
                 let points = self.plan.duration.0 / every.0.max(1);
                 if points > PROBE_POINTS_MAX && self.plan.duration != SimDuration::MAX {
-                    let message = format!("that gives {points} points");
-                    let hint = format!("a line has {PROBE_POINTS_MAX} at most");
+                    let message = format!("this interval gives {points} samples");
+                    let hint = format!("a probe can take at most {PROBE_POINTS_MAX} samples");
                     self.out.refuse_literal(node.span, message, hint);
                 }
             }
@@ -53,7 +53,7 @@ impl PlanBuilder<'_> {
     /// Reports an error if the duration `d` is longer than the run.
     pub(super) fn check_duration_fits_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
-            let hint = format!("the run takes {}", self.plan.duration);
+            let hint = format!("the run lasts {}", self.plan.duration);
             self.out.refuse_literal(node.span, format!("{d} is longer than the run"), hint);
         }
     }

@@ -1,0 +1,246 @@
+//! Tests old names, alternative spellings, template overrides, `include` and ranges in `vary`.
+
+use crate::support::assert_contains;
+use crate::support::files::temp_dir;
+use std::path::Path;
+use std::sync::Arc;
+use winstorm::plugins;
+use winstorm_explore::RunOptions;
+use winstorm_scenario::document::{Item, Toml, write_value};
+use winstorm_scenario::{Plan, SweepPlan, load_text};
+
+const BASE: &str = r#"title = "t"
+duration = "1h"
+subnet = { office = "10.1.0.0/24", lab = "10.2.0.0/24" }
+link.wan.joins = ["office", "lab"]
+host.wins = { on = "office", wins = true }
+host."client-{1..5}" = { on = "office", nbt.servers = ["wins"] }
+host.last = { on = "lab" }
+"#;
+
+fn load_at(path: &Path, text: &str, set: &[&str], vary: &[&str]) -> Result<SweepPlan, String> {
+    let owned = |all: &[&str]| Vec::from_iter(all.iter().map(ToString::to_string));
+    load_text(&plugins(), path, text.into(), &owned(set), &owned(vary)).map_err(|it| it.to_string())
+}
+
+#[track_caller]
+fn sweep(more: &str, set: &[&str], vary: &[&str]) -> SweepPlan {
+    let loaded = load_at(Path::new("t.toml"), &format!("{BASE}{more}"), set, vary);
+    loaded.unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+#[track_caller]
+fn plan(more: &str) -> Plan {
+    sweep(more, &[], &[]).plan
+}
+
+#[track_caller]
+fn errors(more: &str) -> String {
+    load_at(Path::new("t.toml"), &format!("{BASE}{more}"), &[], &[]).err().expect(more)
+}
+
+/// Returns everything in a plan that affects a run.
+fn identity(plan: Plan) -> String {
+    let (notes, files, text) = Default::default();
+    format!("{:?}", Plan { notes, files, text, ..plan })
+}
+
+#[test]
+fn old_names_work_everywhere_with_a_warning() {
+    let lookups = "workload.w.lookups = { hosts = 'last', names = ['wins'], every = '1min' }\n";
+    let cases: [(&str, &[&str], &[&str]); 8] = [
+        ("host.x = { on = 'lab', wins.@ = true }", &[], &[]),
+        ("", &["host.wins.wins.@=true"], &[]),
+        ("", &["host.wins.wins={ @ = true }"], &[]),
+        ("", &[], &["host.wins.wins.@=true,false"]),
+        ("vary.'host.wins.wins.@' = [true, false]", &[], &[]),
+        ("vary.a.b = { 'host.wins.wins' = { @ = true } }", &[], &[]),
+        ("small = { 'host.wins.wins.@' = true }", &["small=true"], &[]),
+        ("host.x = { on = 'lab', wins.@ = true }\nvary.a.b.remove = ['host.x.wins.@']", &[], &[]),
+    ];
+    for (text, set, vary) in cases {
+        let [old, new] = ["statics_to_strangers", "statics_to_non_partners"].map(|key| {
+            let [set, vary] =
+                [set, vary].map(|all| Vec::from_iter(all.iter().map(|it| it.replace('@', key))));
+            let [set, vary] =
+                [&set, &vary].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
+            sweep(&text.replace('@', key), &set, &vary).plan
+        });
+        let warning = "`statics_to_strangers` has been renamed to `statics_to_non_partners`";
+        assert!(old.notes.iter().any(|note| note.message == warning), "{text} {set:?}");
+        assert!(identity(old) == identity(new), "{text} {set:?}");
+    }
+    let expect = |key, name| {
+        plan(&format!(
+            "{lookups}[[expect]]\nalways = 'a'\n{key} = {{ name = '{name}', at_most = 0 }}"
+        ))
+    };
+    let old = expect("measure", "lookup.ghost");
+    assert_eq!(old.notes.len(), 2);
+    assert!(identity(old) == identity(expect("metric", "lookup.host_down")));
+    assert_eq!(plan("host.law.on = 'lab'").notes, []);
+    let both = errors("host.x = { on = 'lab', wins = { planted = [], injected_bugs = [] } }");
+    assert_contains(&both, &["both are given", "1 error in 1 file"]);
+}
+
+#[test]
+fn alternative_spellings_give_the_same_world() {
+    let world = |more: &str| format!("{:?}", plan(&format!("[host.x]\n{more}")).world);
+    for (pasted, canonical) in [
+        ("on = ['lab', 'office']", "on = 'lab'\nalso_on = 'office'"),
+        ("on = 'lab'\nprofile = 'NT351'", "on = 'lab'\nprofile = 'nt351'"),
+        ("on = 'lab'\nnbt.servers = 'wins'", "on = 'lab'\nnbt.servers = ['wins']"),
+        ("on = 'lab'\naddress = ['10.2.0.7 - 10.2.0.7']", "on = 'lab'\naddress = '10.2.0.7'"),
+        (
+            "on = 'lab'\nnbt.domain = 'SALES'",
+            "on = 'lab'\nnbt.domain = 'SALES'\n[domain]\nSALES = 'SALES'",
+        ),
+        (
+            "on = 'lab'\nnbt.domain = 'SALES'\n[domain]\ns = 'SALES'",
+            "on = 'lab'\nnbt.domain = 's'\n[domain]\ns = 'SALES'",
+        ),
+    ] {
+        assert!(world(pasted) == world(canonical), "{pasted}");
+    }
+    let key = |key: &str| world(&format!("on = 'lab'\nservice.s.keeps_open = ['{key}']"));
+    for root in [r"HKLM\Software\Classes", r"Computer\HKEY_LOCAL_MACHINE\Software\Classes", "hkcr:"]
+    {
+        assert!(key(&format!(r"{root}\X\")) == key(r"Software\Classes\X"), "{root}");
+    }
+    let misspelled = errors("domain.corp = 'CORP'\nhost.x = { on = 'lab', nbt.domain = 'crop' }");
+    assert_contains(&misspelled, &["did you mean `corp`?"]);
+}
+
+#[test]
+fn overriding_a_member_changes_no_other_address() {
+    let others = |plan: Plan| {
+        let hosts = plan.hosts.iter().filter(|host| host.name != "client-2");
+        Vec::from_iter(hosts.map(|host| (host.name.clone(), host.address)))
+    };
+    for keys in
+        ["profile = 'w95'", "on = 'lab'", "address = '10.1.0.99'", "dhcp = true", "also_on = 'lab'"]
+    {
+        assert_eq!(others(plan(&format!("[host.client-2]\n{keys}"))), others(plan("")), "{keys}");
+    }
+    assert_eq!(plan("host.client-2.on = 'lab'").hosts[2].address.to_string(), "10.2.0.11");
+    let digest = |more| {
+        let plan = Arc::new(plan(more));
+        winstorm_explore::run("t", &plan, RunOptions::default()).expect("a world").digest
+    };
+    assert_eq!(digest("host.client-2.profile = 'nt40'"), digest(""));
+}
+
+#[test]
+fn member_overrides_nest_and_can_be_set() {
+    let plan =
+        sweep("host.'client-{2..4}'.profile = 'w95'", &["host.client-3.profile=xp"], &[]).plan;
+    let profiles = Vec::from_iter(plan.host_refs().map(|it| plan.group_of(it).profile.to_string()));
+    assert_eq!(
+        profiles[1..6],
+        ["NT 4.0 SP6", "Windows 95", "Windows XP", "Windows 95", "NT 4.0 SP6"]
+    );
+    for (more, message) in [
+        ("host.'client-{1..3}'.boot = '1s'\nhost.'client-{3..4}'.boot = '2s'", "overlaps with"),
+        ("host.client-2.address = '10.1.0.13'", "already belongs to host `client-3`"),
+        ("host.client-2.count = 1", "cannot be overridden"),
+        ("host.client-6.boot = '1s'", "missing required key `on`"),
+        ("host.'client-*'.on = 'lab'", "cannot contain `*`"),
+    ] {
+        assert_contains(&errors(more), &[message, "1 error in 1 file"]);
+    }
+}
+
+#[test]
+fn included_files_merge_and_keep_their_own_paths() {
+    let folder = temp_dir();
+    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    std::fs::create_dir(folder.path().join("parts")).unwrap();
+    let fault = |host| format!("[[fault]]\nat = '1min'\ncrash = '{host}'\n");
+    write("base.toml", &format!("{BASE}{}", fault("wins")));
+    write("parts/more.toml", "include = '../base.toml'\nhost.last.registry = 'a.reg'");
+    write("parts/a.reg", "REGEDIT4\n");
+    let load = |text: &str| load_at(&folder.path().join("top.toml"), text, &["seed=2"], &[]);
+    let top =
+        "include = ['base.toml', 'parts/more.toml']\ntitle = 'top'\nsubnet.lab.delay = '1ms'\n";
+    let loaded = load(&format!("{top}{}", fault("last"))).unwrap_or_else(|it| panic!("{it}"));
+    let labels = Vec::from_iter(loaded.plan.faults.iter().map(|fault| &*fault.label));
+    assert_eq!((&*loaded.plan.title, labels), ("top", vec!["crash wins", "crash last"]));
+    assert!(loaded.combination(0).is_ok());
+    let document = Item { span: Default::default(), value: Toml::Table(loaded.document()) };
+    let text = write_value(&document);
+    assert!(text.contains("parts/a.reg") && !text.contains("include"), "{text}");
+
+    write("parts/more.toml", "\nhost.last.boot = '2h'");
+    assert_contains(&load(top).err().unwrap(), &["more.toml:2:18", "after the end of the run"]);
+    write("parts/more.toml", "include = '../top.toml'");
+    let mut cases = vec![
+        ("parts/more.toml", "top.toml -> parts/more.toml -> top.toml"),
+        ("missing.toml", "cannot include `missing.toml`"),
+        ("../base.toml", "in the scenario's folder"),
+        ("/base.toml", "in the scenario's folder"),
+    ];
+    #[cfg(unix)]
+    {
+        let outside = Path::new("scenarios/basics/two-hosts.toml").canonicalize().unwrap();
+        std::os::unix::fs::symlink(outside, folder.path().join("link.toml")).unwrap();
+        cases.push(("link.toml", "symbolic link"));
+    }
+    for (name, message) in cases {
+        let found = load(&format!("include = '{name}'")).err().expect(name);
+        assert_contains(&found, &[message, "1 error in 1 file"]);
+    }
+    assert_contains(&errors("vary.include = ['a.toml']"), &["cannot be set or varied"]);
+}
+
+#[test]
+fn vary_expands_ranges_that_have_a_step() {
+    let values = |vary: &str| {
+        let plan = sweep("", &[], &[vary]).plan;
+        Vec::from_iter(plan.vary[0].values.iter().map(|value| value.name.clone())).join(",")
+    };
+    assert_eq!(values("link.wan.delay=5ms..16ms step 5ms,1s..2s"), "5ms,10ms,15ms,1s..2s");
+    assert_eq!(values("link.wan.loss=0%..1% step 0.5%"), "0%,0.5%,1%");
+    assert_eq!(values("link.wan.bandwidth=500kbps..1Mbps step 500kbps"), "500kbit/s,1Mbit/s");
+    assert_eq!(values("host.last.boot=00:10..00:30 step 20m"), "00:10,00:30");
+    assert_eq!(values("host.client-{1..5}.count=2..4"), "2,3,4");
+    assert_eq!(
+        sweep("vary.'link.wan.delay' = '1ms..3ms step 1ms'", &[], &[]).combinations.len(),
+        3
+    );
+    assert_contains(
+        &plan("vary.'link.wan.delay' = ['1ms..3ms']").notes[0].message,
+        &["single value"],
+    );
+    for (range, message) in [
+        ("1ms..3ms", "a range with a step"),
+        ("1ms..1h step 1ms", "at most 1000"),
+        ("1ms..3ms step 0s", "greater than zero"),
+        ("3ms..1ms step 1ms", "ends before it starts"),
+        ("1ms..3ms step 1", "the same kind"),
+    ] {
+        let found = errors(&format!("vary.'link.wan.delay' = '{range}'"));
+        assert_contains(&found, &[message, "1 error in 1 file"]);
+    }
+}
+
+#[test]
+fn an_error_does_not_hide_an_independent_one() {
+    let host = "host.x = { on = 'office', address = '10.2.0.1' }\n";
+    for entry in [
+        "[[fault]]\ncrash = 'x'\nat = '2h'",
+        "[[fault]]\ncrash = 'x'\nat = '1min'\nlasts = '0s'",
+        "[[step]]\nboot = 'x'\nat = '2h'",
+    ] {
+        assert_contains(&errors(&format!("{host}{entry}")), &["2 errors in 1 file"]);
+    }
+    assert_contains(&errors("seed = 'x'\nepoch = = 1"), &["for `seed`", "t.toml:9:"]);
+}
+
+#[test]
+fn line_endings_and_a_byte_order_mark_do_not_change_the_plan() {
+    let text =
+        format!("# A comment.\n{BASE}host.x = {{ on = 'lab', registry = '''\nREGEDIT4\n''' }}");
+    let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let [unix, windows] = [text, windows].map(|it| load_at(Path::new("t.toml"), &it, &[], &[]));
+    assert!(identity(unix.unwrap().plan) == identity(windows.unwrap().plan));
+}
