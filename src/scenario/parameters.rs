@@ -242,7 +242,7 @@ macro_rules! __parameters {
         use $crate::parameters::{Parameters, put, row};
         macro_rules! name {
             ($name:ident) => {
-                (stringify!($name), concat!("`", stringify!($name), "` cannot hold all of this kind"))
+                (stringify!($name), concat!("`", stringify!($name), "` is too narrow for its kind"))
             };
         }
         // This exhaustive pattern fails to compile if the list omits a field.

@@ -101,7 +101,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"renewal_interval = "40min""#,
         r#"renewal_interval = "1min""#,
-        "renewal_interval is 1min, below its minimum of 40min",
+        "renewal_interval is 1 min, below its minimum of 40 min",
     ),
     (r#"partners = ["wins-b"]"#, r#"partners = ["wins-x"]"#, "unknown host `wins-x`"),
     (

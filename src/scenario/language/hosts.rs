@@ -235,12 +235,14 @@ static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 /// The keys of a host's `cpu` table.
 pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
     CpuConfig {
-        registration: Duration, "The time to process a name registration or refresh. Default: `1ms`.";
+        registration: Duration, "The time per name registration or refresh. Default: `1ms`.";
         release: Duration, "The time to process a name release. Default: `1ms`.";
         query: Duration, "The time to process a name query. Default: `300us`.";
         replication: Duration, "The time to process a replication segment. Default: `500us`.";
-        name_changes_max: Number(1, 1_000_000), "The maximum number of queued name changes (Q154410). Default: 25000.";
-        queries_max: Number(1, 1_000_000), "The maximum number of queued name queries. Default: 25000.";
+        name_changes_max: Number(1, 1_000_000),
+            "The maximum number of queued name changes (Q154410). Default: 25000.";
+        queries_max: Number(1, 1_000_000),
+            "The maximum number of queued name queries. Default: 25000.";
     }
     without {}
 };

@@ -139,13 +139,14 @@ static IMPACT: Spec = spec(
     ],
 );
 
-const VARY_DOC: &str = "The settings that a sweep varies. A quoted path maps to an array of values or to a range \
-     such as `5min..30min step 5min`. Any other name maps to a table of alternatives, each a \
-     table of paths and values in which `remove` lists paths to delete. Default: nothing varies.";
+const VARY_DOC: &str = "The settings that a sweep varies. A quoted path maps to an array of \
+                        values or to a range such as `5min..30min step 5min`. Any other name maps \
+                        to a table of alternatives, each a table of paths and values in which \
+                        `remove` lists paths to delete. Default: nothing varies.";
 
-const SMALL_DOC: &str = "A smaller version of the scenario for quick runs with `--small`, in which all expectations \
-     still pass. It is a table of paths and values in which `remove` lists paths to delete. \
-     Default: no small version.";
+const SMALL_DOC: &str = "A smaller version of the scenario for quick runs with `--small`, in \
+                         which all expectations still pass. It is a table of paths and values in \
+                         which `remove` lists paths to delete. Default: no small version.";
 
 const MEDIUM: &[Key] = &[
     key(

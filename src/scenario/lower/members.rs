@@ -1,27 +1,19 @@
 //! Host entries that override keys for some members of a template.
 //!
-//! With `[host."client-{1..20}"]`, the entries `[host.client-7]` and `[host."client-{5..9}"]` define
-//! no hosts of their own. Each is merged onto the smallest entry that contains all its names.
+//! With `[host."client-{1..20}"]`, the entries `[host.client-7]` and `[host."client-{5..9}"]`
+//! define no hosts of their own. Each is merged onto the smallest entry that contains all its
+//! names.
 
+use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
 use crate::expand::{covers, expand, size};
 use crate::plugins::Plugins;
-
-/// An entry of the `host` table, with the keys that it inherits.
-pub(super) struct HostEntry<'a> {
-    /// The keys as written.
-    pub own: &'a Table,
-    /// The index of the entry that this one overrides, if any.
-    pub parent: Option<usize>,
-    /// The entry with its inherited keys, if it has a parent.
-    pub merged: Option<Entry>,
-}
 
 /// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
 pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
     let (own_size, names) =
         (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
-    let prefix = |template: &'_ str| template.find('{').unwrap_or(template.len());
+    let prefix = |template: &str| template.find('{').unwrap_or(template.len());
     let templates =
         hosts.entries.iter().map(|entry| &entry.key).enumerate().filter(|(_, other)| {
             // Comparing the fixed prefixes avoids expanding most keys.

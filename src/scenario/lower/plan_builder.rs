@@ -1,6 +1,5 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
-use super::members::HostEntry;
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::explain::Describer;
@@ -17,6 +16,16 @@ pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 /// The message and hint of a warning that a fault or step has no effect. `None` means that no
 /// warning is needed.
 pub(super) type NoEffectReason = Option<(String, &'static str)>;
+
+/// An entry of the `host` table, with the keys that it inherits from a template.
+pub(super) struct HostEntry<'a> {
+    /// The keys as written.
+    pub own: &'a Table,
+    /// The index of the entry that this one overrides, if any.
+    pub parent: Option<usize>,
+    /// The entry with its inherited keys, if it has a parent.
+    pub merged: Option<Entry>,
+}
 
 /// The state kept while a scenario document is converted into a `Plan`.
 pub struct PlanBuilder<'a> {

@@ -40,8 +40,8 @@ const KINDS: [&str; 12] = [
 const DATA_HELP: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a \
                          REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
 /// Help text on the syntax of the less common value types.
-const RARE_DATA_HELP: &str = "other types: { qword = 7 }, or any type with its bytes: { kind = \"REG_NONE\", hex = \"0a \
-     ff\" }";
+const RARE_DATA_HELP: &str = "other types: { qword = 7 }, or any type with its bytes: { kind = \
+                              \"REG_NONE\", hex = \"0a ff\" }";
 /// The maximum number of errors shown for one `.reg` text. Further errors are usually of the same
 /// kind.
 const REG_ERRORS_SHOWN: usize = 5;

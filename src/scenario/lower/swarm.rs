@@ -22,8 +22,8 @@ impl PlanBuilder<'_> {
                 let hint = "add [swarm], or remove `family`";
                 self.out.refuse(node.span, "`family` requires a swarm", hint);
             } else if node.text().is_some_and(|name| slug(name).is_empty()) {
-                let message = "a family name must contain a letter or a digit, because a metric is named \
-                     after it";
+                let message = "a family name must contain a letter or a digit, because a metric \
+                               is named after it";
                 self.report_error(node.span, message);
             }
         }
