@@ -31,7 +31,7 @@ const RENAMED_KEYS: [(&str, &str); 8] = [
 /// The old and the new name of the set of alternatives that selects a bug in the shipped swarms.
 const RENAMED_AXIS: (&str, &str) = ("planted", "bug");
 
-/// What the grammar expects at one position of a document.
+/// The kinds of value that the grammar expects at one position of a document.
 #[derive(Default)]
 struct Position {
     /// The accepted kinds, without `Kind::Either`. Empty if the position is unknown.

@@ -78,7 +78,7 @@ pub trait EventFormatter {
 pub struct Annotation {
     /// The kind of the incident.
     pub kind: IncidentKind,
-    /// What the host does, as a sentence without its subject.
+    /// The host's action, as a sentence without its subject.
     pub description: String,
     /// The names, addresses or keys that the incident concerns.
     pub about: Vec<String>,
