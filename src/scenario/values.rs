@@ -37,8 +37,8 @@ const INTERVAL_MIN: SimDuration = SimDuration::from_millis(1);
 /// Returns an error if `text` is not a duration of at least 1 ms.
 pub fn interval(text: &str) -> Parsed<SimDuration> {
     match duration(text)? {
-        d if d.is_zero() => parse_error("it must be longer than 0"),
-        d if d < INTERVAL_MIN => parse_error("it must be 1ms at least"),
+        d if d.is_zero() => parse_error("the duration must be greater than zero"),
+        d if d < INTERVAL_MIN => parse_error("the minimum is 1ms"),
         d => Ok(d),
     }
 }
@@ -53,7 +53,7 @@ pub fn range(text: &str) -> Parsed<DurationRange> {
     let (low, high) = (duration(low)?, duration(high)?);
     if low > high {
         let meant = Some(format!("{}..{}", high.to_exact_string(), low.to_exact_string()));
-        return Err(ParseError { why: "the range runs backwards".to_string(), meant });
+        return Err(ParseError { why: "the range ends before it starts".to_string(), meant });
     }
     Ok(DurationRange { low, high })
 }
@@ -79,7 +79,7 @@ fn sign(text: &str) -> (i64, &str) {
 ///
 /// Returns an error if either end is invalid or the range is reversed.
 pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, "the range runs backwards", signed)
+    pair(text, "the range ends before it starts", signed)
 }
 
 /// Parses a clock drift such as `+50ppm` or `-20ppm..20ppm` into a range in parts per billion.
@@ -88,18 +88,18 @@ pub(crate) fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 ///
 /// Returns an error if either end is malformed or exceeds 100,000 ppm, or the range is reversed.
 pub(crate) fn drift_range(text: &str) -> Parsed<(i64, i64)> {
-    pair(text, "the range runs backwards", |text| {
+    pair(text, "the range ends before it starts", |text| {
         let text = text.trim();
         let Some(number) = text.strip_suffix("ppm") else {
-            return parse_error("the unit is `ppm`");
+            return parse_error("expected the unit `ppm`");
         };
         let (sign, digits) = sign(number);
         match decimal(digits.trim()) {
             Some((mantissa, scale)) if mantissa <= 100_000 * scale => {
                 Ok(sign * (mantissa * 1000 / scale) as i64)
             }
-            Some(_) => parse_error("a clock is off by 100000ppm at most"),
-            None => parse_error(format!("`{digits}` is no number")),
+            Some(_) => parse_error("the maximum drift is 100000ppm"),
+            None => parse_error(format!("`{digits}` is not a number")),
         }
     })
 }
@@ -128,7 +128,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
         Some((days, clock)) => match days.trim().strip_suffix('d').map(|n| n.trim().parse::<u64>())
         {
             Some(Ok(n)) if n < 36_525 => (SimDuration::from_days(n), clock),
-            _ => return parse_error(format!("`{days}` is no number of days such as `2d`")),
+            _ => return parse_error(format!("`{days}` is not a number of days such as `2d`")),
         },
     };
     Ok(SimTime::ZERO + days + time_of_day(clock)?)
@@ -140,7 +140,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
 ///
 /// Returns an error if either end is invalid or the range is reversed.
 pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
-    pair(text, "it ends before it starts", time)
+    pair(text, "the range ends before it starts", time)
 }
 
 /// Parses a time of day such as `02:00` or `02:00:30` into the time since midnight.
@@ -154,8 +154,8 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
         let part = parts.next().unwrap_or("0");
         match decimal(part) {
             Some((n, 1)) if n < limit => Ok(n),
-            Some((n, 1)) => parse_error(format!("there is no {name} {n}")),
-            _ => parse_error(format!("`{part}` is no {name}")),
+            Some((n, 1)) => parse_error(format!("{name} {n} is out of range")),
+            _ => parse_error(format!("`{part}` is not a valid {name}")),
         }
     };
     let (hours, minutes) = (field("hour", 24)?, field("minute", 60)?);
@@ -165,7 +165,7 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
             let ns = n * 1_000_000_000 / scale;
             Ok(SimDuration(((hours * 60 + minutes) * 60_000_000_000 + ns) as u64))
         }
-        _ => parse_error(format!("`{seconds}` is no second")),
+        _ => parse_error(format!("`{seconds}` is not a valid number of seconds")),
     }
 }
 
@@ -179,9 +179,9 @@ pub fn odds(text: &str) -> Parsed<Odds> {
     let text = text.trim();
     if let Some(number) = text.strip_suffix('%') {
         let Some((mantissa, scale)) = decimal(number.trim()) else {
-            return parse_error(format!("`{number}` is no number"));
+            return parse_error(format!("`{number}` is not a number"));
         };
-        return ratio(mantissa, scale * 100, "more than 100%");
+        return ratio(mantissa, scale * 100, "the maximum is 100%");
     }
     let Some((numerator, denominator)) = text.split_once('/') else {
         let meant = decimal(text).filter(|&(m, s)| m <= s && s > 1).map(|(m, s)| {
@@ -189,15 +189,15 @@ pub fn odds(text: &str) -> Parsed<Odds> {
             let text = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
             format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
         });
-        let why = "a bare number says neither ratio nor percentage".into();
+        let why = "expected a ratio or a percentage".into();
         return Err(ParseError { why, meant });
     };
     match (numerator.trim().parse::<u32>(), denominator.trim().parse::<u32>()) {
-        (Ok(_), Ok(0)) => parse_error("nothing is divided by 0"),
+        (Ok(_), Ok(0)) => parse_error("the denominator is zero"),
         (Ok(numerator), Ok(denominator)) => {
-            ratio(numerator.into(), denominator.into(), "more often than always")
+            ratio(numerator.into(), denominator.into(), "the ratio is greater than 1")
         }
-        _ => parse_error(format!("`{text}` is no ratio")),
+        _ => parse_error(format!("`{text}` is not a ratio of two integers")),
     }
 }
 
@@ -237,12 +237,12 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
 }
 
 /// The bandwidth units, largest first. Each entry holds the unit's symbol, its value in bits per
-/// second, and common misspellings of the symbol.
+/// second, and other accepted spellings in lowercase.
 pub(crate) const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
-    ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
-    ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
-    ("kbit/s", 1_000, &["k", "kbit", "kbps", "kb/s", "kbit/s"]),
-    ("bit/s", 1, &["bps", "bit"]),
+    ("Gbit/s", 1_000_000_000, &["gbit", "gbps", "gb/s", "gbit/s"]),
+    ("Mbit/s", 1_000_000, &["mbit", "mbps", "mb/s", "mbit/s"]),
+    ("kbit/s", 1_000, &["kbit", "kbps", "kb/s", "kbit/s"]),
+    ("bit/s", 1, &["bps", "bit", "b/s", "bit/s"]),
 ];
 
 /// The size units, largest first, each with its number of bytes.
@@ -257,16 +257,23 @@ pub(crate) const SIZES: [(&str, u64); 4] =
 /// Gbit/s.
 pub fn bandwidth(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(name, ..)| *name == unit) else {
-        let right = BANDWIDTHS.iter().find(|(.., wrong)| wrong.contains(&&*unit.to_lowercase()));
+    let lower = unit.to_lowercase().replace("bits", "bit").replace("/sec", "/s");
+    if unit.contains('B') && !lower.contains("bit") {
+        return parse_error(format!(
+            "`{unit}` could mean bytes; give the bandwidth in bits per second"
+        ));
+    }
+    let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(.., other)| other.contains(&&*lower))
+    else {
+        let right = BANDWIDTHS.iter().find(|(name, ..)| name[..1].eq_ignore_ascii_case(unit));
         let meant = right.map(|(right, ..)| format!("{number}{right}"));
-        return Err(ParseError { why: format!("`{unit}` is no unit of bandwidth"), meant });
+        return Err(ParseError { why: format!("unknown unit of bandwidth `{unit}`"), meant });
     };
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
-        Some(0) => parse_error("a line must carry something"),
+        Some(0) => parse_error("the bandwidth must be greater than zero"),
         Some(bits) if bits <= 1_000_000_000_000 => Ok(bits as u64),
-        Some(_) => parse_error("faster than 1000 Gbit/s"),
-        None => parse_error(format!("`{number}` is no number")),
+        Some(_) => parse_error("the maximum is 1000Gbit/s"),
+        None => parse_error(format!("`{number}` is not a number")),
     }
 }
 
@@ -277,16 +284,19 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
 /// Returns an error if the number or unit is invalid, or the size exceeds 2^50 bytes.
 pub fn size(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
-    let Some(&(_, scale)) = SIZES.iter().find(|(name, _)| *name == unit) else {
-        let upper = unit.to_uppercase();
-        let right = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper);
-        let meant = right.map(|(right, _)| format!("{number}{right}"));
-        return Err(ParseError { why: format!("`{unit}` is no unit of size"), meant });
+    let upper = unit.to_uppercase().replace("BYTES", "B").replace("BYTE", "B").replace("IB", "B");
+    let Some(&(name, scale)) = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper)
+    else {
+        return parse_error(format!("unknown unit of size `{unit}`"));
     };
+    if matches!(unit, "Kb" | "Mb" | "Gb" | "b") {
+        let meant = Some(format!("{number}{name}"));
+        return Err(ParseError { why: format!("`{unit}` could mean bits"), meant });
+    }
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(bytes) if bytes <= 1 << 50 => Ok(bytes as u64),
-        Some(_) => parse_error("larger than any disk"),
-        None => parse_error(format!("`{number}` is no number")),
+        Some(_) => parse_error("the maximum is 1048576GB"),
+        None => parse_error(format!("`{number}` is not a number")),
     }
 }
 
@@ -320,36 +330,43 @@ pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
 ///
 /// Returns an error if `text` is not a dotted-decimal address.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
-    text.trim().parse().or_else(|_| parse_error(format!("`{text}` is no IPv4 address")))
+    text.trim().parse().or_else(|_| parse_error(format!("`{text}` is not an IPv4 address")))
 }
 
-/// Parses a range such as `10.1.0.20..10.1.0.29` into its first and last address. A single address
-/// is parsed as a range that starts and ends at that address.
+/// Parses a range such as `10.1.0.20..10.1.0.29` or `10.1.0.20 - 10.1.0.29` into its first and last
+/// address. A single address is parsed as a range that starts and ends at that address.
 pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
-    let (first, last) = text.split_once("..").unwrap_or((text, text));
+    let ends = text.split_once("..").or_else(|| text.split_once(['-', '\u{2013}']));
+    let (first, last) = ends.unwrap_or((text, text));
     address(first).ok().zip(address(last).ok())
 }
 
-/// Parses a network such as `10.1.0.0/24`.
+/// Parses a network such as `10.1.0.0/24` or `10.1.0.0/255.255.255.0`.
 ///
 /// # Errors
 ///
 /// Returns an error if the address is invalid, the prefix length is missing or outside 8 to 30, or
 /// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
-    let Some((network, prefix)) = text.trim().split_once('/') else {
+    let Some((network, prefix)) = text.split_once('/').or_else(|| text.trim().split_once(' '))
+    else {
         let meant = address(text).ok().map(|a| format!("{a}/24"));
-        return Err(ParseError {
-            why: "the length of the network prefix is missing".into(),
-            meant,
-        });
+        return Err(ParseError { why: "the prefix length is missing".into(), meant });
     };
     let network = address(network)?;
-    let prefix = prefix.parse().ok().and_then(|bits| Prefix::new(network, bits));
-    let Some(prefix) = prefix else { return parse_error("the prefix is a number from 8 to 30") };
+    let bits = match address(prefix).map(Ipv4Addr::to_bits) {
+        Ok(mask) if mask.leading_ones() == mask.count_ones() => Some(mask.count_ones() as u8),
+        Ok(_) => return parse_error("the one bits of a subnet mask must be contiguous"),
+        Err(_) => prefix.trim().parse().ok(),
+    };
+    let prefix = bits.and_then(|bits| Prefix::new(network, bits));
+    let Some(prefix) = prefix else { return parse_error("the prefix length must be from 8 to 30") };
     if prefix.network() != network {
         let meant = Some(prefix.to_string());
-        return Err(ParseError { why: "bits are set beyond the prefix".to_string(), meant });
+        return Err(ParseError {
+            why: "the host bits of the address are not zero".to_string(),
+            meant,
+        });
     }
     Ok(prefix)
 }
@@ -364,10 +381,10 @@ pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
     let &[year, month, day] = fields.as_slice() else {
-        return parse_error(format!("`{date}` is no date such as 1998-03-02"));
+        return parse_error(format!("`{date}` is not a date such as 1998-03-02"));
     };
     if !(1980..=2100).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return parse_error("a date from 1980 to 2100 is wanted");
+        return parse_error("expected a valid date from 1980 to 2100");
     }
     let first = NaiveDate::from_ymd_opt(year as i32, month as u32, 1).expect("checked above");
     let Some(midnight) = first.with_day(day as u32) else {
@@ -377,7 +394,7 @@ pub(crate) fn calendar(text: &str) -> Parsed<u64> {
     // midnight.
     if time_of_day(clock)?.secs() != 0 {
         let meant = Some(date.to_string());
-        return Err(ParseError { why: "the first day begins at 00:00".into(), meant });
+        return Err(ParseError { why: "the first day must start at 00:00".into(), meant });
     }
     Ok(midnight.to_epoch_days() as u64 * 86_400)
 }
@@ -407,7 +424,7 @@ mod tests {
         assert_eq!(duration("1h 5min"), Ok(SimDuration::from_mins(65)));
         assert_eq!(duration("1.5s"), Ok(SimDuration::from_millis(1500)));
         assert_eq!(duration("2 d"), Ok(SimDuration::from_days(2)));
-        assert_eq!(duration("30m").unwrap_err().meant.as_deref(), Some("30min"));
+        assert_eq!(duration("30M").unwrap_err().meant.as_deref(), Some("30min"));
         assert_eq!(duration("30").unwrap_err().meant.as_deref(), Some("30s"));
         assert!(duration("").is_err() && duration("min").is_err() && duration("9999999d").is_err());
         assert_eq!(time("09:00:30").map(|t| t.to_string()), Ok("09:00:30.000".to_string()));
@@ -416,7 +433,9 @@ mod tests {
         assert_eq!(range("20ms..40ms").map(|r| r.high), Ok(SimDuration::from_millis(40)));
         assert_eq!(duration("9h10min"), duration("9h 10min"));
         assert_eq!(duration("1d2h3min4.5s"), Ok(SimDuration(93_784_500_000_000)));
-        assert_eq!(duration("9h10m").unwrap_err().meant.as_deref(), Some("9h10min"));
+        for text in ["9h10m", "9 hours 10 Minutes", "550m", "33000sec"] {
+            assert_eq!(duration(text), duration("9h 10min"), "{text}");
+        }
         assert!(duration("h10min").is_err() && duration("10min9").is_err());
         assert_eq!(range("40ms..20ms").unwrap_err().meant.as_deref(), Some("20ms..40ms"));
         assert_eq!(signed("-30min"), Ok(-1_800_000_000_000));
@@ -439,7 +458,17 @@ mod tests {
         assert!(odds("3/2").is_err() && odds("1/0").is_err() && odds("101%").is_err());
         assert_eq!(bandwidth("1.5Mbit/s"), Ok(1_500_000));
         assert_eq!(bandwidth("64k").unwrap_err().meant.as_deref(), Some("64kbit/s"));
-        assert_eq!(size("64KB"), Ok(65_536));
+        for text in ["1000000kbps", "1000Mbps", "1 Gbit", "1Gb/s", "1 Gbits/sec"] {
+            assert_eq!(bandwidth(text), Ok(1_000_000_000), "{text}");
+        }
+        for text in ["64KB", "64kb", "64 KiB", "64K", "65536 bytes"] {
+            assert_eq!(size(text), Ok(65_536), "{text}");
+        }
+        assert!(bandwidth("1MB/s").is_err() && size("64Kb").is_err() && size("64").is_err());
+        assert_eq!(cidr("10.1.0.0/255.255.255.0"), cidr("10.1.0.0/24"));
+        assert_eq!(cidr("10.1.0.0 255.255.0.0"), cidr("10.1.0.0/16"));
+        assert!(cidr("10.0.0.0/255.0.255.0").is_err());
+        assert_eq!(address_range("10.1.0.1 - 10.1.0.9"), address_range("10.1.0.1..10.1.0.9"));
         assert_eq!(cidr("10.1.0.7/24").unwrap_err().meant.as_deref(), Some("10.1.0.0/24"));
         assert!(cidr("10.1.0.0/31").is_err() && cidr("10.1.0/24").is_err());
     }

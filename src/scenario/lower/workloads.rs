@@ -38,9 +38,9 @@ impl PlanBuilder<'_> {
                 self.check_duration_fits_run(every, node);
                 let points = self.plan.duration.0 / every.0.max(1);
                 if points > PROBE_POINTS_MAX && self.plan.duration != SimDuration::MAX {
-                    let message = format!("that gives {points} points");
-                    let hint = format!("a line has {PROBE_POINTS_MAX} at most");
-                    self.out.refuse(node.span, message, hint);
+                    let message = format!("this interval gives {points} samples");
+                    let hint = format!("a probe can take at most {PROBE_POINTS_MAX} samples");
+                    self.out.refuse_literal(node.span, message, hint);
                 }
             }
             if let (Some(what), Some(every)) = (what, every) {
@@ -53,8 +53,8 @@ impl PlanBuilder<'_> {
     /// Reports an error if the duration `d` is longer than the run.
     pub(super) fn check_duration_fits_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
-            let hint = format!("the run takes {}", self.plan.duration);
-            self.out.refuse(node.span, format!("{d} is longer than the run"), hint);
+            let hint = format!("the run lasts {}", self.plan.duration);
+            self.out.refuse_literal(node.span, format!("{d} is longer than the run"), hint);
         }
     }
 }
