@@ -10,28 +10,28 @@ use winstorm_wire::CodePage;
 const BUFFER_BYTES: usize = 1 << 16;
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = "\
-Capture at the WINS servers and the DNS servers, for three days or more: see \
-                        docs/audit.md.\n\nExit codes: 0 judged, whoever depends; 1 no packet of \
-                        port 137; 2 a file is missing or no capture; 4 a fault of the machine.")]
+#[command(after_help = "Capture traffic on the WINS servers and the DNS servers for at least \
+                        three days.\n\nExit codes: 0 the audit is complete, whether or not \
+                        clients depend on WINS; 1 the captures contain no packet for port 137; 2 \
+                        a file is missing or is not a capture; 4 system error.")]
 pub(super) struct AuditArguments {
-    /// Files of one network: pcap, pcapng, or recordings of `serve wins --record`.
+    /// Captures of one network: pcap files, pcapng files, or recordings from `serve wins --record`.
     #[arg(required = true, value_name = "CAPTURE")]
     captures: Vec<PathBuf>,
-    /// Print everything as one JSON object.
+    /// Print the complete results as one JSON object.
     #[arg(long, group = "form")]
     json: bool,
-    /// Print a table with a row for each client and name; notes go to standard error.
+    /// Print a CSV table with one row per client and name. Notes go to standard error.
     #[arg(long, group = "form")]
     csv: bool,
-    /// Cut no list of the text short.
+    /// Print long lists in full.
     #[arg(long, group = "form")]
     all: bool,
-    /// Show the names of persons that were asked for (suffix 03).
+    /// Show the user names (suffix 03) that clients looked up.
     #[arg(long)]
     persons: bool,
-    /// The code page in which names are shown: 850, 437, 852, 866, 1252 and others
-    /// [default: a recording's, or 850].
+    /// The code page in which names are shown, such as 850, 437, 852, 866 or 1252 [default: the
+    /// recording's code page, or 850].
     #[arg(long, value_name = "PAGE")]
     code_page: Option<CodePage>,
 }

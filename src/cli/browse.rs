@@ -16,32 +16,33 @@ use winstorm_serve::survey::{
 use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix};
 
 #[derive(Args, Debug)]
-#[command(after_help = "It registers nothing, forces no election, and needs no privilege. Lists \
-                        travel over SMB1 only. A hidden server is missing on purpose, one that \
-                        has just started for some minutes.\n\nExit codes: 0 all is in order, 1 \
-                        something is not or nobody answered, 2 a mistake in usage, 4 the network \
-                        cannot be asked.")]
+#[command(after_help = "This command registers no name, forces no election and needs no \
+                        privileges. Browse lists can be fetched only over SMB1. A hidden server \
+                        is missing from the lists by design, and a server that has just started \
+                        can be missing for several minutes.\n\nExit codes: 0 no problems found; \
+                        1 a problem was found, or no computer responded; 2 usage error; 4 the \
+                        network cannot be queried.")]
 pub(super) struct BrowseArguments {
-    /// Ask each address of this subnet, such as 10.1.0.0/24, behind a router too; may be given several times.
-    /// Without it this machine's subnets are asked by broadcast.
+    /// Query every address of this subnet, such as 10.1.0.0/24, which may be behind a router. Can
+    /// be repeated. By default, the command broadcasts on this computer's subnets.
     #[arg(long, value_name = "CIDR", value_parser = parse_subnet)]
     subnet: Vec<Prefix>,
-    /// Only this workgroup or domain; may be given several times.
+    /// Show only this workgroup or domain. Can be repeated.
     #[arg(long, value_name = "NAME", visible_alias = "domain", value_parser = name_parser())]
     workgroup: Vec<String>,
-    /// Ask this WINS server for domain master browsers on other subnets.
+    /// Query this WINS server for domain master browsers on other subnets.
     #[arg(long, value_name = "IP")]
     wins: Option<Ipv4Addr>,
-    /// How long each round of questions waits; a list may take twenty times as long.
+    /// How long to wait for each round of queries. Fetching a list may take 20 times as long.
     #[arg(long, value_name = "TIME", default_value = "500ms", value_parser = parse_interval)]
     timeout: SimDuration,
-    /// NetBIOS scope, as a rule none.
+    /// The NetBIOS scope ID. Most networks do not use one.
     #[arg(long, value_name = "SCOPE")]
     scope: Option<String>,
-    /// The code page of names: 850, 437, 852, 866, 1252 and others.
+    /// The code page of NetBIOS names, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
     format: ReplyFormat,
 }
@@ -54,14 +55,14 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     let mut unanswered =
         Vec::from_iter(options.workgroups.iter().map(|it| it.text_in(options.code_page)));
     unanswered.retain(|name| workgroups.iter().all(|found| found.name != *name));
-    let mut lines = vec![format!("asked {}", subnets.join(", "))];
+    let mut lines = vec![format!("queried {}", subnets.join(", "))];
     lines.extend(workgroups.iter().flat_map(workgroup_lines));
-    lines.extend(unanswered.iter().map(|name| format!("\n{name}: no member answered")));
+    lines.extend(unanswered.iter().map(|name| format!("\n{name}: no member responded")));
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
         lines.push(
-            "nobody answered: check firewalls for UDP port 137, or try --subnet, --workgroup or \
-             --timeout"
+            "no computer responded; check that firewalls allow UDP port 137, or try --subnet, \
+             --workgroup or --timeout"
                 .into(),
         );
     }
@@ -93,7 +94,7 @@ fn survey_options(arguments: &BrowseArguments) -> Result<SurveyOptions, NameErro
 fn parse_subnet(text: &str) -> Result<Prefix, &'static str> {
     let subnet = |(ip, bits): (&str, &str)| Prefix::new(ip.parse().ok()?, bits.parse().ok()?);
     let subnet = text.split_once('/').and_then(subnet);
-    subnet.ok_or("write an address and a prefix of 8 to 30 bits, such as 10.1.0.0/24")
+    subnet.ok_or("expected an address and a prefix length from 8 to 30, such as 10.1.0.0/24")
 }
 
 fn workgroup_lines(workgroup: &Workgroup) -> Vec<String> {
@@ -124,7 +125,7 @@ fn server_line(server: &SurveyedServer) -> String {
         (false, true) => "listed",
         (false, false) => "partly listed",
         (true, false) => "MISSING",
-        (true, true) => "answers",
+        (true, true) => "responds",
     };
     row(state, &server.name, server.address, &server.comment)
 }

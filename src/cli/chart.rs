@@ -22,21 +22,21 @@ use winstorm_scenario::metrics::sweep::Sweep;
 const COMMANDS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
-#[command(after_help = "Exit codes are those of the sweeps shown. Where runs are missing, of an \
-                        interrupted sweep or as a part that was not given, they might have \
-                        failed: 5 instead of 0.")]
+#[command(after_help = "The exit code is that of the merged sweeps. If runs are missing, \
+                        because a sweep was interrupted or one of its parts was not given, the \
+                        exit code is 5 instead of 0: the missing runs might have failed.")]
 pub(super) struct ChartArguments {
-    /// Folders that `winstorm sweep` or `winstorm run` wrote. The parts of one sweep become the whole, and if
-    /// some are missing, that is not judged; different ones are compared.
+    /// Output folders of `winstorm sweep` or `winstorm run`. Parts of one sweep are merged, and the
+    /// result is inconclusive if a part is missing. Different sweeps are compared.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     #[arg(long, value_name = "NAME", help = METRIC_HELP)]
     measure: Vec<String>,
-    /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`,
-    /// that folder.
+    /// The folder for the tables, the report and the charts [default: `comparison`, or the input
+    /// folder if it is a single folder from `sweep --share`].
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -48,7 +48,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
     let guard = match (&shares[..], &arguments.out) {
         ([Some(share)], None) => Some(share.lock_for_merge().map_err(|error| {
-            report_fatal(format_args!("{error}; with --out the results go into another folder"))
+            report_fatal(format_args!("{error}; use --out to write the results to another folder"))
         })?),
         _ => {
             let read =
@@ -65,7 +65,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     }
     let whole = compare_sweeps(sweeps).map_err(|why| match why {
         MergeError::Differs { .. } => not_deterministic(&why),
-        _ => usage_error!("these folders do not belong together: {why}"),
+        _ => usage_error!("cannot merge these folders: {why}"),
     })?;
     let folder = guard.as_ref().map_or_else(|| Folder::open_finished(out), |guard| guard.folder());
     let folder = folder.map_err(output_failure)?;
@@ -87,7 +87,10 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
     read_sweep(plugins.catalogue(), &read).map_err(|error| match Folder::unfinished_in(folder) {
         Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
-        None => usage_error!("`{}` is no folder of a sweep or run: {error}", folder.display()),
+        None => usage_error!(
+            "`{}` is not the output folder of a sweep or run: {error}",
+            folder.display()
+        ),
     })
 }
 
@@ -97,7 +100,7 @@ fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
     let list = share.list().map_err(report_fatal)?;
     let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
     for path in damaged {
-        noteln!("warning: `{}` is damaged, and is left out", path.display());
+        noteln!("warning: `{}` is damaged and was skipped", path.display());
     }
     Ok(sweep)
 }

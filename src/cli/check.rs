@@ -12,12 +12,13 @@ use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, load_file};
 
 #[derive(Args, Debug)]
 pub(super) struct CheckArguments {
-    /// Scenario files.
+    /// The scenario files to check.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Run each file once for every workload, fault and step, without it, and say which expectations fail
-    /// then. Exits with 1 if nothing misses one of them and the file gives no reason (`background`). Takes
-    /// the small size of files that name one.
+    /// Also check that the expectations can fail: run each scenario once without each of its
+    /// workloads, faults and steps, and list the expectations that then fail. Exits with 1 if no
+    /// expectation depends on an entry and the entry has no `background` key to explain why. Uses
+    /// the scenario's `small` version if it has one.
     #[arg(long)]
     each_entry: bool,
 }
@@ -91,7 +92,11 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
     let (mut text, mut is_ok) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {
         let detail = &expectation.detail;
-        let _ = writeln!(text, "  WRONG  does not hold as it is: {}: {detail}", expectation.name);
+        let _ = writeln!(
+            text,
+            "  WRONG  does not pass in the unmodified scenario: {}: {detail}",
+            expectation.name
+        );
     }
     for removal in &outcome.entries {
         let wrong = removal.is_wrong(plan);
@@ -100,10 +105,12 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
         let fails: Vec<&str> =
             removal.dependents.iter().map(|&i| plan.expects[i].name.as_str()).collect();
         let effect = match (plan.background_of(removal.entry), &fails[..]) {
-            (None, []) => "nothing fails without it".to_string(),
+            (None, []) => "no expectation fails without this entry".to_string(),
             (Some(reason), []) => format!("background: {reason}"),
-            (None, fails) => format!("fails without it: {}", fails.join("; ")),
-            (Some(_), fails) => format!("is no background: fails without it: {}", fails.join("; ")),
+            (None, fails) => format!("needed by: {}", fails.join("; ")),
+            (Some(_), fails) => {
+                format!("marked as `background`, but needed by: {}", fails.join("; "))
+            }
         };
         let _ = writeln!(text, "  {mark:<5}  {}: {effect}", plan.label_of(removal.entry));
     }
@@ -114,7 +121,11 @@ fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (Stri
     let names = names.filter(|name| outcome.unsound.iter().all(|unsound| unsound.name != *name));
     let names: Vec<&str> = names.collect();
     if !names.is_empty() {
-        let _ = writeln!(text, "  note   holds whichever is taken out: {}", names.join("; "));
+        let _ = writeln!(
+            text,
+            "  note   still passes if any one entry is removed: {}",
+            names.join("; ")
+        );
     }
     (text, is_ok)
 }

@@ -14,13 +14,13 @@ use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
 pub(super) struct DiffArguments {
     #[command(flatten)]
     chosen: FailureSelection,
-    /// Compare with this seed, instead of looking for the nearest run that passes.
+    /// Compare with the run of this seed, instead of searching for the closest passing run.
     #[arg(long, value_name = "M")]
     with: Option<u64>,
-    /// Go on up to the failure.
+    /// Show all differences up to the failure.
     #[arg(long, conflicts_with = "format")]
     full: bool,
-    /// What to print; JSON has every row.
+    /// The output format. JSON includes all rows.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -29,19 +29,23 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
     let failed = arguments.chosen.find(plugins)?;
     let other = match arguments.with {
         Some(seed) if seed == failed.result.seed => {
-            return Err(usage_error!("--with {seed}: that is the same run"));
+            return Err(usage_error!(
+                "--with {seed}: this is the seed of the failing run; choose another seed"
+            ));
         }
         Some(seed) => ComparisonRun::Seed(seed),
         None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(
             |NoPassingRun { faults, seeds }| {
                 let runs = pluralize(faults as u64, "run");
-                let less = (faults > 0).then(|| format!(", and {runs} with one fault less"));
+                let less = (faults > 0).then(|| format!(", and {runs} with one fault removed"));
                 noteln!(
-                    "no run passes: {seeds} other seeds were tried{}",
+                    "found no passing run after trying {seeds} other seeds{}",
                     less.unwrap_or_default()
                 );
                 let why = failure_command("why", &failed.result, &failed.failure);
-                noteln!("so it is hardly bad luck:  {why}");
+                noteln!(
+                    "the failure does not seem to depend on the seed; to see its cause:  {why}"
+                );
                 Exit::Failed
             },
         )?,

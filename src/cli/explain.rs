@@ -10,7 +10,8 @@ pub(super) struct ExplainArguments {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Set a value of the file: `host.wins-a.wins.pull_interval=15min`.
+    /// Override a value in the scenario, such as `host.wins-a.wins.pull_interval=15min`. Can be
+    /// repeated.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
 }

@@ -12,16 +12,16 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 
 /// Help text for the exit codes of the commands that investigate a failure.
-pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake \
-                                in usage or scenario, 4 a fault of the program or machine, 130 \
-                                and 143 interrupted.";
+pub(super) const CODES: &str = "Exit codes: 0 success; 1 the run does not fail, or nothing was \
+                                found; 2 usage or scenario error; 4 internal or system error; \
+                                130 or 143 interrupted.";
 
 #[derive(Args, Debug)]
 pub(super) struct FailureSelection {
     #[command(flatten)]
     pub run: RunSelection,
-    /// The failure whose name has these words; the first in time if not given.
-    #[arg(long, value_name = "WORDS")]
+    /// Investigate the failure whose name contains this text [default: the earliest failure].
+    #[arg(long, value_name = "TEXT")]
     failure: Option<String>,
 }
 
@@ -38,8 +38,7 @@ impl FailureSelection {
     /// returns the exit code as an error.
     pub(super) fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
         let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
-        let bar =
-            progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the run that fails");
+        let bar = progress_bar(plan.duration.secs(), "{wide_bar} {percent} % of the failing run");
         let mut progress = |at: SimTime| {
             bar.set_position(at.since(SimTime::ZERO).secs());
             signals.received().is_none()
@@ -53,9 +52,9 @@ impl FailureSelection {
         let Some(first) = result.first_failure() else {
             let open = result.expectations.iter().find(|one| one.verdict == Verdict::Inconclusive);
             let open =
-                open.map(|one| format!(" (`{}` could not be judged: {})", one.title(), one.detail));
+                open.map(|one| format!(" (`{}` is inconclusive: {})", one.title(), one.detail));
             noteln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
-            noteln!("look for one that does:  {}", winstorm_report::search_command(&result));
+            noteln!("to search for a failing seed:  {}", winstorm_report::search_command(&result));
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
@@ -65,7 +64,10 @@ impl FailureSelection {
         let matching = failed().filter(|one| one.title().contains(words));
         let Some(failure) = matching.min_by_key(|one| one.title() != *words) else {
             let names = Vec::from_iter(failed().map(|one| format!("`{}`", one.title())));
-            return Err(usage_error!("--failure {words}: what fails is {}", names.join(", ")));
+            return Err(usage_error!(
+                "--failure {words}: no failure matches; the failures are {}",
+                names.join(", ")
+            ));
         };
         Ok(FailedRun { failure: failure.clone(), plan, result, signals })
     }

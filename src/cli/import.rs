@@ -25,27 +25,29 @@ const EXPORT_LEN_MAX: u64 = 512 << 20;
 const MAGIC_LEN: u64 = 16;
 
 #[derive(Args, Debug)]
-#[command(after_help = "Example:  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt --out \
-                        ours.toml\nWhere sources differ, servers go first, then files in their \
-                        order, then captures.\nExit codes: 0 written, 2 a mistake in usage or an \
-                        unreadable file, 4 a server does not answer or refuses.")]
+#[command(after_help = "Example:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
+                        --out ours.toml\n\nIf sources disagree, live servers take precedence, \
+                        then files in the order given, then captures.\n\nExit codes: 0 the \
+                        scenario was written; 2 usage error or unreadable file; 4 a server did \
+                        not respond or refused the connection.")]
 pub(super) struct ImportArguments {
-    /// Captures, DHCP configurations, WINS databases and scripts, LMHOSTS, DNS zones; or folders of them.
+    /// Packet captures, DHCP configurations, WINS databases and scripts, LMHOSTS files and DNS
+    /// zones, or folders that contain such files.
     #[arg(value_name = "FILE", required_unless_present = "server")]
     files: Vec<PathBuf>,
-    /// A live WINS server, read by replication; nothing changes there. May be given several times.
+    /// A live WINS server to read by replication. The server is not modified. Can be repeated.
     #[arg(long, value_name = "IP", value_delimiter = ',')]
     server: Vec<Ipv4Addr>,
-    /// The scenario to write. Default: standard output.
+    /// The scenario file to write [default: standard output].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Write over that file if it exists.
+    /// Overwrite the output file if it exists.
     #[arg(long, requires = "out")]
     force: bool,
-    /// Replace names and addresses, so that the scenario can be shown to others.
+    /// Replace names and addresses, so that the scenario can be shared.
     #[arg(long)]
     anonymous: bool,
-    /// The code page of the network's names and files: 850, 437, 852, 866, 1252 and others.
+    /// The code page of the network's names and files, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
     #[command(flatten)]
@@ -59,7 +61,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
         if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
             let out = out.display();
-            return Err(usage_error!("{out} exists already: give another name, or --force"));
+            return Err(usage_error!("{out} already exists; choose another name, or use --force"));
         }
     }
     let (mut exports, mut notes) = read_sources(arguments, &paths)?;
@@ -67,7 +69,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         anonymous::anonymize(&mut exports, arguments.code_page);
         for note in &mut notes {
             noteln!("warning: {note}");
-            *note = "one about the captures is withheld, for it has true names".into();
+            *note = "a warning about the captures is omitted because it contains real names".into();
         }
         notes.dedup();
     }
@@ -81,8 +83,8 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     let (file, summary) = (shell_line(&[path_argument(out)]), scenario.summary);
     let sweep = command_line("sweep", &[path_argument(out)]);
     print(&format!(
-        "{summary}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  \
-         {sweep} --seeds 1..20\n"
+        "{summary}\nWrote {file}. Review and correct the estimated values, then see what \
+         breaks:\n  {sweep} --seeds 1..20\n"
     ))?;
     Ok(Exit::Success)
 }
@@ -146,7 +148,7 @@ fn read_sources(
         let warnings = exports.iter().flat_map(|it| it.warnings.first());
         let warnings = warnings.map(|it| format!("{}: {}", it.at, it.why));
         let why = String::from_iter(warnings.chain(seen.notes).map(|it| format!("\n  {it}")));
-        return Err(usage_error!("the sources show no machine, server or subnet{why}"));
+        return Err(usage_error!("the sources contain no computer, server or subnet{why}"));
     }
     Ok((exports, seen.notes))
 }
@@ -161,7 +163,7 @@ fn read_export(path: &Path, page: CodePage) -> Result<Option<Export>, Exit> {
         return Ok(None);
     }
     if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {
-        return Err(usage_error!("{name} is no capture, and too large for an export"));
+        return Err(usage_error!("{name} is not a capture, and is too large for an export"));
     }
     formats::read(&name, &bytes, page).map(Some).map_err(|error| usage_error!("{name}: {error}"))
 }

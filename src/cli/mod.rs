@@ -28,8 +28,10 @@ mod exit;
 mod explain;
 mod failure_selection;
 mod files;
+mod generate;
 mod import;
 mod metrics;
+mod new;
 mod pull;
 mod query;
 mod register;
@@ -51,21 +53,30 @@ mod traffic;
 mod when;
 mod why;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use exit::{CODES, Exit};
 use std::borrow::Cow;
+use std::ffi::OsString;
 use std::process::ExitCode;
 use winstorm_base::escape_controls;
+use winstorm_report::command_line;
 use winstorm_scenario::Plugins;
 
-/// A deterministic discrete-event simulator for Windows-style naming and failover.
+/// The description at the top of `--help`.
+const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Internet Name Service or \
+                     WINS, NetBIOS, DNS, DHCP and browsing) and cluster failover, to show what \
+                     clients experience when servers and networks fail. It also helps you to \
+                     inspect a real WINS network, and to plan its retirement.";
+
 #[derive(Parser, Debug)]
 #[command(
     name = "winstorm",
     version,
-    about,
+    about = ABOUT,
     after_help = format!(
-        "{CODES}\n\nStart with:  winstorm run scenarios/wins/primary-failover.toml --out out/primary-failover"
+        "Start with:\n  {}\n  {}\n\n{CODES}",
+        command_line("new", &["failover".into()]),
+        command_line("run", &["failover.toml", "--out", "out/failover-run"].map(String::from)),
     )
 )]
 struct Arguments {
@@ -73,52 +84,60 @@ struct Arguments {
     command: Command,
 }
 
+// The commands are ordered by task: write a scenario, run it, investigate a failure, work with a
+// real network, and set up tools.
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Run a scenario, judge it, and show what was measured.
-    Run(run::RunArguments),
-    /// Run a scenario with many seeds and settings, and compare.
-    Sweep(sweep::SweepArguments),
-    /// Put folders of sweeps and runs together, in one table and one set of charts.
-    Chart(chart::ChartArguments),
-    /// Say what led to the failure of a run.
-    Why(why::WhyArguments),
-    /// Show where a failing run parts from the nearest one that passes.
-    Diff(diff::DiffArguments),
-    /// Find the moment from which on a failure was certain.
-    When(when::WhenArguments),
-    /// Show what hosts hold at a moment: records, names, groups, leases, queues.
-    Show(show::ShowArguments),
-    /// Make a smaller scenario with the same failure, which needs no seed.
-    Shrink(shrink::ShrinkArguments),
-    /// Find every mistake in scenario files; nothing runs.
+    /// Create a commented starter scenario from a template.
+    New(new::NewArguments),
+    /// Check scenario files for errors.
     Check(check::CheckArguments),
-    /// Show the expanded plan of a scenario; nothing runs.
+    /// List the hosts, faults and expectations of a scenario, without running it.
     Explain(explain::ExplainArguments),
-    /// List what runs measure: meaning, unit, and which direction is better.
+    /// Run a scenario, check its expectations and report its metrics.
+    Run(run::RunArguments),
+    /// Run a scenario with many seeds and settings, and compare the results.
+    Sweep(sweep::SweepArguments),
+    /// Merge the results of sweeps and runs into one table and one set of charts.
+    Chart(chart::ChartArguments),
+    /// List the metrics that runs report, with their meanings and units.
     Metrics(metrics::MetricsArguments),
-    /// Read captures of a network and say who still depends on WINS, and for what.
+    /// Show the events that caused a run to fail.
+    Why(why::WhyArguments),
+    /// Show where a failing run diverges from the closest passing run.
+    Diff(diff::DiffArguments),
+    /// Find when a failure became inevitable.
+    When(when::WhenArguments),
+    /// Show the state of hosts at a given time: records, names, groups, leases and queues.
+    Show(show::ShowArguments),
+    /// Reduce a failing run to a small scenario that reproduces the failure.
+    Shrink(shrink::ShrinkArguments),
+    /// Analyze packet captures to find which clients still depend on WINS, and for which names.
     Audit(audit::AuditArguments),
-    /// Make a scenario of a living network: from its WINS servers, captures and exports.
+    /// Build a scenario from a live network's WINS servers, packet captures and exported files.
     Import(import::ImportArguments),
-    /// Ask a WINS server who holds a name.
+    /// Look up a name on a real WINS server.
     Query(query::QueryArguments),
-    /// Register a name with a WINS server, or refresh it.
+    /// Register or refresh a name on a real WINS server.
     Register(register::RegisterArguments),
-    /// Give a name up at a WINS server.
+    /// Release a name on a real WINS server.
     Release(release::ReleaseArguments),
-    /// Show the name table of a machine, as nbtstat -A does.
+    /// Show the NetBIOS name table of a real computer, like nbtstat -A.
     Status(status::StatusArguments),
-    /// Read a WINS server's database by replication.
+    /// Read the database of a real WINS server by replication.
     Pull(pull::PullArguments),
-    /// Ask a network for its master browsers and their lists: who is in them, and who is missing.
+    /// List the master browsers of a real network, and the computers missing from their lists.
     Browse(browse::BrowseArguments),
-    /// Be a WINS server or a browser for real clients and partners.
+    /// Run a WINS server or a browser on a real network (Linux only).
     Serve(serve::ServeArguments),
-    /// Run a recording of `serve --record` again and compare answers and database.
+    /// Replay a recording from `serve wins --record`, and verify the responses and the database.
     Replay(replay::ReplayArguments),
     /// Print the JSON schema of scenario files, for editors.
     Schema,
+    /// Print a script that completes commands and options in a shell.
+    Completions(generate::CompletionsArguments),
+    /// Write manual pages for all commands to a folder.
+    Manpages(generate::ManpagesArguments),
 }
 
 /// Runs the program with third-party plugins after the built-in ones, and returns its exit code.
@@ -127,11 +146,7 @@ enum Command {
 ///
 /// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
 pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
-    let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
-    if let Some(name) = program.file_name().and_then(|name| name.to_str()) {
-        let suffix = std::env::consts::EXE_SUFFIX;
-        winstorm_report::set_program_name(name.strip_suffix(suffix).unwrap_or(name));
-    }
+    winstorm_report::set_program_name(&program_name());
     match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
         Ok(plugins) => main(&plugins),
         Err(error) => usage_error!("{error}").into(),
@@ -140,7 +155,7 @@ pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
 
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
-    let arguments = match Arguments::try_parse() {
+    let arguments = match Arguments::try_parse_from(current_arguments()) {
         Ok(arguments) => arguments,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.
@@ -154,6 +169,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         }
     };
     let exit = match arguments.command {
+        Command::New(arguments) => new::main(plugins, &arguments),
         Command::Run(arguments) => run::main(plugins, &arguments),
         Command::Sweep(arguments) => sweep::main(plugins, &arguments),
         Command::Chart(arguments) => chart::main(plugins, &arguments),
@@ -176,6 +192,29 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Serve(arguments) => serve::main(&arguments),
         Command::Replay(arguments) => replay::main(&arguments),
         Command::Schema => schema::main(plugins),
+        Command::Completions(arguments) => {
+            generate::completions(Arguments::command(), &program_name(), &arguments)
+        }
+        Command::Manpages(arguments) => generate::manpages(Arguments::command(), &arguments),
     };
     exit.unwrap_or_else(|early| early).into()
+}
+
+/// Returns the name under which the program was started, without its folder and `.exe`.
+fn program_name() -> String {
+    let program = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    let name = program.file_name().and_then(|name| name.to_str()).unwrap_or("winstorm");
+    name.strip_suffix(std::env::consts::EXE_SUFFIX).unwrap_or(name).to_string()
+}
+
+/// Returns the command-line arguments, with a command name of version 0.2 replaced by its current
+/// name. A hidden clap alias could not print a warning, and a hidden subcommand would still appear
+/// in shell completions.
+fn current_arguments() -> Vec<OsString> {
+    let mut arguments = Vec::from_iter(std::env::args_os());
+    if let Some(command) = arguments.get_mut(1).filter(|command| *command == "measures") {
+        noteln!("warning: the command `measures` has been renamed; use `metrics` instead");
+        *command = "metrics".into();
+    }
+    arguments
 }

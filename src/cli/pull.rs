@@ -21,42 +21,43 @@ use winstorm_serve::{DatabaseCopy, copy_database};
 use winstorm_wire::CodePage;
 
 #[derive(Args, Debug)]
-#[command(after_help = "The server must count this machine among its replication partners. \
-                        Nothing changes there.\nExit codes: 0 done, 1 the owner is unknown \
-                        there, 2 a mistake in usage, 4 no answer, or one that cannot be believed.")]
+#[command(after_help = "The server must list this computer as a replication partner. The server \
+                        is not modified.\n\nExit codes: 0 success; 1 the server does not know \
+                        the owner; 2 usage error; 4 no response, or an invalid response.")]
 pub(super) struct PullArguments {
-    /// The WINS server.
+    /// The address of the WINS server.
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
-    /// Records of this owner only.
+    /// Read only the records that the WINS server with this address owns.
     #[arg(long, value_name = "IP")]
     owner: Option<Ipv4Addr>,
-    /// Keep map and records in a new database instead of printing them; `winstorm serve wins` can use it.
+    /// Save the owner-version map and the records to a new database instead of printing them.
+    /// `winstorm serve wins` can use the database.
     #[arg(long, value_name = "FILE")]
     store: Option<PathBuf>,
     #[command(flatten)]
     partner: PartnerArguments,
-    /// The code page in which names are shown: 850, 437, 852, 866, 1252 and others.
+    /// The code page in which names are shown, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
     format: ReplyFormat,
 }
 
-/// How a server is read by replication.
+/// The options for reading a server by replication.
 #[derive(Args, Debug)]
 pub(super) struct PartnerArguments {
-    /// TCP port of replication.
+    /// The server's TCP port for replication.
     #[arg(long, value_name = "PORT", default_value_t = replication::PORT)]
     port: u16,
-    /// Local address to connect from: the one that the server knows as its partner.
+    /// The local address to connect from. Use the address that the server lists as its partner.
     #[arg(long, value_name = "ADDR", value_parser = parse_from)]
     from: Option<SocketAddrV4>,
-    /// How long connecting, and each message, may take.
+    /// How long to wait for the connection and for each message.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     timeout: SimDuration,
-    /// Records to take at most.
+    /// The maximum number of records to read.
     #[arg(long, value_name = "N", default_value_t = RECORDS_MAX)]
     limit: u64,
 }
@@ -190,7 +191,7 @@ fn pull_into_database(
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
     let DatabaseCopy { map, records: count, .. } =
         copy_database(options, path, &profile, |_| Ok(())).map_err(report_request_error)?;
-    let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
+    let text = format!("saved {count} records of {} owners to {}\n", map.len(), path.display());
     let mut object = pulled_json(options.server, &map, count.into());
     object["store"] = json!(path.display().to_string());
     format.print(&text, &object)?;

@@ -12,13 +12,12 @@ use winstorm_serve::client::Request;
 use winstorm_wire::name_service::Rcode;
 
 #[derive(Args, Debug)]
-#[command(
-    after_help = "Exit codes: 0 found, 1 a negative answer, 2 a mistake in usage, 4 no answer."
-)]
+#[command(after_help = "Exit codes: 0 the name was found; 1 negative response; 2 usage error; 4 \
+                        no response.")]
 pub(super) struct QueryArguments {
     #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
-    /// The WINS server.
+    /// The address of the WINS server.
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
     #[command(flatten)]

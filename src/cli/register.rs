@@ -19,30 +19,31 @@ use winstorm_wire::{NetbiosName, Suffix};
 const TTL_S: u32 = 300_000;
 
 #[derive(Args, Debug)]
-#[command(after_help = "Several addresses are claimed one after the other, as multihomed hosts \
-                        do. The server asks the ones it has, on UDP port 137, whether they still \
-                        hold the name, and drops those that do not answer: so the name is looked \
-                        up at the end.\nExit codes: 0 registered, 1 not or not all of it, 2 a \
-                        mistake in usage, 4 no answer.")]
+#[command(after_help = "Several addresses are registered one after another, as a multihomed \
+                        computer does. The server challenges the addresses that it already has \
+                        on UDP port 137, and drops those that do not respond. The command \
+                        therefore looks up the name at the end to verify the result.\n\nExit \
+                        codes: 0 registered; 1 at least one address was not registered; 2 usage \
+                        error; 4 no response.")]
 pub(super) struct RegisterArguments {
     #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
     /// The addresses to register.
     #[arg(value_name = "ADDRESS", required = true)]
     addresses: Vec<Ipv4Addr>,
-    /// The WINS server.
+    /// The address of the WINS server.
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
-    /// A group name. Names with suffix 1C and 1E are groups without it.
+    /// Register a group name. Names with the suffix 1C or 1E are always group names.
     #[arg(long)]
     group: bool,
-    /// With the opcode of multihomed hosts; so, too, whenever several addresses of a unique name are given.
+    /// Send a multihomed registration. This is automatic for a unique name with several addresses.
     #[arg(long, conflicts_with = "refresh")]
     multihomed: bool,
-    /// Refresh instead of register.
+    /// Send a refresh request instead of a registration.
     #[arg(long)]
     refresh: bool,
-    /// The node type to claim.
+    /// The NetBIOS node type to register.
     #[arg(long, value_enum, default_value_t = NodeTypeArgument::H)]
     node: NodeTypeArgument,
     #[command(flatten)]
@@ -52,7 +53,7 @@ pub(super) struct RegisterArguments {
 /// A node type on the command line.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum NodeTypeArgument {
-    /// Broadcast.
+    /// Broadcast only.
     B,
     /// Name server only.
     P,
@@ -115,15 +116,21 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
             }
             // WINS accepts every `<1D>` name, because each subnet has its own master browser.
             (Rcode::Ok, Some(false)) if subject.name.suffix() == Suffix::LOCAL_MASTER => {
-                "not registered: WINS says yes to <1D> names and keeps none, as each subnet has a \
-                 master browser of its own"
+                "not registered: WINS acknowledges <1D> names but does not store them, because \
+                 each subnet has its own master browser"
                     .to_string()
             }
             (Rcode::Ok, Some(false)) => format!(
-                "not registered: the server said yes and does not know it{}",
-                if several { "; each address must answer it on UDP port 137" } else { "" }
+                "not registered: the server sent a positive response but did not store the address{}",
+                if several {
+                    "; each address must respond to the server on UDP port 137"
+                } else {
+                    ""
+                }
             ),
-            (Rcode::Ok, None) => "the server said yes, and then nothing more".to_string(),
+            (Rcode::Ok, None) => {
+                "not verified: the server accepted the request, then stopped responding".to_string()
+            }
             (rcode, _) => describe_rcode(rcode),
         };
         positive &= kept == Some(true);
@@ -154,7 +161,7 @@ fn lists_address(reply: &Reply, address: Ipv4Addr) -> bool {
 /// Formats the TTL within which the client must refresh. Zero means infinite (RFC 1002 6).
 fn describe_ttl(ttl: u32) -> String {
     match ttl {
-        0 => "for ever (TTL 0)".to_string(),
+        0 => "never expires (TTL 0)".to_string(),
         ttl => format!("TTL {ttl} s"),
     }
 }

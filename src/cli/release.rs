@@ -12,22 +12,24 @@ use winstorm_serve::client::{Reply, Request, rcode_text};
 use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 
 #[derive(Args, Debug)]
-#[command(after_help = "Only who holds a name can release it: a WINS server goes by the address \
-                        that a release is sent from, and says yes to everybody else too. So the \
-                        name is looked up before and after; on a machine with several addresses, \
-                        --from chooses the one registered.\nExit codes: 0 released, 1 not \
-                        released, nothing shows it, or not registered, 2 a mistake in usage, 4 \
-                        no answer.")]
+#[command(after_help = "Only the name owner can release a name. A WINS server checks the source \
+                        address of the request, but sends a positive response even if it ignores \
+                        the request. The command therefore looks up the name before and after \
+                        the release. On a computer with several addresses, use --from to select \
+                        the registered address.\n\nExit codes: 0 released; 1 the name was not \
+                        released or not registered, or the release cannot be verified; 2 usage \
+                        error; 4 no response.")]
 pub(super) struct ReleaseArguments {
     #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
-    /// The WINS server.
+    /// The address of the WINS server.
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
-    /// The address in the request; the one it is sent from unless given.
+    /// The address to release [default: the source address of the request].
     #[arg(long, value_name = "IP")]
     address: Option<Ipv4Addr>,
-    /// Only if it is a group name; else that is left to the server, which knows.
+    /// Release the name only if it is a group name. By default, the command takes the name's type
+    /// from the server.
     #[arg(long)]
     group: bool,
     #[command(flatten)]
@@ -42,7 +44,7 @@ pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     let is_group = before.entries.iter().any(|entry| entry.flags.is_group());
     if before.rcode != Rcode::Ok || (arguments.group && !is_group) {
         let why = match before.rcode {
-            Rcode::Ok => "it is no group".to_string(),
+            Rcode::Ok => "the name is not a group name".to_string(),
             rcode => describe_rcode(rcode),
         };
         let mut object = reply_json(name, *server, &before);
@@ -77,21 +79,21 @@ fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (
     // The server keeps no member list and always answers for the group, so a member and a
     // non-member get the same positive response.
     if answer.rcode == Rcode::Ok && after.entries.iter().all(is_unlisted) {
-        let why = "the server keeps no list of this group's members and goes on answering for it";
-        return (false, format!("nothing shows that anything was released: {why}"));
+        let why = "the server does not list this group's members and still resolves the name";
+        return (false, format!("the release cannot be verified: {why}"));
     }
     let refusal = match answer.rcode {
         Rcode::Ok => String::new(),
         rcode => format!(" ({} ({}))", rcode_text(rcode).0, rcode.code()),
     };
     let advice = match holds(after) && wanted == answer.local {
-        true => "the server keeps it, as it keeps static mappings and its own names".to_string(),
+        true => "the server does not release static mappings or its own names".to_string(),
         false => format!(
-            "only the holder can release it, and this request came from {}: run it there, or use \
-             --from",
+            "only the name owner can release the name, and this request came from {}; run the \
+             command on the owner, or use --from",
             answer.local
         ),
     };
     let left = addresses(after).join(", ");
-    (false, format!("not released{refusal}, still held by {left}: {advice}"))
+    (false, format!("not released{refusal}, still registered to {left}: {advice}"))
 }

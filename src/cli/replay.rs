@@ -11,10 +11,10 @@ use winstorm_serve::{Recording, ReplayReport, ReplayVerdict, replay};
 
 #[derive(Args, Debug)]
 pub(super) struct ReplayArguments {
-    /// The recording, as `winstorm serve wins --record` wrote it.
+    /// A recording from `winstorm serve wins --record`.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Write the database as it is at the end into this file.
+    /// Save the final state of the database to this new file.
     #[arg(long, value_name = "FILE")]
     store: Option<PathBuf>,
 }
@@ -33,12 +33,12 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let replayed = replay(recording).map_err(parse_error)?;
     if made_by != VERSION {
         noteln!(
-            "note: winstorm {made_by} made this recording; this is {VERSION}, which may answer \
-             otherwise"
+            "note: winstorm {made_by} made this recording; this is version {VERSION}, which may \
+             respond differently"
         );
     }
     if replayed.other_config {
-        noteln!("note: this program makes another configuration of the recorded settings");
+        noteln!("note: this version derives a different configuration from the recorded settings");
     }
     // Print the result even if the database cannot be saved.
     let kept =
@@ -66,16 +66,18 @@ fn describe_replay(replayed: &ReplayReport) -> String {
     let ReplayReport { inputs, sent, time, digest, .. } = replayed;
     let what = format!("{inputs} inputs over {time}, {sent} datagrams sent, digest {digest:016x}");
     match &replayed.verdict {
-        ReplayVerdict::Same => format!("the same answers and the same database: {what}\n"),
+        ReplayVerdict::Same => {
+            format!("the responses and the database match the recording: {what}\n")
+        }
         ReplayVerdict::CutOff => {
-            format!("the same answers as far as the recording goes, which has no end: {what}\n")
+            format!("the responses match, but the recording is truncated: {what}\n")
         }
         ReplayVerdict::Differs(difference) => {
-            format!("NOT THE SAME: the first difference is after {difference}\n  {what}\n")
+            format!("MISMATCH: the first difference is after {difference}\n  {what}\n")
         }
         ReplayVerdict::OtherStore { recorded, replayed } => format!(
-            "NOT THE SAME DATABASE: {recorded:016x} was recorded, {replayed:016x} came out\n  \
-             {what}\n"
+            "DATABASE MISMATCH: the recorded digest is {recorded:016x}, but the replay produced \
+             {replayed:016x}\n  {what}\n"
         ),
     }
 }

@@ -15,32 +15,35 @@ use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 
 /// Help text for the name argument.
-pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in \
-                                    hexadecimal: CORP#1C or 'CORP<1C>'; a byte as \\x9a";
+pub(super) const NAME_HELP: &str = "The NetBIOS name, with an optional hexadecimal suffix, such \
+                                    as FILES#20 or CORP#1C. The default suffix is 20. The form \
+                                    \"CORP<1C>\" needs quotes in a shell. Write an arbitrary \
+                                    byte as \\x9a";
 
-/// How a name service request travels, and how its answer is shown.
+/// The options for sending a name service request and printing the response.
 #[derive(Args, Debug)]
 pub(super) struct RequestArguments {
-    /// UDP port to ask.
+    /// The destination UDP port.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     port: u16,
-    /// Local address to ask from, with a port if need be: `10.0.0.5` or `10.0.0.5:137`.
+    /// The local address to send from, with an optional port: `10.0.0.5` or `10.0.0.5:137`.
     #[arg(long, value_name = "ADDR", value_parser = parse_from)]
     from: Option<SocketAddrV4>,
-    /// How long each try waits.
+    /// How long to wait for a response to each attempt.
     #[arg(long, value_name = "TIME", default_value = "1.5s", value_parser = parse_interval)]
     timeout: SimDuration,
-    /// How often to ask before giving up.
+    /// The maximum number of attempts.
     #[arg(long, value_name = "N", default_value_t = 3,
           value_parser = clap::value_parser!(u32).range(1..=100))]
     tries: u32,
-    /// NetBIOS scope, as a rule none; sent in capitals, as Samba does.
+    /// The NetBIOS scope ID, which is sent in uppercase, as Samba does. Most networks do not use
+    /// one.
     #[arg(long, value_name = "SCOPE")]
     scope: Option<String>,
-    /// The code page of names: 850, 437, 852, 866, 1252 and others.
+    /// The code page of NetBIOS names, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     pub(super) code_page: CodePage,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = ReplyFormat::Text)]
     pub(super) format: ReplyFormat,
 }
@@ -54,10 +57,10 @@ pub(super) struct RequestedName {
     scope: ScopeId,
 }
 
-/// What to print.
+/// The output format.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum ReplyFormat {
-    /// Lines for people.
+    /// Human-readable text.
     Text,
     /// One JSON object.
     Json,
@@ -105,7 +108,7 @@ fn escape_invalid_utf8(typed: &[u8]) -> String {
 /// Parses an IPv4 address with an optional port.
 pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, &'static str> {
     let address = text.parse().map(|address| SocketAddrV4::new(address, 0)).or(text.parse());
-    address.map_err(|_| "write an IPv4 address, 10.0.0.5, or one with a port, 10.0.0.5:137")
+    address.map_err(|_| "expected an IPv4 address, such as 10.0.0.5 or 10.0.0.5:137")
 }
 
 /// Parses the `--scope` option. Without the option, the scope is empty.
@@ -163,7 +166,7 @@ pub(super) fn describe_wacks(reply: &Reply) -> String {
     if waits.is_empty() {
         return String::new();
     }
-    format!(", after it asked for time (WACK, {})", waits.join(", "))
+    format!(", after the server asked the client to wait (WACK, {})", waits.join(", "))
 }
 
 /// Returns the letter for the node type of a name's owner, or `None` if the answer does not reveal

@@ -12,13 +12,15 @@ pub(super) struct RunSelection {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// The seed; the scenario's own, or 1, if not given.
+    /// The random seed. The same seed always gives the same run [default: the scenario's `seed`, or
+    /// 1].
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Set a value of the file: `host.wins-a.wins.pull_interval=15min`.
+    /// Override a value in the scenario, such as `host.wins-a.wins.pull_interval=15min`. Can be
+    /// repeated.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// Run the small size that the scenario names for itself.
+    /// Run the smaller version that the scenario defines in its `small` table.
     #[arg(long)]
     small: bool,
 }
@@ -27,7 +29,9 @@ impl RunSelection {
     /// Loads the plan and prints any warnings and errors.
     pub(super) fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
         if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
-            return Err(usage_error!("--seed {seed} --set {set}: leave out one of them"));
+            return Err(usage_error!(
+                "--seed {seed} --set {set}: both options set the seed; use only one"
+            ));
         }
         let plan =
             load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
@@ -58,7 +62,7 @@ pub(super) fn seed_override(overrides: &[String]) -> Option<&String> {
 pub(super) fn parse_time_option(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
     let why = match parse_moment(text) {
         Err(why) => why,
-        Ok(SimTime::ZERO) => "nothing would have happened".to_string(),
+        Ok(SimTime::ZERO) => "the time must be after the start of the run".to_string(),
         Ok(at) if at <= SimTime::ZERO + plan.duration => return Ok(at),
         Ok(_) => format!("the run ends after {}", plan.duration),
     };

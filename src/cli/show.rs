@@ -14,16 +14,17 @@ use winstorm_sim::World;
 pub(super) struct ShowArguments {
     #[command(flatten)]
     chosen: RunSelection,
-    /// The moment: `09:05` or `9h 5min`. What happens at that very time has happened. Default: the end.
+    /// The simulated time, such as `09:05` or `9h5min`. Events at exactly that time are included
+    /// [default: the end of the run].
     #[arg(long, value_name = "T")]
     at: Option<String>,
-    /// Only this host; may be given several times.
+    /// Show only this host. Can be repeated.
     #[arg(long, value_name = "HOST")]
     host: Vec<String>,
-    /// All rows of long tables.
+    /// Show all rows of long tables.
     #[arg(long, conflicts_with = "format")]
     full: bool,
-    /// What to print; JSON has all rows.
+    /// The output format. JSON includes all rows.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -55,7 +56,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         hosts.extend(plan.host_refs());
     }
     let (mut tables, mut ends) = (Vec::new(), FaultEnds::default());
-    let bar = progress_bar(at.0, "{wide_bar} {percent} % of simulated time, {eta} to go");
+    let bar = progress_bar(at.0, "{wide_bar} {percent} % of simulated time, {eta} remaining");
     let mut progress = |now: SimTime| {
         bar.set_position(now.0);
         true
@@ -87,6 +88,6 @@ fn host(name: &str, plan: &Plan) -> Result<HostRef, Exit> {
     plan.host_refs().find(|&host| plan.name_of(host) == name).ok_or_else(|| {
         let near = nearest(name, plan.hosts.iter().map(|host| host.name.as_str()));
         let near = near.map(|near| format!("; did you mean `{near}`?"));
-        usage_error!("--host {name}: there is no such host{}", near.unwrap_or_default())
+        usage_error!("--host {name}: the scenario has no such host{}", near.unwrap_or_default())
     })
 }

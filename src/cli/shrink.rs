@@ -17,16 +17,16 @@ use winstorm_serve::folder_of;
 pub(super) struct ShrinkArguments {
     #[command(flatten)]
     chosen: FailureSelection,
-    /// How long it may take; the smallest scenario found until then is the result.
+    /// The time limit. When it expires, the result is the smallest scenario found so far.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     budget: SimDuration,
-    /// Write the scenario into this file, and not to standard output.
+    /// The scenario file to write [default: standard output].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Write every change that was tried into this file, with what came of it.
+    /// Write every attempted change and its outcome to this file.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    /// How many runs at a time; as many as there are processors if not given.
+    /// The number of runs to execute in parallel [default: the number of processors].
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
 }
@@ -40,12 +40,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         Some(_) => 100,
         None => (began.elapsed().as_nanos() * 100 / u128::from(arguments.budget.0)).min(100) as u32,
     };
-    let (bar, mut lines) = (progress_bar(100, "{wide_bar} {pos} % of the budget"), Vec::new());
+    let (bar, mut lines) = (progress_bar(100, "{wide_bar} {pos} % of the time limit"), Vec::new());
     let mut log = |tried: &TriedChange| {
         let seconds = began.elapsed().as_secs_f64();
         let line = match &tried.outcome {
-            Ok(left) => format!("{seconds:5.1}s  kept     {}: {left}\n", tried.description),
-            Err(why) => format!("{seconds:5.1}s  refused  {}: {why}\n", tried.description),
+            Ok(left) => format!("{seconds:5.1}s  kept      {}: {left}\n", tried.description),
+            Err(why) => format!("{seconds:5.1}s  rejected  {}: {why}\n", tried.description),
         };
         bar.set_position(spent().into());
         if tried.outcome.is_ok() {
@@ -74,7 +74,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         None => print(&text)?,
         Some(file) => {
             fs::write(file, text).map_err(cannot_write(file))?;
-            noteln!("  again   {}", command_line("run", &[path_argument(file)]));
+            noteln!("  rerun   {}", command_line("run", &[path_argument(file)]));
         }
     }
     Ok(failed.signals.received().unwrap_or(Exit::Success))
@@ -95,7 +95,7 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
         let Some(file) = file else { continue };
         if file.is_dir() {
-            return Err(usage_error!("{option} {} is a folder: name a file", file.display()));
+            return Err(usage_error!("{option} {} is a folder; specify a file", file.display()));
         }
         fs::create_dir_all(folder_of(file)).map_err(cannot_write(file))?;
         all.push(PathArgument::written(option, file));
@@ -125,7 +125,7 @@ fn relocate_scenario(
             copied.map_err(cannot_write(&copy))?;
             noteln!("written: {}", copy.display());
         } else if fs::read(file).ok() != fs::read(&copy).ok() {
-            noteln!("note: the scenario needs a copy of {} beside it", file.display());
+            noteln!("note: the scenario needs a copy of {} in its folder", file.display());
         }
     }
     Ok(text)

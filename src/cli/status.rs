@@ -11,13 +11,13 @@ use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NameFlags;
 
 #[derive(Args, Debug)]
-#[command(after_help = "Exit codes: 0 a name table, 1 a negative answer, 2 a mistake in usage, 4 \
-                        no answer.")]
+#[command(after_help = "Exit codes: 0 a name table was received; 1 negative response; 2 usage \
+                        error; 4 no response.")]
 pub(super) struct StatusArguments {
-    /// The machine.
+    /// The address of the computer.
     #[arg(value_name = "IP")]
     machine: Ipv4Addr,
-    /// Ask for this name instead of `*`, which every machine knows.
+    /// Send the request for this name, such as FILES#20, instead of the wildcard name `*`.
     #[arg(long, value_name = "NAME[#SUFFIX]", default_value = "*", hide_default_value = true,
           value_parser = name_parser())]
     name: String,
@@ -51,7 +51,7 @@ fn table(machine: Ipv4Addr, status: &Status, page: CodePage) -> String {
     }
     match &status.statistics {
         Some(statistics) => text + &format!("MAC address {}\n", mac(&statistics.unit_id)),
-        None => text + "no MAC address: the answer is cut short\n",
+        None => text + "no MAC address: the response is truncated\n",
     }
 }
 

@@ -27,7 +27,7 @@ pub(super) fn read(
     for (at, path) in paths.iter().enumerate() {
         path.metadata().map_err(|error| read_failure(path, &error))?;
         if paths[..at].contains(path) {
-            return Err(usage_error!("{} is named twice", path.display()));
+            return Err(usage_error!("{} is given twice", path.display()));
         }
     }
     let (mut digest, mut recorded) = (TrafficDigest::default(), CodePage::DEFAULT);
@@ -67,7 +67,8 @@ fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, E
     match replayed.map_err(|error| usage_error!("{name}: {error}"))?.verdict {
         ReplayVerdict::Differs(at) => {
             return Err(usage_error!(
-                "{name}: this program answers otherwise ({at}): use the version that recorded it"
+                "{name}: the replay differs from the recording ({at}); use the version of winstorm \
+                 that made the recording"
             ));
         }
         verdict => end.is_broken = verdict == ReplayVerdict::CutOff,

@@ -15,16 +15,17 @@ use winstorm_scenario::Plugins;
 pub(super) struct WhenArguments {
     #[command(flatten)]
     chosen: FailureSelection,
-    /// Moments up to the failure, equally far apart; up to ten more narrow the step down.
+    /// The number of evenly spaced branch times before the failure. Up to ten more are added to
+    /// narrow down the result.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
     moments: u32,
-    /// Runs from each moment.
+    /// The number of re-seeded runs from each branch time.
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = value_parser!(u32).range(2..=9999))]
     tries: u32,
-    /// Write the curve into this folder, as a chart and as JSON.
+    /// Write the failure rate by branch time to this folder, as a chart and as JSON.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -32,7 +33,7 @@ pub(super) struct WhenArguments {
 pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
     let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
-    let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} moments, {eta} to go");
+    let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} branch times, {eta} remaining");
     let progress = |done: usize, all: usize| {
         bar.set_length(all as u64);
         bar.set_position(done as u64);

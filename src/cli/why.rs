@@ -12,10 +12,10 @@ use winstorm_scenario::Plugins;
 pub(super) struct WhyArguments {
     #[command(flatten)]
     chosen: FailureSelection,
-    /// Everything that happened to the hosts and objects of the failure, messages included.
+    /// Show every event, including packets, that involves the hosts and objects of the failure.
     #[arg(long)]
     full: bool,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }

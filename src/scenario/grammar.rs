@@ -89,6 +89,18 @@ pub struct Key {
     pub required: bool,
     /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
+    /// For a profile parameter, a function that describes the default, which `doc` then omits.
+    pub default: Option<fn(&Kind) -> String>,
+}
+
+impl Key {
+    /// Returns the complete help text, including the default of a profile parameter.
+    pub fn help(&self) -> String {
+        match self.default {
+            Some(default) => format!("{} Default: {}.", self.doc, default(&self.kind)),
+            None => self.doc.to_string(),
+        }
+    }
 }
 
 /// A group of keys of which exactly one is required.
@@ -237,11 +249,11 @@ impl Spec {
 
 /// Creates an optional key.
 pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
-    Key { name, kind, required: false, doc }
+    Key { name, kind, required: false, doc, default: None }
 }
 /// Creates a required key.
 pub const fn required_key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
-    Key { name, kind, required: true, doc }
+    Key { name, kind, required: true, doc, default: None }
 }
 /// Creates an optional key that takes the data of a registry value.
 pub const fn data(name: &'static str, doc: &'static str) -> Key {

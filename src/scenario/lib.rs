@@ -30,6 +30,7 @@ pub mod actions;
 mod cascading_errors;
 pub mod check;
 mod condition;
+pub mod defaults;
 pub mod diagnose;
 pub mod document;
 mod drawn;
@@ -110,7 +111,7 @@ pub use reference::reference;
 pub use registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
-pub use schema::schema;
+pub use schema::{SCHEMA_TITLE, schema};
 pub use setup::{
     Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Reported, Setup,
     WorldBuilder,

@@ -224,7 +224,9 @@ fn read_named(path: &Path) -> Result<Vec<u8>, String> {
 
 /// Returns the lines of the file's opening comment, which describes the scenario.
 fn opening_comment(text: &str) -> Vec<String> {
-    let lines = text.lines().map(str::trim).skip_while(|line| line.is_empty());
+    let lines = text.lines().map(str::trim);
+    // A `#:schema` line is a directive for editors, and is not part of the description.
+    let lines = lines.filter(|line| !line.starts_with("#:")).skip_while(|line| line.is_empty());
     let comment = lines.map_while(|line| line.strip_prefix('#'));
     comment.map(|line| line.strip_prefix(' ').unwrap_or(line).to_string()).collect()
 }

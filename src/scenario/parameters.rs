@@ -225,6 +225,9 @@ keyword_enum! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => 
 
 /// Declares the scenario keys that set the fields of a profile.
 ///
+/// The `profiles` line gives a `Vec` of named profiles, starting with the default one. The reference
+/// and the schema take each key's default from these profiles.
+///
 /// Each line has the form `field: Kind, "help text";`. Omit `Kind` if the field's type accepts only
 /// one kind of value.
 ///
@@ -235,11 +238,16 @@ keyword_enum! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => 
 #[macro_export]
 macro_rules! __parameters {
     (
+        profiles: $profiles:expr;
         $profile:ident { $( $field:ident $(: $kind:expr)?, $doc:literal; )* }
         $( within { $( $key:ident = |$whole:ident| $place:expr, $part:expr, $meaning:literal; )* } )?
         without { $( $($other:ident)+ : $why:literal; )* }
     ) => {{
         use $crate::parameters::{Parameters, put, row};
+        use $crate::{defaults::describe_default, grammar::Key};
+        fn profiles() -> Vec<(&'static str, $profile)> {
+            $profiles
+        }
         macro_rules! name {
             ($name:ident) => {
                 (stringify!($name), concat!("`", stringify!($name), "` cannot hold all of this kind"))
@@ -249,8 +257,14 @@ macro_rules! __parameters {
         const _: fn($profile) = |$profile { $($field: _,)* $($($other: _,)+)* }| ();
         Parameters {
             keys: &[
-                $( row(name!($field), &[$($kind)?], $doc, |p: &mut $profile| &mut p.$field), )*
-                $($( row(name!($key), &[$part], $meaning, |$whole: &mut $profile| $place), )*)?
+                $( Key {
+                    default: Some(|kind| describe_default(kind, profiles(), |p| &mut p.$field)),
+                    ..row(name!($field), &[$($kind)?], $doc, |p: &mut $profile| &mut p.$field)
+                }, )*
+                $($( Key {
+                    default: Some(|kind| describe_default(kind, profiles(), |$whole| $place)),
+                    ..row(name!($key), &[$part], $meaning, |$whole: &mut $profile| $place)
+                }, )*)?
             ],
             setters: &[
                 $( |profile, node| put(profile, node, |p: &mut $profile| &mut p.$field), )*

@@ -1,105 +1,318 @@
-//! Generates the scenario reference, which lists every keyword with its real-world meaning, and
-//! every metric. It is built from the same tables that the loader uses.
+//! Generates the scenario reference: every table and key of the language, and every metric.
+//!
+//! The page is written by walking the grammar from its root, so it cannot omit a key. Only the
+//! description of value syntax (`reference/values.md`) and a few supplements are written by hand.
 
 use super::check::describe;
-use super::grammar::{Key, Kind, Spec};
+use super::grammar::{Key, KeywordKind, Kind, Spec};
 use super::keyword::KeywordSelector;
-use super::language::{
-    EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
-};
-use crate::metrics::values::slug;
+use super::language::SCENARIO;
 use crate::plugins::Plugins;
 
-const HEAD: &str = "# Reference\n\nWhat scenarios are made of: [faults](#faults), \
-                    [steps](#steps), [workloads](#workloads), [conditions](#conditions), \
-                    [probes](#probes), [hosts](#hosts), [routers](#routers), [tables within \
-                    these](#tables-within-these) and [measures](#measures). How they are put \
-                    together is in [`scenarios/README.md`](../scenarios/README.md). This page is \
-                    written by the program; to refresh it: `cargo xtask regenerate`.\n";
+const INTRODUCTION: &str = "\
+# Scenario reference
+
+A scenario is a TOML file. This page lists all of its tables and keys, and the metrics that a run
+reports. `NAME` stands for a name of your choice. A table can also be written inline or with dotted
+keys: `wins = { partners = [\"b\"] }` and `wins.partners = [\"b\"]` mean the same.
+
+This page is generated from the program by `cargo xtask regenerate`.
+";
+
+/// The top-level keys that have a section, in page order, with the section's title and the noun
+/// that starts the titles of its subsections. Tables that are not listed follow at the end.
+const SECTIONS: &[(&str, &str, &str)] = &[
+    ("subnet", "Subnets", "Subnet"),
+    ("link", "Links", "Link"),
+    ("router", "Routers", "Router"),
+    ("host", "Hosts", "Host"),
+    ("domain", "Domains", "Domain"),
+    ("cluster", "Clusters", "Cluster"),
+    ("fault", "Faults", "Fault"),
+    ("step", "Steps", "Step"),
+    ("workload", "Workloads", "Workload"),
+    ("expect", "Expectations and conditions", "Condition"),
+    ("probe", "Probes", "Probe"),
+    ("vary", "Vary", "Vary"),
+    ("small", "Small", "Small"),
+    ("swarm", "Swarm", "Swarm"),
+    ("impact", "Impact", "Impact"),
+    ("kb", "Knowledge Base failures", "KB"),
+];
+
+/// Nested tables that are important enough for a section of their own, by path.
+const NESTED_SECTIONS: &[(&str, &str, &str)] = &[
+    ("cluster.NAME.group.NAME", "Cluster groups", "Group"),
+    ("cluster.NAME.group.NAME.resource.NAME", "Resources and resource types", "Resource"),
+];
+
+/// Markdown for what the grammar does not describe, by the path of its section.
+const SUPPLEMENTS: &[(&str, &str)] = &[
+    (
+        "vary",
+        "```toml\n[vary]\n\"link.wan.delay\" = [\"5ms\", \"50ms\"]\n\n[vary.servers]\ntwo = {}\n\
+         one = { remove = [\"host.dhcp-2\"] }\n```\n",
+    ),
+    (
+        "small",
+        "```toml\n[small]\nduration = \"1h\"\n'host.\"client-{1..2500}\".count' = 250\n```\n",
+    ),
+    ("cluster.NAME.group.NAME.resource", include_str!("reference/resources.md")),
+];
 
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
-    let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
-    page.write_section("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.keywords.faults);
-    let title = "Steps: what operators and users do, each in a `[[step]]`";
-    page.write_section(title, &STEP, |p| p.keywords.steps);
-    let title = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
-    page.write_section(title, &WORKLOAD, |p| p.keywords.workloads);
-    let title = "Conditions: what must hold, each in an `[[expect]]`";
-    page.write_section(title, &EXPECT, |p| p.keywords.conditions);
-    let title = "Probes: more lines in charts, each in a `[[probe]]`";
-    page.write_section(title, &PROBE, |p| p.keywords.probes);
-    let title = "Hosts: what runs on a machine, in its `[host.NAME]`";
-    page.write_section(title, &HOST, |p| p.keywords.hosts);
-    let title = "Routers: what runs on a router, in its `[router.NAME]`";
-    page.write_section(title, &ROUTER, |p| p.keywords.routers);
-    let mut text = page.with_inner_tables();
-    text += "\n## Measures\n\nEvery run has them; `metric` makes conditions of them.\n\n| \
-             measure | unit | what it says |\n|---|---|---|\n";
-    for metric in plugins.catalogue().metrics() {
-        let unit = if metric.unit == "1" { "" } else { metric.unit };
-        text += &format!("| `{}` | {unit} | {} |\n", metric.display_pattern(), metric.what);
-    }
-    text
+    let mut page = ReferencePage { plugins, text: String::new(), known: Vec::new() };
+    page.text += include_str!("reference/values.md");
+    page.write_top_level();
+    page.write_metrics();
+    let titles = page.text.lines().filter_map(|line| line.strip_prefix("## "));
+    let contents = String::from_iter(titles.map(|title| format!("- {}\n", link(title, title))));
+    format!("{INTRODUCTION}\n{contents}\n{}", page.text)
 }
 
 /// The reference page under construction.
 struct ReferencePage<'a> {
     plugins: &'a Plugins,
     text: String,
-    /// The nested tables used by the keys written so far. Each table gets its own section at the
-    /// end of the page.
-    inner: Vec<&'static Spec>,
+    /// The description and section title of each table that has been given a section.
+    known: Vec<(&'static str, String)>,
+}
+
+/// The position of a value in a scenario file, and the section that describes it.
+#[derive(Clone)]
+struct Place {
+    /// The dotted path from the top of the file, such as `host.NAME.wins`.
+    path: String,
+    /// Whether the path names an array of tables.
+    is_array: bool,
+    /// The title of the section.
+    title: String,
+    /// The first word of the titles of subsections.
+    noun: &'static str,
+    /// The keys that lead from the enclosing main section to this place. Empty for a main section.
+    keys: Vec<&'static str>,
+}
+
+impl Place {
+    fn section(path: &str, title: &str, noun: &'static str) -> Place {
+        Place { path: path.into(), is_array: false, title: title.into(), noun, keys: Vec::new() }
+    }
+
+    fn of_key(&self, key: &Key) -> Place {
+        let keys = [&self.keys[..], &[key.name]].concat();
+        let title = format!("{} `{}`", self.noun, keys.join("."));
+        Place { keys, ..Place::section(&format!("{}.{}", self.path, key.name), &title, self.noun) }
+    }
+
+    /// Returns the tables that a value of `kind` at this place can contain directly.
+    fn tables(&self, kind: &Kind) -> Vec<(Place, &'static Spec)> {
+        match kind {
+            Kind::Table(spec) => match NESTED_SECTIONS.iter().find(|it| it.0 == self.path) {
+                Some((path, title, noun)) => vec![(Place::section(path, title, noun), spec)],
+                None => vec![(self.clone(), spec)],
+            },
+            Kind::List(item) => Place { is_array: true, ..self.clone() }.tables(item),
+            Kind::Named(_, item) => {
+                Place { path: format!("{}.NAME", self.path), ..self.clone() }.tables(item)
+            }
+            Kind::Either(kinds) => {
+                let mut tables = Vec::from_iter(kinds.iter().flat_map(|kind| self.tables(kind)));
+                tables.dedup_by_key(|(_, spec)| spec.what);
+                tables
+            }
+            _ => Vec::new(),
+        }
+    }
 }
 
 impl ReferencePage<'_> {
-    /// Writes the section for one kind of keyword: first the keys common to all of them, then each
-    /// keyword.
-    fn write_section<T>(&mut self, title: &str, entry: &Spec, of: KeywordSelector<T>) {
-        let (name, what) = title.split_once(": ").unwrap_or((title, ""));
+    fn write_top_level(&mut self) {
+        let keys = Vec::from_iter(SCENARIO.all_keys(self.plugins.vocabulary()));
+        let mut sections = Vec::new();
+        for (name, title, noun) in SECTIONS {
+            let key = keys.iter().find(|key| key.name == *name);
+            sections.extend(key.map(|key| (*key, Place::section(name, title, noun))));
+        }
+        for key in keys.iter().filter(|key| SECTIONS.iter().all(|it| it.0 != key.name)) {
+            let place = Place::section(key.name, &format!("Table `{}`", key.name), key.name);
+            if !place.tables(&key.kind).is_empty() {
+                sections.push((key, place));
+            }
+        }
         self.text +=
-            &format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
-        let plugins = self.plugins;
-        let is_keyword =
-            |key: &&Key| plugins.keywords(of).any(|keyword| keyword.key.name == key.name);
-        let common = entry.all_keys(plugins.vocabulary()).filter(|key| !is_keyword(key));
-        common.for_each(|key| self.write_key(key));
-        for keyword in plugins.keywords(of) {
-            let Key { name, kind, doc, .. } = &keyword.key;
-            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", keyword.help);
-            if !matches!(kind, Kind::Table(_)) {
-                self.text += &format!("\nIt takes {}.\n", describe(kind));
-            }
-            for table in tables_of(kind) {
-                self.text += &format!("\nKeys of {}:\n\n", table.what);
-                table.all_keys(self.plugins.vocabulary()).for_each(|key| self.write_key(key));
-            }
+            "\n## Top-level keys\n\nWrite single values before the first table header.\n\n";
+        for key in &keys {
+            let section = sections.iter().find(|(own, _)| own.name == key.name);
+            self.write_key(key, section.map(|(_, place)| place.title.as_str()));
+        }
+        for (key, place) in sections {
+            self.write_section(key, &place, None);
         }
     }
 
-    fn write_key(&mut self, key: &Key) {
-        let must = if key.required { " (must be there)" } else { "" };
-        let mut within = Vec::new();
-        // Skip `each_of`, whose entries take the keys already listed in this section.
-        if key.name != EACH_OF {
-            add_tables(self.plugins.vocabulary(), &key.kind, &mut within);
-            add_tables(self.plugins.vocabulary(), &key.kind, &mut self.inner);
+    /// Writes the section for `key`. `real_life` is the additional help text of a keyword.
+    fn write_section(&mut self, key: &Key, place: &Place, real_life: Option<&str>) {
+        let tables = place.tables(&key.kind);
+        let Place { title, keys, .. } = tables.first().map_or(place, |(place, _)| place);
+        let level = if keys.is_empty() { "##" } else { "###" };
+        self.text += &format!("\n{level} {title}\n\n{}\n", escape(&key.help()));
+        if let Some(help) = real_life {
+            self.text += &format!("\nIn a real network: {}\n", escape(help));
         }
-        let more = match (&key.kind, within.first()) {
-            (Kind::Keyword(words), _) => format!(" One of: {}.", words.join(", ")),
-            (_, Some(table)) => format!(" See [{}](#keys-of-{}).", table.what, slug(table.what)),
-            _ => String::new(),
+        if real_life.is_some() && !matches!(key.kind, Kind::Table(_)) {
+            self.text += &format!("\nValue: {}.\n", type_name(&key.kind));
+        }
+        if let Some((_, supplement)) = SUPPLEMENTS.iter().find(|it| it.0 == place.path) {
+            self.text += &format!("\n{supplement}");
+        }
+        tables.iter().for_each(|(place, spec)| self.write_table(place, spec));
+    }
+
+    /// Lists the keys of a table, and then writes the sections of its keywords and nested tables.
+    fn write_table(&mut self, place: &Place, spec: &'static Spec) {
+        let (vocabulary, Place { path, title, .. }) = (self.plugins.vocabulary(), place);
+        self.known.push((spec.what, title.clone()));
+        let header = if place.is_array { format!("[[{path}]]") } else { format!("[{path}]") };
+        self.text += &format!("\nKeys of `{header}`:\n\n");
+        let kinds = spec.choices.iter().map(|choice| choice.keywords).chain([spec.services]);
+        let keywords = Vec::from_iter(kinds.flatten().flat_map(|kind| self.keywords(kind)));
+        let is_keyword = |key: &Key| keywords.iter().any(|(own, _)| own.name == key.name);
+        let mut nested = Vec::new();
+        for key in spec.all_keys(vocabulary).filter(|key| !is_keyword(key)) {
+            let place = place.of_key(key);
+            let section = place.tables(&key.kind).into_iter().next().map(|(inner, spec)| {
+                if let Some((_, title)) = self.known.iter().find(|(what, _)| *what == spec.what) {
+                    return title.clone();
+                }
+                self.known.push((spec.what, inner.title.clone()));
+                nested.push((key, place));
+                inner.title
+            });
+            self.write_key(key, section.as_deref());
+        }
+        // An `each_of` entry accepts the same keywords as the table that contains it.
+        let main = Place { keys: Vec::new(), ..place.clone() };
+        let mut write_list = |introduction: &str, keys: Vec<&Key>| {
+            let names = keys.iter().map(|key| match is_keyword(key) {
+                true => link(&format!("`{}`", key.name), &main.of_key(key).title),
+                false => format!("`{}`", key.name),
+            });
+            self.text += &format!("\n{introduction}: {}.\n", Vec::from_iter(names).join(", "));
         };
-        self.text += &format!("- `{}`{must}: {}{more}\n", key.name, key.doc);
+        for choice in spec.choices {
+            let introduction = format!("Exactly one of these keys specifies {}", choice.decides);
+            write_list(&introduction, choice.keys(vocabulary));
+        }
+        if spec.services.is_some() && !keywords.is_empty() {
+            write_list("These keys install a service", keywords.iter().map(|it| it.0).collect());
+        }
+        for (key, help) in keywords.iter().filter(|_| place.keys.is_empty()) {
+            self.write_section(key, &place.of_key(key), Some(help));
+        }
+        // Subsections come before a nested table that starts a main section.
+        let is_main = |(key, place): &(&Key, Place)| {
+            place.tables(&key.kind).iter().any(|(inner, _)| inner.keys.is_empty())
+        };
+        let (main, minor): (Vec<_>, Vec<_>) = nested.into_iter().partition(is_main);
+        minor.iter().chain(&main).for_each(|(key, place)| self.write_section(key, place, None));
     }
 
-    /// Appends a section for each nested table, and returns the finished page.
-    fn with_inner_tables(mut self) -> String {
-        self.text += "\n## Tables within these\n";
-        for table in self.inner.clone() {
-            self.text += &format!("\n### Keys of {}\n\n", table.what);
-            table.all_keys(self.plugins.vocabulary()).for_each(|key| self.write_key(key));
-        }
-        self.text
+    fn write_key(&mut self, key: &Key, section: Option<&str>) {
+        let required = if key.required { "; required" } else { "" };
+        let (name, kind, help) = (key.name, type_name(&key.kind), escape(&key.help()));
+        let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();
+        self.text += &format!("- `{name}` ({kind}{required}): {help}{see}\n");
     }
+
+    fn write_metrics(&mut self) {
+        self.text += "\n## Metrics\n\nA run reports the metrics that apply to its scenario. The \
+                      condition `metric` turns any of them into an expectation. Words in capitals \
+                      stand for names from the scenario.\n\n| Metric | Unit | Meaning |\n|---|---|---|\n";
+        for metric in self.plugins.catalogue().metrics() {
+            let unit = if metric.unit == "1" { "" } else { metric.unit };
+            let meaning = escape(metric.what).replace('|', "\\|");
+            self.text += &format!("| `{}` | {unit} | {meaning} |\n", metric.display_pattern());
+        }
+    }
+
+    /// Returns the keywords of one kind, each with its help text about real networks.
+    fn keywords(&self, kind: KeywordKind) -> Vec<(&'static Key, &'static str)> {
+        fn list<T>(plugins: &Plugins, of: KeywordSelector<T>) -> Vec<(&'static Key, &'static str)> {
+            plugins.keywords(of).map(|keyword| (&keyword.key, keyword.help)).collect()
+        }
+        match kind {
+            KeywordKind::Fault => list(self.plugins, |it| it.keywords.faults),
+            KeywordKind::Step => list(self.plugins, |it| it.keywords.steps),
+            KeywordKind::Workload => list(self.plugins, |it| it.keywords.workloads),
+            KeywordKind::Probe => list(self.plugins, |it| it.keywords.probes),
+            KeywordKind::Condition => list(self.plugins, |it| it.keywords.conditions),
+            KeywordKind::HostService => list(self.plugins, |it| it.keywords.hosts),
+            KeywordKind::RouterService => list(self.plugins, |it| it.keywords.routers),
+        }
+    }
+}
+
+/// Names the type of a value, in the terms of the section "Values".
+fn type_name(kind: &Kind) -> String {
+    let alternatives = |names: Vec<String>| names.join(" or ");
+    let name = match kind {
+        Kind::Text => "string",
+        Kind::Switch => "boolean",
+        Kind::Number(low, high) if *high >= u32::MAX.into() => {
+            return format!("integer, at least {low}");
+        }
+        Kind::Number(low, high) => return format!("integer, {low} to {high}"),
+        Kind::Duration => "duration",
+        Kind::Interval => "duration, at least 1 ms",
+        Kind::Range => "duration or range",
+        Kind::Signed => "signed duration",
+        Kind::SignedRange => "signed duration or range",
+        Kind::Drift => "drift or range",
+        Kind::Time => "time",
+        Kind::TimeRange => "time or range",
+        Kind::TimeOfDay => "time of day",
+        Kind::Calendar => "date",
+        Kind::Odds => "rate",
+        Kind::Amount => "integer or rate",
+        Kind::Limit => "integer, rate or duration",
+        Kind::Bandwidth => "bandwidth",
+        Kind::Size => "size",
+        Kind::Address => "address",
+        Kind::Cidr => "network",
+        Kind::Name => "NetBIOS name",
+        Kind::BareName => "NetBIOS name without a suffix",
+        Kind::HostOrAddress => "host name or address",
+        Kind::Hosts => "host pattern",
+        Kind::Moment => "moment",
+        Kind::Table(_) | Kind::Vary => "table",
+        Kind::Keyword(words) => {
+            let words = Vec::from_iter(words.iter().map(|word| format!("`\"{word}\"`")));
+            return format!("{}{}", if words.len() > 1 { "one of " } else { "" }, words.join(", "));
+        }
+        Kind::List(item) => return format!("array, each item: {}", type_name(item)),
+        Kind::Named(what, item) => return format!("one {} per {what}", type_name(item)),
+        Kind::Either(kinds) => return alternatives(kinds.iter().map(type_name).collect()),
+        other => return escape(&describe(other)),
+    };
+    name.into()
+}
+
+/// Returns a link to the section `title`. mdBook and GitHub derive the same anchor from a title.
+fn link(text: &str, title: &str) -> String {
+    let kept = title.chars().filter(|c| c.is_alphanumeric() || " -_".contains(*c));
+    format!("[{text}](#{})", String::from_iter(kept).to_lowercase().replace(' ', "-"))
+}
+
+/// Escapes the characters that Markdown would interpret, except inside code spans.
+fn escape(text: &str) -> String {
+    let (mut escaped, mut is_code) = (String::new(), false);
+    for c in text.chars() {
+        is_code ^= c == '`';
+        if !is_code && r"<>[]*\".contains(c) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
 }

@@ -1,7 +1,7 @@
 //! The JSON schema of the scenario language, for completion and validation in editors.
 //!
 //! The schema is generated from the table of keys alone, so it always has the same keys as the
-//! program. A schema validates one value at a time: it covers keys, types, keywords and the syntax
+//! program. A schema validates one value at a time: it covers keys, types, keywords and the presence
 //! of units. Name resolution and consistency checks are left to `winstorm check`.
 
 use super::check::describe;
@@ -10,19 +10,19 @@ use super::language::{EACH_OF, SCENARIO};
 use crate::plugins::Plugins;
 use serde_json::{Map, Value, json};
 
-/// Pattern for the decimal number at the start of a duration or size.
-const NUMBER: &str = r"\d+(\.\d+)?";
-/// Pattern for a duration, without surrounding spaces.
-const DURATION: &str = r"\d+(\.\d+)? ?(d|h|min|s|ms|us|ns)( \d+(\.\d+)? ?(d|h|min|s|ms|us|ns))*";
-/// Pattern for a time of day.
-const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
+/// The `title` of the schema, by which `winstorm new` recognizes a schema file that it may replace.
+pub const SCHEMA_TITLE: &str = "A winstorm scenario";
+
+/// Matches a string that contains a number followed by a unit or a separator, or a plain zero.
+const UNIT: &str = r"\d\s*[^\d\s.]|^\s*0\s*$";
 
 /// Returns the schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
 pub fn schema(plugins: &Plugins) -> String {
-    let mut tables = SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new() };
+    let mut tables =
+        SchemaTables { vocabulary: plugins.vocabulary(), done: Map::new(), in_array: false };
     let mut root = tables.table(&SCENARIO);
     root["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");
-    root["title"] = json!("A winstorm scenario");
+    root["title"] = json!(SCHEMA_TITLE);
     root["$defs"] = Value::Object(tables.done);
     format!("{root:#}\n")
 }
@@ -31,6 +31,9 @@ pub fn schema(plugins: &Plugins) -> String {
 struct SchemaTables<'a> {
     vocabulary: &'a Vocabulary,
     done: Map<String, Value>,
+    /// Whether the current value is inside an array. Only there can the schema require keys: any
+    /// other table may inherit them from an included file or from a host template.
+    in_array: bool,
 }
 
 impl SchemaTables<'_> {
@@ -50,7 +53,7 @@ impl SchemaTables<'_> {
         let mut properties = Map::new();
         for key in spec.all_keys(self.vocabulary) {
             let mut value = self.value(&key.kind);
-            value["description"] = json!(key.doc);
+            value["description"] = json!(key.help());
             properties.insert(key.name.to_string(), value);
         }
         let mut table = json!({
@@ -59,6 +62,9 @@ impl SchemaTables<'_> {
             "properties": properties,
             "additionalProperties": false,
         });
+        if !self.in_array {
+            return table;
+        }
         let requires = |keys: &[&str]| json!({ "required": keys });
         let required: Vec<&str> = spec.required(self.vocabulary, false).map(|k| k.name).collect();
         if !required.is_empty() {
@@ -80,7 +86,17 @@ impl SchemaTables<'_> {
     fn value(&mut self, kind: &Kind) -> Value {
         match kind {
             Kind::Table(spec) => self.reference(spec),
-            Kind::List(item) => json!({ "type": "array", "items": self.value(item) }),
+            Kind::List(item) => {
+                let outer = std::mem::replace(&mut self.in_array, true);
+                let items = self.value(item);
+                self.in_array = outer;
+                let array = json!({ "type": "array", "items": items });
+                match item {
+                    Kind::Table(_) | Kind::Number(..) => array,
+                    // A single string stands for an array with one item.
+                    _ => json!({ "anyOf": [array, { "type": "string" }] }),
+                }
+            }
             Kind::Named(_, item) => {
                 json!({ "type": "object", "additionalProperties": self.value(item) })
             }
@@ -91,13 +107,14 @@ impl SchemaTables<'_> {
                 let name = json!({ "type": "string", "minLength": 1 });
                 json!({ "anyOf": [name, { "type": "array", "items": name }], "title": describe(kind) })
             }
-            Kind::Any => json!({}),
+            // Strict editors, such as tombi, warn about every key that a schema does not allow explicitly.
+            Kind::Any => json!({ "additionalProperties": true }),
             Kind::Vary => vary(),
             Kind::Switch => json!({ "type": "boolean" }),
             Kind::Number(low, high) => {
                 json!({ "type": "integer", "minimum": low, "maximum": high })
             }
-            Kind::Keyword(words) => json!({ "enum": words }),
+            Kind::Keyword(words) => keyword(words),
             Kind::Amount | Kind::Limit => json!({
                 "anyOf": [{ "type": "integer", "minimum": 0 }, { "type": "string", "minLength": 1 }],
                 "title": describe(kind),
@@ -107,22 +124,35 @@ impl SchemaTables<'_> {
     }
 }
 
+/// Returns the schema of a keyword. Editors complete the `enum`; the pattern accepts any other
+/// letter case, as the program does.
+fn keyword(words: &[&str]) -> Value {
+    let any_case = |c: char| match c.is_ascii_alphabetic() {
+        true => format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase()),
+        false => c.to_string(),
+    };
+    let patterns = words.iter().map(|word| String::from_iter(word.chars().map(any_case)));
+    let pattern = format!("^({})$", Vec::from_iter(patterns).join("|"));
+    json!({ "anyOf": [{ "enum": words }, { "type": "string", "pattern": pattern }] })
+}
+
 /// Returns the JSON schema of the `vary` table. Each key of that table maps either to a list of
 /// values for a setting, or to a table of named alternatives.
 fn vary() -> Value {
     let path = json!({ "type": "string", "minLength": 1 });
     let remove = json!({
         "anyOf": [path, { "type": "array", "items": path }],
-        "description": "Paths that are taken out, before anything is set.",
+        "description": "The paths to remove before any value is set. Default: none.",
     });
-    let alternative = json!({ "type": "object", "properties": { "remove": remove } });
+    let alternative = json!({ "properties": { "remove": remove }, "additionalProperties": true });
     json!({ "type": "object", "additionalProperties": { "anyOf": [
-        { "type": "array", "minItems": 1, "description": "The values of a path." },
+        { "type": "array", "minItems": 1, "description": "The values to try for this path." },
+        { "type": "string", "minLength": 1, "description": "A range of values to try for this path." },
         {
             "type": "object",
             "minProperties": 1,
             "additionalProperties": alternative,
-            "description": "Alternatives by name: each sets paths to values.",
+            "description": "Named alternatives, each of which sets paths to values.",
         },
     ] } })
 }
@@ -133,26 +163,17 @@ fn text(kind: &Kind) -> Value {
     if !matches!(kind, Kind::Text) {
         value["title"] = json!(describe(kind));
     }
-    let range = |one: &str| format!("{one}( ?\\.\\. ?{one})?");
-    let time = format!("((\\d+d )?{CLOCK}|{DURATION})");
+    // The parser accepts many spellings of each unit. The patterns catch only a missing number or
+    // a missing unit, so that an editor never rejects a value that the program accepts.
     let pattern = match kind {
-        Kind::Duration | Kind::Interval => DURATION.to_string(),
-        Kind::Range => range(&format!("({DURATION})")),
-        Kind::Signed => format!("[+-]?{DURATION}"),
-        Kind::SignedRange => range(&format!("([+-]?{DURATION})")),
-        Kind::Drift => range(&format!("([+-]?{NUMBER} ?ppm)")),
-        Kind::Time => time,
-        Kind::TimeRange => range(&time),
-        Kind::TimeOfDay => CLOCK.to_string(),
-        Kind::Calendar => "\\d{4}-\\d{1,2}-\\d{1,2}([ T]00:00)?".to_owned(),
-        Kind::Odds => format!("(\\d+ ?/ ?\\d+|{NUMBER} ?%)"),
-        Kind::Bandwidth => format!("{NUMBER} ?(bit|kbit|Mbit|Gbit)/s"),
-        Kind::Size => format!("{NUMBER} ?(B|KB|MB|GB)"),
-        Kind::Address => r"\d{1,3}(\.\d{1,3}){3}".to_string(),
-        Kind::Cidr => r"\d{1,3}(\.\d{1,3}){3}/\d{1,2}".to_string(),
+        Kind::Duration | Kind::Interval | Kind::Range | Kind::Signed | Kind::SignedRange => UNIT,
+        Kind::Time | Kind::TimeRange | Kind::TimeOfDay | Kind::Calendar => UNIT,
+        Kind::Drift | Kind::Odds | Kind::Bandwidth => UNIT,
+        Kind::Size => r"\d",
+        Kind::Address | Kind::Cidr => r"\d+(\.\d+){3}",
         _ => return value,
     };
-    value["pattern"] = json!(format!("^({pattern})$"));
+    value["pattern"] = json!(pattern);
     value
 }
 

@@ -70,7 +70,7 @@ smb1="server min protocol = NT1"
 # Guests of smbd read browse.dat.
 chmod 755 "$work"
 
-soon "browse says that nobody is there" "nobody answered.*status 1" browse client
+soon "browse says that nobody is there" "no computer responded.*status 1" browse client
 soon "and names what is silent" "nobody answered on 10.9.0.0/28.*WINS server 10.9.0.9 did not.*status 1" \
     browse client --subnet 10.9.0.0/28 --wins 10.9.0.9
 start_samba plain "$smb1"

@@ -99,7 +99,7 @@ for server in $ours $theirs; do
     wants 1 "nothing released" release TÜR --server $server
     # Somebody else's name stays where it is, whatever the server answers.
     wants 0 "registered, TTL" register DESK7 10.99.0.77 --server $server
-    wants 1 "still held by 10.99.0.77" release DESK7 --server $server
+    wants 1 "still registered to 10.99.0.77" release DESK7 --server $server
     wants 0 "10.99.0.77" query DESK7 --server $server
     wants 0 "registered, TTL" register CORP#1C $client --server $server
     wants 0 "group" query 'CORP<1C>' --server $server

@@ -200,9 +200,9 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     assert_eq!(code, Some(0), "{printed}");
     assert_eq!(
         printed,
-        "  ok     work: fails without it: nobody is told of a machine without power\n  \
-         ok     power: fails without it: nobody is told of a machine without power\n  \
-         note   holds whichever is taken out: it is found again\n"
+        "  ok     work: needed by: nobody is told of a machine without power\n  \
+         ok     power: needed by: nobody is told of a machine without power\n  \
+         note   still passes if any one entry is removed: it is found again\n"
     );
     let unsound = "[[expect]]\nnever = \"nobody is\"\nlookup_success = { at_least = \"1%\" }\n";
     let (code, printed) = check(&format!("{SCENARIO}{unsound}"));
@@ -212,5 +212,5 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     let idle = "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"client-2\"\n[[expect]]\nnever";
     let (code, printed) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
     assert_eq!(code, Some(1), "{printed}");
-    assert_contains(&printed, &["  WRONG  a pause: nothing fails without it\n"]);
+    assert_contains(&printed, &["  WRONG  a pause: no expectation fails without this entry\n"]);
 }

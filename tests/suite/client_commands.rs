@@ -246,7 +246,7 @@ fn a_wack_stretches_the_wait() {
     });
     let ends = ["--server", "127.0.0.1", "--port", &port, "--timeout", "100ms"];
     let out = expect_code(1, &[&["register", "FILES1", "10.0.0.7"], &ends[..]].concat()).stdout;
-    let words = "ACT_ERR (6): another node owns the name, after it asked for time (WACK, 50 s)";
+    let words = "ACT_ERR (6): another node owns the name, after the server asked the client to wait (WACK, 50 s)";
     assert_eq!(out, format!("FILES1<20>  10.0.0.7         {words}\n"));
     thread.join().expect("the peer ends");
 
@@ -316,8 +316,8 @@ fn an_address_that_the_server_dropped_is_not_registered() {
         _ => answers.push(registered(packet, Rcode::Ok, 300)),
     });
     let out = ask(1, &peer, &["register", "FILES1", "10.0.0.1", "10.0.0.2"]).stdout;
-    assert_contains(&out, &["10.0.0.1         not registered: the server said yes and"]);
-    assert_contains(&out, &["must answer it on UDP port 137"]);
+    assert_contains(&out, &["10.0.0.1         not registered: the server sent a positive"]);
+    assert_contains(&out, &["must respond to the server on UDP port 137"]);
     assert_contains(&out, &["10.0.0.2         registered, TTL 300 s\n"]);
     peer.seen();
 
@@ -327,7 +327,7 @@ fn an_address_that_the_server_dropped_is_not_registered() {
     peer.seen();
     let peer = keeper(2, Vec::new(), false);
     let out = ask(1, &peer, &["register", "CORP#1D", "10.0.0.1"]).stdout;
-    assert_contains(&out, &["WINS says yes to <1D> names and keeps none"]);
+    assert_contains(&out, &["WINS acknowledges <1D> names but does not store them"]);
     peer.seen();
 }
 
@@ -351,8 +351,8 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     let held = || vec![entry("10.0.0.7", false)];
     let peer = keeper(3, held(), false);
     let out = ask(1, &peer, &["release", "DESK7"]).stdout;
-    let description = "DESK7<20>  not released, still held by 10.0.0.7: only the holder can \
-                       release it, and this request came from 127.0.0.1";
+    let description = "DESK7<20>  not released, still registered to 10.0.0.7: only the name owner can \
+                       release the name, and this request came from 127.0.0.1";
     assert!(out.starts_with(description), "{out}");
     peer.seen();
     // Passing the holder's address does not help either.
@@ -372,7 +372,7 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     // A normal group still resolves after a release, whether or not the sender was a member.
     let group = keeper(3, vec![entry("255.255.255.255", true)], false);
     let out = ask(1, &group, &["release", "CORP#00"]).stdout;
-    assert_contains(&out, &["nothing shows that anything was released"]);
+    assert_contains(&out, &["the release cannot be verified"]);
     group.seen();
 }
 
@@ -654,7 +654,7 @@ fn a_pull_keeps_records_in_a_database() {
     let file = arg(&path);
     let (port, peer) = partner(honest);
     let out = pull(0, &port, &["--store", file]).stdout;
-    assert_eq!(out, format!("4 records of 2 owners kept in {file}\n"));
+    assert_eq!(out, format!("saved 4 records of 2 owners to {file}\n"));
     peer.join().expect("the peer ends");
 
     let stored = std::fs::OpenOptions::new().read(true).write(true).open(&path).expect("a file");
@@ -988,7 +988,7 @@ fn a_name_lives_and_ends_at_the_server() {
     assert!(server.ask(0, &["query", "FILES1"]).contains("127.0.0.1        unique"));
     // Only the holder can release the name.
     let stranger = server.ask(1, &["release", "FILES1", "--from", "127.0.0.9"]);
-    assert_contains(&stranger, &["still held by 127.0.0.1"]);
+    assert_contains(&stranger, &["still registered to 127.0.0.1"]);
     let refresh = ["register", "FILES1", "127.0.0.1", "--refresh"];
     assert!(server.ask(0, &[&refresh[..], &own[..]].concat()).contains("refreshed"));
     assert!(server.ask(0, &[&["release", "FILES1"], &own[..]].concat()).contains("released for"));

@@ -192,9 +192,12 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
         r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
     assert_contains_all(&ask(0, &["why"], &never), &["in the same way without any fault"]);
-    assert_contains_all(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);
+    assert_contains_all(&ask(1, &["diff"], &never), &["found no passing run", "100 other seeds"]);
     assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
-    assert_contains_all(&ask(2, &["why", "--failure", "loud"], &never), &["what fails is `quiet`"]);
+    assert_contains_all(
+        &ask(2, &["why", "--failure", "loud"], &never),
+        &["the failures are `quiet`"],
+    );
     assert_contains_all(&ask(2, &["diff", "--with", "1"], &never), &["the same run"]);
 }
 

@@ -59,7 +59,8 @@ fn run_with(injected: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult)
 
 /// Returns the values that any `injected_bugs` key accepts within this part of the schema.
 fn switches(schema: &Value) -> BTreeSet<String> {
-    let own = schema["injected_bugs"]["items"]["enum"].as_array().into_iter().flatten();
+    let own = schema.pointer("/injected_bugs/anyOf/0/items/anyOf/0/enum");
+    let own = own.and_then(Value::as_array).into_iter().flatten();
     let below = schema.as_object().into_iter().flat_map(|table| table.values());
     let below = below.chain(schema.as_array().into_iter().flatten()).flat_map(switches);
     own.filter_map(Value::as_str).map(String::from).chain(below).collect()

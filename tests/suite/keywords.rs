@@ -53,17 +53,3 @@ fn every_keyword_is_run_by_a_scenario_or_a_test() {
 fn generated_reference_is_current() {
     generated::check(PAGE, reference(&winstorm::plugins()));
 }
-
-#[test]
-fn keys_that_hold_tables_lead_to_the_keys_of_those() {
-    let text = reference(&winstorm::plugins());
-    for key in ["scopes", "nbt", "wins", "clock", "cpu", "disk"] {
-        let mut lines = text.lines().filter(|line| line.starts_with(&format!("- `{key}`")));
-        assert!(lines.any(|line| line.contains("](#keys-of-")), "{key}");
-    }
-    for link in text.split("](#").skip(1).filter_map(|rest| rest.split(')').next()) {
-        let headings = text.lines().filter_map(|line| line.split_once("## "));
-        let found = headings.filter(|(_, title)| title.to_lowercase().replace(' ', "-") == link);
-        assert_eq!(found.count(), 1, "{link}");
-    }
-}

@@ -352,12 +352,12 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
     }
     let again = folder.path().join("again.db").display().to_string();
     let output = expect_code(0, &["replay", &shown, "--store", &again]).stdout;
-    assert_contains(&output, &["the same answers and the same database"]);
+    assert_contains(&output, &["the responses and the database match"]);
     assert_eq!(fs::read(&again).expect("replayed"), fs::read(folder.store()).expect("recorded"));
     // The verdict is printed even if the database cannot be saved.
     let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
     let output = output_of(4, &["replay", &shown, "--store", &nowhere]);
-    assert!(output.contains("the same answers") && output.contains(&nowhere), "{output}");
+    assert!(output.contains("the responses and") && output.contains(&nowhere), "{output}");
     injected_changes_are_detected(&folder, &fs::read(&recording).expect("the recording"));
 }
 
@@ -386,7 +386,7 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
     // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
     let output = winstorm(&["replay", &shown]).finish();
-    assert!(output.stdout.contains("has no end"));
+    assert!(output.stdout.contains("is truncated"));
 }
 
 /// Corrupts a byte within the record `HOST-7` in the store, and returns the damaged file.

@@ -304,7 +304,7 @@ fn folders_of_sweeps_and_runs_are_compared() {
     expect_code(0, &["chart", arg(&both), "--out", arg(&out("again"))]);
     assert_same_files(&contents(&both), &contents(&out("again")));
     let output = expect_code(2, &["chart", arg(folder.path()), "--out", arg(&both)]).stderr;
-    assert_contains(&output, &["is no folder of a sweep or run: rows.jsonl"]);
+    assert_contains(&output, &["is not the output folder of a sweep or run: rows.jsonl"]);
 }
 
 #[test]

@@ -37,6 +37,7 @@ static SERVICE: Spec = Spec {
 };
 
 pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
+    profiles: super::setup::default_profiles();
     BrowserProfile {
         maintain_server_list, "Whether it is a browser always, never, or when elected or drafted.";
         preferred_master: Switch, "A bonus in elections, and one at its start (IsDomainMaster).";

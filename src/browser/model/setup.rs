@@ -191,6 +191,18 @@ fn plan_names(plan: &mut WorldPlan, host: HostRef) {
     }
 }
 
+/// Returns the profiles whose values the reference shows as defaults.
+pub(super) fn default_profiles() -> Vec<(&'static str, BrowserProfile)> {
+    let mut profiles = HostProfile::map_all(|_, host| {
+        let (version, service_pack) = version_of(host);
+        Some(BrowserProfile::new(version, service_pack, DomainRole::Workstation))
+    });
+    let nt40 = |role| BrowserProfile::new(BrowserVersion::Nt40, 6, role);
+    profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
+    profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
+    profiles
+}
+
 fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
     match profile {
         HostProfile::Wfw => (BrowserVersion::Wfw, 0),

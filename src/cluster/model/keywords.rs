@@ -4,6 +4,7 @@ use crate::{
     BadLogPolicy, ClusterInjectedBugs, ClusterProfile, NetworkRole, ResourceState, RestartAction,
     SurvivalRule,
 };
+use winstorm_scenario::defaults::ToScenarioValue;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::grammar::Kind::*;
@@ -48,8 +49,28 @@ impl Setting for ClusterInjectedBugs {
     }
 }
 
+impl ToScenarioValue for ClusterInjectedBugs {
+    fn to_scenario_value(&self, kind: &Kind) -> Option<String> {
+        let on = [
+            self.late_rearm,
+            self.restore_after_online,
+            self.keeps_earlier_record,
+            self.hasty_challenger,
+            self.no_locker_succession,
+        ];
+        let names = INJECTED_BUGS.iter().zip(on).filter(|(_, on)| *on);
+        Vec::from_iter(names.map(|(name, _)| name.to_string())).to_scenario_value(kind)
+    }
+}
+
+/// Returns the profiles whose values the reference shows as defaults.
+fn default_profiles() -> Vec<(&'static str, ClusterProfile)> {
+    winstorm_scenario::HostProfile::map_all(|_, host| super::lowering::profile::of_host(host).ok())
+}
+
 /// The parameters of the cluster profile that a scenario can override individually.
 pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
+    profiles: default_profiles();
     ClusterProfile {
         injected_bugs, "Mistakes to plant, for the rules to catch: see docs/injected-bugs.md.";
         nodes_max: Number(1, 64), "Nodes it supports.";

@@ -126,7 +126,7 @@ fn warn_unused_resolver_keys(
     }
 }
 
-fn profile_of(version: HostProfile, library: Option<&str>) -> ResolverProfile {
+pub(super) fn profile_of(version: HostProfile, library: Option<&str>) -> ResolverProfile {
     use HostProfile::*;
     match (version, library) {
         (Wfw | W95 | W98 | Nt35 { .. } | Nt351 { .. }, _) => ResolverProfile::nt40(0),

@@ -8,7 +8,7 @@ use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
 /// The operating system versions that a host can emulate.
-const PROFILES: &[&str] = &[
+pub(crate) const PROFILES: &[&str] = &[
     "nt40",
     "w2k",
     "w2k3",
@@ -141,6 +141,7 @@ static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 
 /// The keys of a host's `cpu` table.
 pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
+    profiles: vec![("", crate::world_plan::GroupPlan::CPU)];
     CpuConfig {
         registration: Duration, "Time of a registration or refresh. Default 1ms.";
         release: Duration, "Time of a release. Default 1ms.";
@@ -156,6 +157,7 @@ static DISK: Spec = spec("a disk", DISK_PARAMETERS.keys);
 
 /// The keys of a host's `disk` table.
 pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
+    profiles: vec![("", DiskParams::default())];
     DiskParams {
         write: Duration, "Time of a write. Default 1ms.";
         read: Duration, "Time of a read. Default 200us.";

@@ -18,7 +18,7 @@ pub use actions::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
 pub use aliases::{AliasTarget, all_tables, resolve_alias, synonyms, tables_of};
 pub(crate) use aliases::{add_tables, keys_for_alias};
 pub use expects::EXPECT;
-pub(crate) use hosts::CPU_PARAMETERS;
+pub(crate) use hosts::{CPU_PARAMETERS, PROFILES};
 pub use hosts::{DISK_PARAMETERS, HOST};
 
 use super::grammar::{KeywordKind, key, required_key, spec};

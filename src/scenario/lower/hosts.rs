@@ -202,6 +202,15 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
     }
 }
 
+impl HostProfile {
+    /// Returns each value of a host's `profile` key, starting with the default, together with the
+    /// result of `settings` for it. Profiles for which `settings` returns `None` are skipped.
+    pub fn map_all<P>(settings: fn(&str, HostProfile) -> Option<P>) -> Vec<(&'static str, P)> {
+        let names = crate::language::PROFILES.iter();
+        names.filter_map(|&name| Some((name, settings(name, profile(name))?))).collect()
+    }
+}
+
 /// Returns the operating system version that `word` names.
 fn profile(word: &str) -> HostProfile {
     if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.keyword == word) {

@@ -29,7 +29,7 @@ fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
     assert!(!out.exists());
     assert_contains_all(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
     assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [client].into()));
-    assert_contains_all(&import(2, partner, ""), &["exists already"]);
+    assert_contains_all(&import(2, partner, ""), &["already exists"]);
     let shown = import(0, partner, "--force --anonymous") + &written();
     assert!(!shown.to_uppercase().contains("LEDGER"), "{shown}");
 }

@@ -10,7 +10,7 @@
 mod checks;
 mod draft;
 mod groups;
-mod profile;
+pub(super) mod profile;
 pub(super) mod refs;
 pub(super) mod resources;
 pub(super) mod servers;

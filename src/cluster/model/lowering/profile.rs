@@ -65,7 +65,7 @@ fn named(word: &str) -> Option<ClusterProfile> {
 
 /// Returns the cluster profile of a host's operating system, or the reason why it has no cluster
 /// service.
-fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
+pub(crate) fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
     match profile {
         HostProfile::Nt40 { sp: 0..=2 } => Err("Cluster Server needs service pack 3"),
         HostProfile::Nt40 { sp } => Ok(ClusterProfile::nt40(sp)),

@@ -244,7 +244,7 @@ pub(crate) fn querying_hosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Ve
 
 /// Returns the default NetBT client settings for an operating system version. `word` is the
 /// version's name as written in the scenario file.
-fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
+pub(super) fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
     let word = word.unwrap_or("nt40");
     // Only NT 4.0 has a separate profile for each service pack.
     let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };

@@ -1,6 +1,7 @@
 //! The scenario keys and values that configure a WINS server.
 
 use crate::nbt::model::keywords::NAME_SCOPE;
+use winstorm_scenario::defaults::ToScenarioValue;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::parameters::{EnumKind, ListItem};
@@ -34,6 +35,12 @@ keyword_enum! { WinsInjectedBug {
     "release-by-stranger" => ReleaseByStranger,
 } }
 
+impl ToScenarioValue for GroupMask {
+    fn to_scenario_value(&self, kind: &Kind) -> Option<String> {
+        format!("{:032x}", u128::from_be_bytes(self.0)).to_scenario_value(kind)
+    }
+}
+
 /// Reads a list of special group masks. If any entry is not a valid mask, the whole list is
 /// ignored.
 impl ListItem for GroupMask {
@@ -45,6 +52,7 @@ impl ListItem for GroupMask {
 
 /// The server profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
+    profiles: super::plan::default_profiles();
     WinsProfile {
         renewal_interval: Interval, "How long a registration holds (RefreshInterval).";
         extinction_interval: Interval, "From released to tombstone (TombStoneInterval).";

@@ -210,6 +210,14 @@ pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
     }
 }
 
+/// Returns the profiles whose values the reference shows as defaults.
+pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
+    HostProfile::map_all(|_, host| {
+        let has_server = host == HostProfile::Samba || host.why_unsupported("WINS").is_none();
+        has_server.then(|| wins_profile(host))
+    })
+}
+
 fn wins_profile(profile: HostProfile) -> WinsProfile {
     let (version, sp) = match profile {
         HostProfile::Nt35 { sp } => (WinsVersion::Nt35, sp),
