@@ -162,11 +162,7 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
         Role::BackupController => DomainRole::BackupController,
         Role::PrimaryController => DomainRole::PrimaryController,
     };
-    let (version, service_pack) = version_of(plan.group_of(host).profile);
-    let mut profile = BrowserProfile::new(version, service_pack, role);
-    if let HostProfile::Later(later) = plan.group_of(host).profile {
-        profile.os_version = later.version;
-    }
+    let mut profile = profile_of(plan.group_of(host).profile, role);
     let changed = set_parameters(&PARAMETERS, &mut profile, table);
     if in_domain == Role::Minimal {
         // A host without a server service has nothing to announce and cannot serve lists (Q134304).
@@ -193,14 +189,21 @@ fn plan_names(plan: &mut WorldPlan, host: HostRef) {
 
 /// Returns the profiles whose values the reference shows as defaults.
 pub(super) fn default_profiles() -> Vec<(&'static str, BrowserProfile)> {
-    let mut profiles = HostProfile::map_all(|_, host| {
-        let (version, service_pack) = version_of(host);
-        Some(BrowserProfile::new(version, service_pack, DomainRole::Workstation))
-    });
-    let nt40 = |role| BrowserProfile::new(BrowserVersion::Nt40, 6, role);
+    let mut profiles =
+        HostProfile::map_all(|_, host| Some(profile_of(host, DomainRole::Workstation)));
+    let nt40 = |role| profile_of(HostProfile::Nt40 { sp: 6 }, role);
     profiles.push(("nt40 in a server role", nt40(DomainRole::Server)));
     profiles.push(("nt40 as a domain controller", nt40(DomainRole::BackupController)));
     profiles
+}
+
+fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
+    let (version, service_pack) = version_of(host);
+    let mut profile = BrowserProfile::new(version, service_pack, role);
+    if let HostProfile::Later(later) = host {
+        profile.os_version = later.version;
+    }
+    profile
 }
 
 fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
