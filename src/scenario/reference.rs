@@ -255,7 +255,6 @@ impl ReferencePage<'_> {
 
 /// Names the type of a value, in the terms of the section "Values".
 fn type_name(kind: &Kind) -> String {
-    let alternatives = |names: Vec<String>| names.join(" or ");
     let name = match kind {
         Kind::Text => "string",
         Kind::Switch => "boolean",
@@ -290,9 +289,12 @@ fn type_name(kind: &Kind) -> String {
             let words = Vec::from_iter(words.iter().map(|word| format!("`\"{word}\"`")));
             return format!("{}{}", if words.len() > 1 { "one of " } else { "" }, words.join(", "));
         }
+        Kind::List(Kind::Table(_)) => "array of tables",
+        Kind::List(Kind::Text) => "array of strings",
+        Kind::Any => "any value",
         Kind::List(item) => return format!("array, each item: {}", type_name(item)),
         Kind::Named(what, item) => return format!("one {} per {what}", type_name(item)),
-        Kind::Either(kinds) => return alternatives(kinds.iter().map(type_name).collect()),
+        Kind::Either(kinds) => return Vec::from_iter(kinds.iter().map(type_name)).join(" or "),
         other => return escape(&describe(other)),
     };
     name.into()

@@ -63,7 +63,9 @@ static CLIENT: Spec = Spec {
 };
 
 pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
-    profiles: winstorm_scenario::HostProfile::map_all(|_, host| Some(super::resolver_config::profile_of(host, None)));
+    profiles: winstorm_scenario::HostProfile::map_all(|_, host| {
+        Some(super::resolver_config::profile_of(host, None))
+    });
     ResolverProfile {
         register: Switch, "Whether it registers by dynamic update. Default: from Windows 2000 on.";
         llmnr: Switch, "Whether it asks and answers by LLMNR. Default: from Vista on.";

@@ -32,7 +32,9 @@ keyword_enum! { NamedService {
 
 /// The client profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
-    profiles: winstorm_scenario::HostProfile::map_all(|name, host| Some(super::client_config::fresh_client(host, Some(name)).profile));
+    profiles: winstorm_scenario::HostProfile::map_all(|name, host| {
+        Some(super::client_config::fresh_client(host, Some(name)).profile)
+    });
     NbtProfile {
         server_timeout: Interval, "Wait for a server (NameSrvQueryTimeout).";
         server_tries: Number(1, 255), "Requests before a server is silent (NameSrvQueryCount).";
