@@ -363,7 +363,9 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     peer.seen();
     // A server that keeps the sender's own record, as for a static mapping.
     let peer = keeper(3, vec![entry("127.0.0.1", false)], false);
-    assert!(ask(1, &peer, &["release", "DESK7"]).stdout.contains("as it keeps static mappings"));
+    assert!(
+        ask(1, &peer, &["release", "DESK7"]).stdout.contains("does not release static mappings")
+    );
     peer.seen();
     let peer = keeper(1, Vec::new(), true);
     let out = ask(1, &peer, &["release", "NOBODY"]).stdout;
