@@ -42,6 +42,7 @@ static SERVICE: Spec = Spec {
 };
 
 pub(super) const PARAMETERS: Parameters<BrowserProfile> = parameters! {
+    profiles: super::setup::default_profiles();
     BrowserProfile {
         maintain_server_list, "Whether the host is a browser always, never, or only when it is elected or promoted \
              (MaintainServerList).";

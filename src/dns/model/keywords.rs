@@ -79,6 +79,9 @@ static CLIENT: Spec = Spec {
 };
 
 pub(super) const PARAMETERS: Parameters<ResolverProfile> = parameters! {
+    profiles: winstorm_scenario::HostProfile::map_all(|_, host| {
+        Some(super::resolver_config::profile_of(host, None))
+    });
     ResolverProfile {
         register: Switch,
             "Whether the host registers its addresses by dynamic update, as Windows 2000 and \

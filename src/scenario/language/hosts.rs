@@ -8,7 +8,7 @@ use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
 /// The operating system versions that a host can emulate.
-const PROFILES: &[&str] = &[
+pub(crate) const PROFILES: &[&str] = &[
     "nt40",
     "w2k",
     "w2k3",
@@ -234,6 +234,7 @@ static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 
 /// The keys of a host's `cpu` table.
 pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
+    profiles: vec![("", crate::world_plan::GroupPlan::CPU)];
     CpuConfig {
         registration: Duration, "The time per name registration or refresh. Default: `1ms`.";
         release: Duration, "The time to process a name release. Default: `1ms`.";
@@ -251,6 +252,7 @@ static DISK: Spec = spec("a disk", DISK_PARAMETERS.keys);
 
 /// The keys of a host's `disk` table.
 pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
+    profiles: vec![("", DiskParams::default())];
     DiskParams {
         write: Duration, "The base latency of a write. Default: `1ms`.";
         read: Duration, "The base latency of a read. Default: `200us`.";
