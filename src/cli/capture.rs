@@ -2,13 +2,12 @@
 //! link direction.
 
 use std::cell::RefCell;
-use std::net::Ipv4Addr;
 use std::path::Path;
 use std::rc::Rc;
 use winstorm_report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
 use winstorm_report::{Folder, OutputError, PendingFile};
 use winstorm_scenario::Plan;
-use winstorm_sim::net::{Capture, Frame, FrameLocation};
+use winstorm_sim::net::{Capture, Frame, FrameLocation, Station};
 
 /// Name of the capture file in the output folder.
 pub(super) const FILE: &str = "packets.pcapng";
@@ -21,12 +20,10 @@ pub(super) struct CaptureFile {
 
 struct CaptureState {
     writer: Option<CaptureWriter<PendingFile>>,
-    /// The capture interface and broadcast address of each subnet.
-    subnets: Vec<(CaptureInterface, Ipv4Addr)>,
+    /// The capture interface of each subnet.
+    subnets: Vec<CaptureInterface>,
     /// The forward and reverse capture interfaces of each link.
     links: Vec<[CaptureInterface; 2]>,
-    /// The next IPv4 identification value. Nothing in the simulation depends on it.
-    next_id: u16,
     failed: Option<CaptureError>,
 }
 
@@ -41,8 +38,7 @@ impl CaptureFile {
             CaptureWriter::new(folder.create(FILE)?, plan.epoch_unix_s).map_err(failed)?;
         let mut subnets = Vec::new();
         for subnet in &plan.subnets {
-            let broadcast = subnet.prefix.broadcast();
-            subnets.push((writer.interface(&subnet.name).map_err(failed)?, broadcast));
+            subnets.push(writer.interface(&subnet.name).map_err(failed)?);
         }
         let mut links = Vec::new();
         for link in &plan.links {
@@ -52,7 +48,7 @@ impl CaptureFile {
             };
             links.push([direction(a, b)?, direction(b, a)?]);
         }
-        let state = CaptureState { writer: Some(writer), subnets, links, next_id: 1, failed: None };
+        let state = CaptureState { writer: Some(writer), subnets, links, failed: None };
         Ok(CaptureFile { state: Rc::new(RefCell::new(state)) })
     }
 
@@ -83,18 +79,19 @@ impl Capture for CaptureFile {
         if state.failed.is_some() {
             return;
         }
-        let Frame { header, payload, .. } = *frame;
-        let (interface, broadcast) = match frame.place {
-            FrameLocation::Subnet(subnet) => {
-                let (interface, broadcast) = state.subnets[subnet.0 as usize];
-                (interface, *header.destination.ip() == broadcast)
-            }
+        let interface = match frame.place {
+            FrameLocation::Subnet(subnet) => state.subnets[subnet.0 as usize],
             FrameLocation::Link { link, forward } => {
-                (state.links[link.0 as usize][usize::from(!forward)], false)
+                state.links[link.0 as usize][usize::from(!forward)]
             }
         };
-        let packet = CapturedPacket { header, broadcast, ip_id: state.next_id, payload };
-        state.next_id = state.next_id.wrapping_add(1);
+        let packet = CapturedPacket {
+            header: frame.header,
+            sender: frame.sender.hardware_address(),
+            receiver: frame.receiver.map(Station::hardware_address),
+            ip_id: frame.identification,
+            payload: frame.payload,
+        };
         if let Some(writer) = &mut state.writer
             && let Err(error) = writer.frame(interface, frame.time, &packet)
         {

@@ -1,7 +1,10 @@
 //! Records a timeline lane for each host: its power state, and the roles that its protocols report.
+//! The same events provide the data for the overview chart.
 
-use winstorm_base::{ActorId, SimTime, SortedMap};
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
+use super::activity::{Databases, LookupTallies, count};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
+use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
 use winstorm_scenario::{HostPlan, HostRef, HostView, Occurrence, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Paused, Up};
 use winstorm_sim::{HostEvent, HostState, World};
@@ -19,11 +22,18 @@ const HOSTS_MAX: usize = 64;
 pub(super) struct LaneRecorder {
     hosts: SortedMap<HostRef, HostLane>,
     resources: Vec<TimeLane>,
+    lookups: LookupTallies,
+    databases: Databases,
+    /// The time resolution of the activity.
+    grain: SimDuration,
+    /// The hosts whose lanes are redrawn once the current event has been handled.
+    outdated: Vec<HostRef>,
 }
 
 struct HostLane {
     lane: TimeLane,
     aspects: SortedMap<&'static str, (LaneTone, String)>,
+    answers: Tally,
 }
 
 impl LaneRecorder {
@@ -41,10 +51,15 @@ impl LaneRecorder {
                 let spans = vec![(SimTime::ZERO, LaneTone::Off, "off".into())];
                 let name = plan.name_of(host).into();
                 let lane = TimeLane { name, host: Some(ActorId(host.0)), spans };
-                hosts.insert(host, HostLane { lane, aspects: SortedMap::new() });
+                hosts.insert(
+                    host,
+                    HostLane { lane, aspects: SortedMap::new(), answers: Vec::new() },
+                );
             }
         }
-        LaneRecorder { hosts, resources: Vec::new() }
+        let grain = SimDuration::from_secs(1 + plan.duration.secs() / 200_000);
+        let (lookups, databases) = (LookupTallies::new(plan), Databases::new(plan));
+        LaneRecorder { hosts, lookups, databases, grain, ..LaneRecorder::default() }
     }
 
     #[inline]
@@ -52,13 +67,61 @@ impl LaneRecorder {
         let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed = matches!(host_event.kind, Up | Down(_) | Paused(_) | Moved);
-        let mut marker = LaneUpdate { at, own, resources: &mut self.resources, has_changed };
+        let (resources, databases, grain) = (&mut self.resources, &mut self.databases, self.grain);
+        if matches!(host_event.kind, Down(_)) {
+            databases.close(me);
+        }
+        let mut marker = LaneUpdate { at, me, own, resources, databases, grain, has_changed };
         let view = HostView { plan, world, me, at };
         for plugin in plan.plugins().iter() {
             (plugin.reporting.lane)(&host_event.kind, &view, &mut marker);
         }
         if marker.has_changed {
             own.draw(at, me, world);
+        }
+    }
+
+    /// Records the outcome of a lookup. A client's lane shows a failure until its next correct
+    /// answer.
+    #[inline]
+    pub(crate) fn looked_up(&mut self, lookup: &Lookup) {
+        if self.hosts.is_empty() {
+            return;
+        }
+        self.lookups.record(lookup, self.grain);
+        let client = HostRef(lookup.client);
+        let Some(own) = self.hosts.get_mut(&client) else { return };
+        let failure = match lookup.answer {
+            LookupResult::Right => None,
+            LookupResult::Failed => Some("lookup failed"),
+            LookupResult::Stale | LookupResult::Wrong => Some("lookup returned a wrong address"),
+            LookupResult::Ghost | LookupResult::RightlyAbsent => return,
+        };
+        if own.set("lookups", failure.map(|text| (LaneTone::Troubled, text.into()))) {
+            self.outdated.push(client);
+        }
+    }
+
+    /// Redraws the lanes that lookups and database changes have affected during one event.
+    #[inline]
+    pub(crate) fn settle(&mut self, at: SimTime, world: &World) {
+        if self.hosts.is_empty() {
+            return;
+        }
+        if let Some(diverged) = self.databases.settle(at, self.grain) {
+            for (&host, own) in &mut self.hosts {
+                let differs = diverged && self.databases.is_open_on(host);
+                let state = differs.then(|| (LaneTone::Diverged, "databases differ".into()));
+                if own.set("~database", state) {
+                    self.outdated.push(host);
+                }
+            }
+        }
+        for host in self.outdated.drain(..) {
+            self.hosts
+                .get_mut(&host)
+                .expect("only hosts with lanes are listed")
+                .draw(at, host, world);
         }
     }
 
@@ -76,12 +139,29 @@ impl LaneRecorder {
         }
     }
 
-    pub(crate) fn finish(self) -> Vec<TimeLane> {
-        self.resources.into_iter().chain(self.hosts.into_values().map(|own| own.lane)).collect()
+    /// Returns the lanes (resources, then subnets with failed lookups, then hosts) and the activity.
+    pub(crate) fn finish(self, plan: &Plan) -> (Vec<TimeLane>, Activity) {
+        let (subnets, mut activity) = self.lookups.finish(plan);
+        activity.differing_records = self.databases.finish();
+        let mut lanes = self.resources;
+        lanes.extend(subnets);
+        for HostLane { lane, answers, .. } in self.hosts.into_values() {
+            activity.answers.extend((!answers.is_empty()).then(|| (lane.name.clone(), answers)));
+            lanes.push(lane);
+        }
+        (lanes, activity)
     }
 }
 
 impl HostLane {
+    /// Sets or clears one aspect of the host's state, and returns whether it has changed. Aspects
+    /// are described in the order of their names.
+    fn set(&mut self, aspect: &'static str, state: Option<(LaneTone, String)>) -> bool {
+        let has_changed = self.aspects.remove(aspect) != state;
+        self.aspects.extend(state.map(|state| (aspect, state)));
+        has_changed
+    }
+
     fn draw(&mut self, at: SimTime, host: HostRef, world: &World) {
         let host = world.host(host.id());
         if !host.is_up() {
@@ -93,9 +173,9 @@ impl HostLane {
             (HostState::Off, _) => (LaneTone::Off, "off"),
             (HostState::Booting, _) => (LaneTone::Booting, "booting"),
             (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
-            (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
+            (HostState::Paused, _) => (LaneTone::Troubled, "paused"),
             (HostState::On, _) if host.address().is_unspecified() => {
-                (LaneTone::Troubled, "has no address")
+                (LaneTone::Troubled, "no IP address")
             }
             (HostState::On, None) => (LaneTone::On, "on"),
             (HostState::On, Some(tone)) => (tone, &*text),
@@ -106,15 +186,33 @@ impl HostLane {
 
 struct LaneUpdate<'a> {
     at: SimTime,
+    me: HostRef,
     own: &'a mut HostLane,
+    databases: &'a mut Databases,
+    grain: SimDuration,
     resources: &'a mut Vec<TimeLane>,
     has_changed: bool,
 }
 
 impl LaneMarker for LaneUpdate<'_> {
     fn set_host_state(&mut self, aspect: &'static str, state: Option<(LaneTone, String)>) {
-        self.has_changed |= self.own.aspects.remove(aspect) != state;
-        self.own.aspects.extend(state.map(|state| (aspect, state)));
+        self.has_changed |= self.own.set(aspect, state);
+    }
+
+    fn count_answer(&mut self) {
+        count(&mut self.own.answers, self.at, self.grain);
+    }
+
+    fn open_database(&mut self, database: ActorId, records: &mut dyn Iterator<Item = (u64, u64)>) {
+        self.databases.open(self.me, database, records);
+    }
+
+    fn close_database(&mut self) {
+        self.databases.close(self.me);
+    }
+
+    fn set_record(&mut self, key: u64, value: u64) {
+        self.databases.set(self.me, key, value);
     }
 
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {

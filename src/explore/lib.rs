@@ -10,6 +10,7 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod ablation;
+mod activity;
 mod collectors;
 mod damage;
 mod diagnosis;

@@ -95,6 +95,7 @@ impl RunObservers {
             self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
         }
         self.for_each_oracle(now, driver, |oracle, out| oracle.settled(now, worked, world, out));
+        self.lanes.settle(now, world);
     }
 
     /// Ends the run and returns the invariant violations that the oracles found.
@@ -117,8 +118,8 @@ impl RunObservers {
         driver: &mut Driver,
         mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
     ) {
-        let RunObservers { oracles, metrics, timeline, probes, evaluator, .. } = self;
-        let mut sink = ObserverSink { at, driver, metrics, timeline, probes, evaluator };
+        let RunObservers { oracles, metrics, timeline, probes, lanes, evaluator, .. } = self;
+        let mut sink = ObserverSink { at, driver, metrics, timeline, probes, lanes, evaluator };
         oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
     }
 }
@@ -130,6 +131,7 @@ struct ObserverSink<'a> {
     metrics: &'a mut RunMetrics,
     timeline: &'a mut Timeline,
     probes: &'a mut Probes,
+    lanes: &'a mut LaneRecorder,
     evaluator: &'a mut Evaluator,
 }
 
@@ -155,6 +157,7 @@ impl OracleSink for ObserverSink<'_> {
         self.metrics.looked_up(ended);
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
+        self.lanes.looked_up(&ended.lookup);
         self.evaluator.looked_up(ended);
     }
 

@@ -34,7 +34,7 @@ pub struct RunOptions<'a> {
     /// The point at which this run switches to different random numbers. Before that point, the run
     /// is identical to the ordinary run of the seed.
     pub fork: Fork,
-    /// Whether to record [`RunResult::lanes`].
+    /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
     /// Whether a second processor is available for the metric collectors. The result is the same
     /// either way.
@@ -259,6 +259,7 @@ fn evaluate(
     driver.budgets.excuse(&mut expectations);
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let faults = observers.timeline.spans(end, occurrences, hit);
+    let (lanes, activity) = observers.lanes.finish(plan);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),
         title: plan.title.clone(),
@@ -275,7 +276,8 @@ fn evaluate(
         notes: plan.notes.clone(),
         warnings,
         impact,
-        lanes: observers.lanes.finish(),
+        lanes,
+        activity,
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
     }

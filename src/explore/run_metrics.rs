@@ -16,7 +16,7 @@ use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
 
 /// The latency above which a correct answer counts as slow, because a user had to wait for it.
-const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
+pub(super) const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
 
 /// The metrics common to all protocols, and the protocols' own collectors.
 pub(super) struct RunMetrics {
@@ -167,7 +167,7 @@ impl RunMetrics {
 
 /// Returns the length of the time windows in which lookups are counted for charts. The length is a
 /// round value that divides a run of length `duration` into about two hundred windows.
-fn window_of(duration: SimDuration) -> SimDuration {
+pub(super) fn window_of(duration: SimDuration) -> SimDuration {
     const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
     let wanted = duration.secs() / 200;
     let length = LENGTHS_S.iter().copied().find(|&s| s >= wanted);

@@ -40,6 +40,8 @@ pub(super) enum Shape {
     Rect { from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64 },
     /// A polyline whose segments are horizontal or vertical.
     Line { points: Vec<(f64, f64)>, width: f64, colour: Colour },
+    /// A filled polygon.
+    Polygon { points: Vec<(f64, f64)>, colour: Colour },
     /// A filled circle.
     Dot { at: (f64, f64), radius: f64, colour: Colour, alpha: f64 },
     /// A line of text, centred vertically on `at.1`.
@@ -125,6 +127,10 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
             Shape::Rect { from, to, colour, alpha } => {
                 let style = colour.mix(*alpha).filled();
                 area.draw(&Rectangle::new([fine(*from), fine(*to)], style))
+            }
+            Shape::Polygon { points, colour } => {
+                let points = Vec::from_iter(points.iter().map(|&p| fine(p)));
+                area.draw(&Polygon::new(points, colour.filled()))
             }
             Shape::Dot { at, radius, colour, alpha } => {
                 let style = colour.mix(*alpha).filled();

@@ -4,12 +4,12 @@
 //! a small part of a long run, the charts that show its effect are repeated as close-ups. The
 //! appearance of a chart is defined in `draw`.
 
-use super::canvas::{png, svg};
+use super::canvas::{Shape, png, svg};
 use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use super::{draw, strips};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
-use winstorm_scenario::metrics::sampled::{close_up, first_effective_fault};
+use winstorm_scenario::metrics::sampled::{close_up, main_fault};
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.
@@ -25,7 +25,7 @@ const NAME_MAX: usize = 80;
 #[derive(Clone, Debug, Default)]
 pub struct Chart {
     /// The name by which a run's series and distributions refer to this chart.
-    key: String,
+    pub(super) key: String,
     name: String,
     pub(super) title: String,
     pub(super) subtitle: String,
@@ -33,9 +33,8 @@ pub struct Chart {
     pub(super) lines: Vec<ChartLine>,
     /// Higher-resolution versions of the lines around a fault, or empty if there are none.
     pub(super) close_up_lines: Vec<ChartLine>,
-    /// The index of the fault to show in the close-up, or `None` to choose the most informative
-    /// one.
-    pub(super) close_up_fault: Option<usize>,
+    /// The index of the fault to show in the close-up.
+    pub(super) close_up_fault: usize,
     /// The unit of the values: on the vertical axis of a time chart, or the horizontal axis of a
     /// distribution.
     pub(super) unit: String,
@@ -46,6 +45,22 @@ pub struct Chart {
     pub(super) steps: Vec<(f64, String)>,
     /// The panels of a panel chart, which has no lines of its own.
     pub(super) panels: Vec<Panel>,
+    /// The palette index of the first strip. A chart that omits the first setting of a sweep starts
+    /// at 1, so that each setting has the same color in all charts.
+    pub(super) first_colour: usize,
+    /// The shapes of a drawing, without its title.
+    pub(super) shapes: Vec<Shape>,
+    pub(super) placement: Placement,
+}
+
+/// The section of a page in which a chart appears.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub(super) enum Placement {
+    /// At the top of the page.
+    Lead,
+    Network,
+    #[default]
+    Charts,
 }
 
 #[derive(Copy, Clone, PartialEq, Debug, Default)]
@@ -60,6 +75,8 @@ pub(super) enum ChartKind {
     Strips,
     /// A set of bar charts side by side, one per metric. Each has one bar per data series.
     Panels,
+    /// A picture that is already laid out, with its width and height in pixels.
+    Drawing(u32, u32),
 }
 
 /// A single metric in a panel chart.
@@ -99,6 +116,15 @@ impl ChartLine {
         ChartLine { name, steps, points, band: Vec::new(), note: String::new(), count }
     }
 
+    /// Returns the finite values that a time series has between `from` and `until`.
+    pub(super) fn values_within(&self, from: f64, until: f64) -> impl Iterator<Item = f64> {
+        // A step extends after its point, and a window before it.
+        let [first, last] = [from, until].map(|at| self.points.partition_point(|p| p.0 <= at));
+        let (first, last) =
+            if self.steps { (first.saturating_sub(1), last) } else { (first, last + 1) };
+        self.points.iter().take(last).skip(first).map(|p| p.1).filter(|v| v.is_finite())
+    }
+
     /// Creates the series of a strip or a bar, which has values but no times.
     pub(super) fn of_values(name: String, values: &[f64]) -> ChartLine {
         ChartLine::new(name, true, values.iter().map(|&value| (value, 0.0)).collect())
@@ -136,6 +162,33 @@ impl Chart {
         Chart { kind: ChartKind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
     }
 
+    /// Creates a chart from shapes that are already laid out.
+    pub(super) fn drawing(
+        name: &str,
+        [title, subtitle]: [String; 2],
+        placement: Placement,
+        shapes: Vec<Shape>,
+        (width, height): (u32, u32),
+    ) -> Chart {
+        let kind = ChartKind::Drawing(width, height);
+        Chart { kind, subtitle, placement, shapes, ..Chart::strips(name, title, String::new(), "") }
+    }
+
+    pub(super) fn with_kind(self, kind: ChartKind) -> Chart {
+        Chart { kind, ..self }
+    }
+
+    /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
+    pub(super) fn changes_within(&self, from: f64, until: f64) -> bool {
+        self.lines.iter().any(|line| {
+            let band = line.band.iter().filter(|it| (from..=until).contains(&it.0));
+            let edges = band.flat_map(|it| [it.1, it.2]).filter(|v| v.is_finite());
+            let mut values = line.values_within(from, until).chain(edges);
+            let first = values.next();
+            values.any(|v| Some(v) != first)
+        })
+    }
+
     /// Returns the chart's file name, which consists of lowercase letters, digits and dashes and is
     /// unique within a folder.
     pub fn name(&self) -> &str {
@@ -147,19 +200,24 @@ impl Chart {
         self.unit == YES_OR_NO
     }
 
-    pub(super) fn height(&self) -> u32 {
-        if self.kind == ChartKind::Strips { strips::height(self) } else { SIZE.1 }
+    /// Returns the width and height in pixels.
+    pub(super) fn size(&self) -> (u32, u32) {
+        match self.kind {
+            ChartKind::Drawing(width, height) => (width, height),
+            ChartKind::Strips => (SIZE.0, strips::height(self)),
+            _ => SIZE,
+        }
     }
 
-    /// Renders the chart as an SVG document, 1200 pixels wide and at most 600 high.
+    /// Renders the chart as an SVG document, 1200 pixels wide unless it shows a large network.
     pub fn svg(&self) -> String {
         let title = format!("{}: {}", self.title, self.subtitle);
-        svg(&draw::shapes(self), (SIZE.0, self.height()), &title)
+        svg(&draw::shapes(self), self.size(), &title)
     }
 
-    /// Renders the chart as a PNG file, 1200 pixels wide and at most 600 high.
+    /// Renders the chart as a PNG file of the same size as the SVG document.
     pub fn png(&self) -> Vec<u8> {
-        png(&draw::shapes(self), (SIZE.0, self.height()))
+        png(&draw::shapes(self), self.size())
     }
 
     /// Returns the SVG and PNG files for an output folder, as (path, contents).
@@ -173,26 +231,26 @@ impl Chart {
         self.lines.push(ChartLine { note, ..ChartLine::of_values(name, values) });
     }
 
-    /// Returns a close-up around the most informative fault, or `None` if there is no fault or a
-    /// close-up would add nothing.
+    /// Returns a close-up around the most damaging fault, or `None` if there is no fault, the fault
+    /// is long enough to see without a close-up, or all lines are flat around it.
     fn close_up(&self, end: f64) -> Option<Chart> {
-        let index = self.close_up_fault.unwrap_or_else(|| first_effective_fault(&self.faults));
-        let fault = self.faults.get(index)?;
+        let fault = self.faults.get(self.close_up_fault)?;
         let (from, until) = close_up(&self.key, fault, end)?;
         let lines = if self.close_up_lines.is_empty() { &self.lines } else { &self.close_up_lines };
-        Some(Chart {
+        let close = Chart {
             name: format!("{}-fault", self.name),
-            title: format!("{}, close to: {}", self.title, fault.title()),
+            title: format!("{}, zoomed in on: {}", self.title, fault.title()),
             kind: ChartKind::Time { from, until },
             lines: lines.clone(),
             ..self.clone()
-        })
+        };
+        close.changes_within(from, until).then_some(close)
     }
 }
 
-/// Returns the charts of a run. The charts that the catalogue prioritizes come first, and the
+/// Returns the charts of a run's series and distributions. The charts that the catalogue prioritizes come first, and the
 /// remaining charts follow in the order in which the run recorded them.
-pub fn charts(result: &RunResult) -> Vec<Chart> {
+pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
     for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
@@ -210,7 +268,15 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
         let kind = ChartKind::Distribution;
         find_or_add_chart(&mut all, (&h.chart, &h.unit, kind), result).lines.push(line);
     }
-    with_unique_names(finish(all, result.sim_time.as_secs_f64()))
+    let fault = main_fault(&result.series, &result.faults);
+    all.iter_mut().for_each(|chart| chart.close_up_fault = fault);
+    finish(all, result.sim_time.as_secs_f64())
+}
+
+/// Returns the subtitle of a run's charts: the scenario, the seed and the overrides.
+pub(super) fn run_subtitle(result: &RunResult) -> String {
+    let run = format!("{} · seed {}", title_of(result), result.seed);
+    result.overrides.iter().fold(run, |text, set| text + " · " + set)
 }
 
 /// Returns the chart with this name, unit and kind, creating it if necessary.
@@ -230,8 +296,7 @@ fn find_or_add_chart<'a>(
         own.push_str("-distribution");
     }
     let (title, what) = describe(&result.catalogue, chart, unit, kind);
-    let run = format!("{} · seed {}", title_of(result), result.seed);
-    let subtitle = result.overrides.iter().fold(run, |text, set| text + " · " + set);
+    let subtitle = run_subtitle(result);
     let steps = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
     let (faults, empty) = (result.faults.clone(), Chart::strips(chart, title, what, unit));
@@ -298,31 +363,44 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_close_up_shows_the_first_fault_that_had_an_effect() {
-        let fault = |from: f64, count| FaultSpan {
-            name: format!("cut at {from}"),
-            from,
-            until: from + 20.0,
-            packets: Some(winstorm_scenario::metrics::PacketsHit { how: "stopped", count }),
-            ..Default::default()
+    fn the_close_up_shows_the_most_damaging_fault_and_never_a_flat_line() {
+        let titles = |lows: [f64; 3]| {
+            let (mut result, mut points) = (RunResult::default(), vec![(0.0, 100.0)]);
+            for (from, low) in [3600.0, 7200.0, 10_800.0].into_iter().zip(lows) {
+                let (name, until) = (format!("cut at {from}"), from + 20.0);
+                result.faults.push(FaultSpan { name, from, until, ..FaultSpan::default() });
+                points.extend([(from + 1.0, low), (until, 100.0)]);
+            }
+            let (chart, line, unit) = ("resolution".into(), "all".into(), "%".into());
+            result.series.push(winstorm_scenario::metrics::Series {
+                chart,
+                line,
+                unit,
+                steps: true,
+                points,
+            });
+            result.sim_time = winstorm_base::SimDuration::from_secs(36_000);
+            Vec::from_iter(series_charts(&result).into_iter().map(|chart| chart.title))
         };
-        let close_to = |counts: [u64; 3]| {
-            let mut chart =
-                Chart::over_time(&Catalogue::default(), "resolution", "", "%", 36_000.0);
-            chart.faults =
-                (1u32..).zip(counts).map(|(n, c)| fault(f64::from(n) * 3600.0, c)).collect();
-            finish(vec![chart], 36_000.0)[1].title.clone()
-        };
-        assert!(close_to([0, 7, 9]).ends_with("close to: cut at 7200"), "{}", close_to([0, 7, 9]));
-        assert!(close_to([0, 0, 0]).ends_with("close to: cut at 3600"));
+        assert!(titles([90.0, 10.0, 100.0])[1].ends_with("cut at 7200"));
+        assert_eq!(titles([100.0; 3]).len(), 1);
     }
 
     #[test]
     fn no_two_charts_share_a_file() {
         let long =
             "the machine room in the cellar of the old building, which is under water twice a year";
-        let names =
-            [long, &format!("{long}: detect time"), long, "A b", "a-b", "a b 2", "a  b", "", "!"];
+        let names = [
+            long,
+            &format!("{long}: detection time"),
+            long,
+            "A b",
+            "a-b",
+            "a b 2",
+            "a  b",
+            "",
+            "!",
+        ];
         let charts = names.map(|name| Chart::strips(name, String::new(), String::new(), "s"));
         let charts = with_unique_names(charts.to_vec());
         let files: SortedSet<String> =

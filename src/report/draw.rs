@@ -24,13 +24,13 @@ pub(super) const PALETTE: [Colour; 7] = [
     RGBColor(0x56, 0xB4, 0xE9),
     RGBColor(0x33, 0x33, 0x33),
 ];
-const PAPER: Colour = RGBColor(0xFF, 0xFF, 0xFF);
+pub(super) const PAPER: Colour = RGBColor(0xFF, 0xFF, 0xFF);
 pub(super) const INK: Colour = RGBColor(0x1C, 0x22, 0x2B);
 pub(super) const SOFT: Colour = RGBColor(0x5A, 0x64, 0x72);
 pub(super) const GRID: Colour = RGBColor(0xE3, 0xE6, 0xEA);
 pub(super) const AXIS: Colour = RGBColor(0x9A, 0xA3, 0xAF);
 const OTHERS: Colour = RGBColor(0xB4, 0xBA, 0xC2);
-const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
+pub(super) const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
 const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 
 /// The maximum number of lines with a colour and a legend entry. Further lines are drawn in grey
@@ -48,46 +48,49 @@ const COLUMNS: f64 = 2.0;
 
 pub(super) const MARGIN: f64 = 28.0;
 pub(super) const ROW: f64 = 22.0;
-pub(super) const TEXT: f64 = 13.0;
+pub(super) const TEXT: f64 = 15.0;
 
 /// The position of the plot area and the ranges of its axes.
-struct Plot {
-    left: f64,
-    right: f64,
-    top: f64,
-    bottom: f64,
+pub(super) struct Plot {
+    pub left: f64,
+    pub right: f64,
+    pub top: f64,
+    pub bottom: f64,
     /// The values at the left and right end of the horizontal axis. On a logarithmic axis, these
     /// are the logarithms of the values.
-    x: (f64, f64),
-    log: bool,
-    y_top: f64,
+    pub x: (f64, f64),
+    pub log: bool,
+    pub y_top: f64,
 }
 
 impl Plot {
-    fn x(&self, v: f64) -> f64 {
+    pub(super) fn x(&self, v: f64) -> f64 {
         let v = if self.log { v.max(1e-300).ln() } else { v };
         let part = (v - self.x.0) / (self.x.1 - self.x.0);
         self.left + part.clamp(0.0, 1.0) * (self.right - self.left)
     }
 
-    fn y(&self, v: f64) -> f64 {
+    pub(super) fn y(&self, v: f64) -> f64 {
         self.bottom - (v / self.y_top).clamp(0.0, 1.0) * (self.bottom - self.top)
     }
 }
 
 /// Lays out the whole chart.
 pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
-    let (width, height) = (f64::from(SIZE.0), f64::from(chart.height()));
+    let (width, height) = (f64::from(chart.size().0), f64::from(chart.size().1));
     let mut out =
         vec![Shape::Rect { from: (0.0, 0.0), to: (width, height), colour: PAPER, alpha: 1.0 }];
     let room = width - 2.0 * MARGIN;
     for (line, y, size, ink) in
-        [(&chart.title, 30.0, 21.0, INK), (&chart.subtitle, 56.0, TEXT, SOFT)]
+        [(&chart.title, 30.0, 22.0, INK), (&chart.subtitle, 56.0, TEXT, SOFT)]
     {
+        // Prefer a somewhat smaller font to cutting the line off.
+        let size = size * ((room - size) / text_width(line, size)).clamp(0.75, 1.0);
         text(&mut out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
     }
     match chart.kind {
         ChartKind::Strips => strips::draw(&mut out, chart),
+        ChartKind::Drawing(..) => out.extend_from_slice(&chart.shapes),
         ChartKind::Panels => panels::draw(&mut out, chart),
         ChartKind::Time { .. } | ChartKind::Distribution => line_chart(&mut out, chart),
     }
@@ -155,6 +158,27 @@ pub(super) fn shorten(text: &str, size: f64, room: f64) -> String {
     format!("{}…", text.trim_end())
 }
 
+/// Shortens each of `names` to `room` pixels, keeping the parts in which the names differ: if any
+/// name is too wide, the words that all names have in common are dropped first.
+pub(super) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -> Vec<String> {
+    let names =
+        Vec::from_iter(names.map(|name| Vec::from_iter(name.split_inclusive([' ', '/', '.']))));
+    let fits = names.iter().all(|words| text_width(&words.concat(), TEXT) <= room);
+    let is_common =
+        |place: usize| names.iter().all(|words| words.get(place) == names[0].get(place));
+    let short = |words: &Vec<&str>| {
+        let is_kept = |&(place, word): &(usize, &&str)| {
+            fits || names.len() < 2
+                || !is_common(place)
+                || word.starts_with(|c: char| c.is_ascii_digit())
+        };
+        let kept: String =
+            words.iter().enumerate().filter(is_kept).map(|(_, word)| *word).collect();
+        shorten(&if kept.is_empty() { words.concat() } else { kept }, TEXT, room)
+    };
+    names.iter().map(short).collect()
+}
+
 pub(super) fn colour(index: usize) -> Colour {
     if index < LINES_MAX { PALETTE[index % PALETTE.len()] } else { OTHERS }
 }
@@ -218,7 +242,7 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
 /// Returns the number of lanes, and a label at the middle of each, with the first lane at the top.
 fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     let shown = chart.lines.iter().take(LANES_MAX - 1);
-    let mut names = Vec::from_iter(shown.map(|line| shorten(&line.name, TEXT, 260.0)));
+    let mut names = shorten_all(shown.map(|line| &*line.name), 300.0);
     let more = chart.lines.len() - names.len();
     names.extend((more > 0).then(|| format!("and {more} more")));
     let top = names.len() as f64;
@@ -372,7 +396,7 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f
         let all = rows.iter().filter(move |r| r.is_step == step);
         let missing = all.clone().filter(|r| r.row >= ROWS_MAX).count();
         let all = pluralize(all.count() as u64, what);
-        (missing > 0).then(|| format!("{missing} of {all} {how} without a name"))
+        (missing > 0).then(|| format!("{missing} of {all} {how} but not labeled"))
     };
     let note = [(false, "fault", "shaded"), (true, "step", "marked")].map(unnamed);
     let note: Vec<String> = note.into_iter().flatten().collect();
@@ -401,9 +425,9 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     }
     let (x_name, y_name) = match chart.kind {
         ChartKind::Time { .. } => ("simulated time".to_string(), chart.axis_label.clone()),
-        ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
-            let name = format!("{} (logarithmic)", chart.axis_label);
-            (name, "of all values are at most so large".to_string())
+        _ => {
+            let name = format!("{} (logarithmic scale)", chart.axis_label);
+            (name, "share of values at or below (cumulative)".to_string())
         }
     };
     let x_name = shorten(&x_name, TEXT, 500.0);
@@ -428,7 +452,7 @@ fn bands(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
-fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
+pub(super) fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let count = chart.lines.len();
     let indexes = (LINES_MAX.min(count)..count).chain(0..LINES_MAX.min(count));
     for index in indexes {
@@ -563,6 +587,13 @@ mod tests {
     }
 
     #[test]
+    fn shortened_names_keep_the_part_that_differs() {
+        let names = ["pull interval 5min", "pull interval 30min"];
+        assert_eq!(shorten_all(names.into_iter(), 60.0), ["5min", "30min"]);
+        assert_eq!(shorten_all(names.into_iter(), 300.0), names);
+    }
+
+    #[test]
     fn a_recurring_fault_is_labelled_once() {
         let mut chart = Chart::over_time(&Default::default(), "queue", "", "requests", 3600.0);
         let fault = |i: u32, name: &str| winstorm_scenario::metrics::FaultSpan {
@@ -578,7 +609,7 @@ mod tests {
                 Shape::Text { text, .. } => Some(text),
                 _ => None,
             });
-            texts.filter(|t| ["storm", "outage", "without"].iter().any(|w| t.contains(w))).collect()
+            texts.filter(|t| ["storm", "outage", "labeled"].iter().any(|w| t.contains(w))).collect()
         };
         assert_eq!(named(&chart), ["storm, 29 times", "outage"]);
         chart.faults.truncate(2);

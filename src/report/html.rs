@@ -1,6 +1,6 @@
 //! The building blocks of the HTML pages of runs and sweeps. All text is escaped here.
 
-use super::Chart;
+use super::chart::{Chart, Placement};
 use super::format::{escape, grouped};
 use super::summary::{DONE, verdict_key, verdict_word};
 use std::fmt::Display;
@@ -73,7 +73,7 @@ impl Html {
     /// Appends a note on where to find the rest, if only `shown` of `all` items are listed.
     pub(crate) fn more(&mut self, all: usize, shown: usize, rest: &str) {
         if all > shown {
-            self.paragraph("soft", &format!("and {} more {rest}", grouped((all - shown) as u64)));
+            self.paragraph("soft", &format!("{} more {rest}.", grouped((all - shown) as u64)));
         }
     }
 
@@ -109,19 +109,23 @@ impl Html {
         const OPEN: usize = 10;
         self.table(&[], rows.by_ref().take(OPEN));
         if rows.len() > 0 {
-            self.markup(&format!("<details><summary>{} more</summary>", rows.len()));
+            self.markup(&format!("<details><summary>Show {} more</summary>", rows.len()));
             self.table(&[], rows);
             self.markup("</details>");
         }
     }
 
-    pub(crate) fn charts(&mut self, charts: &[Chart]) {
-        if !charts.is_empty() {
-            self.heading("Charts");
-        }
-        for chart in charts {
-            let svg = chart.svg();
-            self.markup(&format!("<figure class=\"chart\" tabindex=\"0\">\n{svg}</figure>"));
+    /// Appends the charts that have the given placement, under `heading` if there are any.
+    pub(crate) fn charts(&mut self, heading: &str, charts: &[Chart], placement: Placement) {
+        for (n, chart) in charts.iter().filter(|chart| chart.placement == placement).enumerate() {
+            if n == 0 {
+                self.heading(heading);
+            }
+            // A large diagram is scrolled rather than shrunk until it is unreadable.
+            let (svg, width) = (chart.svg(), chart.size().0 * 2 / 3);
+            self.markup(&format!(
+                "<figure class=\"chart\" tabindex=\"0\" style=\"--width:{width}px\">\n{svg}</figure>"
+            ));
         }
     }
 

@@ -17,7 +17,10 @@ mod format;
 mod html;
 mod impact;
 mod json;
+mod layout;
+mod network;
 mod output;
+mod overview;
 mod page;
 mod panels;
 mod parquet;
@@ -31,7 +34,7 @@ mod sweep;
 mod ticks;
 mod timeline;
 
-pub use chart::{Chart, charts};
+pub use chart::Chart;
 pub use command::{
     command_line, failure_command, path_argument, search_command, set_program_name, share_command,
     shell_line, sweep_command,
@@ -40,6 +43,7 @@ pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_
 pub use folder::Folder;
 pub use json::json;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
+pub use overview::charts;
 pub use page::page;
 pub use perfetto::PerfettoWriter;
 pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};

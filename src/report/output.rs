@@ -13,7 +13,7 @@
 use super::folder::{Folder, MANIFEST, list, part_name};
 use super::json::json_pretty;
 use super::sweep::run_files;
-use super::{Chart, charts, page, timeline};
+use super::{Chart, page, timeline};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -79,7 +79,7 @@ pub fn render_all(
     plan: Option<&Plan>,
     wall_s: Option<f64>,
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = charts(result);
+    let charts = super::overview::charts_and_diagrams(result, plan);
     let mut files = vec![
         ("report.html".to_string(), page(result, plan, &charts).into_bytes()),
         ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),

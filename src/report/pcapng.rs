@@ -1,10 +1,8 @@
 //! Writes simulated packets as a pcapng capture that Wireshark can open.
 //!
 //! The simulator moves only datagrams and stream bytes. This module adds the Ethernet, IPv4, UDP
-//! and TCP headers that a real network would show, with correct checksums. Hardware addresses are
-//! derived from IPv4 addresses, so a packet shows that of its final receiver rather than of the
-//! next router. The output depends only on the packets: identical runs produce identical files on
-//! every computer.
+//! and TCP headers that a real network would show, with correct checksums. The output depends only
+//! on the packets: identical runs produce identical files on every computer.
 
 use etherparse::{IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
 use pcap_file::pcapng::PcapNgWriter;
@@ -47,9 +45,10 @@ pub struct CapturedPacket<'a> {
     /// The addresses and the UDP or TCP header. A segment longer than [`SEGMENT_LEN_MAX`] is split
     /// into several with the same timestamp.
     pub header: PacketHeader,
-    /// Whether every host on the subnet receives the packet. A packet to 255.255.255.255 always
-    /// counts as a broadcast.
-    pub broadcast: bool,
+    /// The Ethernet source address: that of the sending host, or of the forwarding router.
+    pub sender: [u8; 6],
+    /// The Ethernet address of the next hop, or `None` for a broadcast or multicast.
+    pub receiver: Option<[u8; 6]>,
     /// The identification field of the IPv4 header.
     pub ip_id: u16,
     /// The UDP or TCP payload.
@@ -63,7 +62,7 @@ pub enum CaptureError {
     #[error("cannot write the capture: {0}")]
     Write(#[from] io::Error),
     /// The datagram does not fit in an IPv4 packet.
-    #[error("a datagram of {len} bytes, IPv4 carries at most {DATAGRAM_LEN_MAX}")]
+    #[error("a datagram of {len} bytes exceeds the IPv4 limit of {DATAGRAM_LEN_MAX} bytes")]
     TooLong {
         /// The length of the payload, in bytes.
         len: usize,
@@ -155,19 +154,11 @@ fn write_error(error: PcapError) -> CaptureError {
     })
 }
 
-/// Returns the Ethernet address to write to the capture for an IPv4 address.
-///
-/// A broadcast gets the Ethernet broadcast address, and a multicast gets its group address (RFC
-/// 1112 6.4). Any other address is embedded in a locally administered Ethernet address.
-fn hardware_address(address: Ipv4Addr, broadcast: bool) -> [u8; 6] {
-    let [a, b, c, d] = address.octets();
-    if broadcast || address.is_broadcast() {
-        [0xFF; 6]
-    } else if address.is_multicast() {
-        [0x01, 0x00, 0x5E, b & 0x7F, c, d]
-    } else {
-        [0x02, 0x00, a, b, c, d]
-    }
+/// Returns the Ethernet destination of a packet that has no single receiver: the group address for
+/// a multicast `address` (RFC 1112 6.4), and otherwise the broadcast address.
+fn group_address(address: Ipv4Addr) -> [u8; 6] {
+    let [_, b, c, d] = address.octets();
+    if address.is_multicast() { [0x01, 0x00, 0x5E, b & 0x7F, c, d] } else { [0xFF; 6] }
 }
 
 /// Splits a segment into pieces that fit an Ethernet frame. The first piece keeps SYN, and the last
@@ -204,8 +195,8 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
         destination: to.ip().octets(),
         ..Ipv4Header::default()
     };
-    let receiver = hardware_address(*to.ip(), packet.broadcast);
-    let frame = PacketBuilder::ethernet2(hardware_address(*from.ip(), false), receiver)
+    let receiver = packet.receiver.unwrap_or_else(|| group_address(*to.ip()));
+    let frame = PacketBuilder::ethernet2(packet.sender, receiver)
         .ip(IpHeaders::Ipv4(ip, Default::default()));
     let written = match transport {
         Transport::Udp => frame.udp(from.port(), to.port()).write(out, packet.payload),
@@ -234,7 +225,8 @@ mod tests {
         let [source, destination] =
             [7, 2].map(|host| SocketAddrV4::new([10, 1, 0, host].into(), 137));
         let header = PacketHeader { source, destination, ttl: 128, transport: Transport::Udp };
-        CapturedPacket { header, broadcast: false, ip_id: 1, payload }
+        let (sender, receiver) = ([2, 0, 10, 1, 0, 7], Some([2, 0, 10, 1, 0, 2]));
+        CapturedPacket { header, sender, receiver, ip_id: 1, payload }
     }
 
     fn segment(payload: &[u8]) -> CapturedPacket<'_> {
@@ -259,13 +251,9 @@ mod tests {
     }
 
     #[test]
-    fn hardware_addresses_follow_from_the_network_address() {
-        let host = Ipv4Addr::new(10, 1, 0, 7);
-        assert_eq!(hardware_address(host, false), [2, 0, 10, 1, 0, 7]);
-        assert_eq!(hardware_address(Ipv4Addr::new(10, 1, 0, 255), true), [0xFF; 6]);
-        assert_eq!(hardware_address(Ipv4Addr::BROADCAST, false), [0xFF; 6]);
-        let wins_group = Ipv4Addr::new(224, 0, 1, 24);
-        assert_eq!(hardware_address(wins_group, false), [1, 0, 0x5E, 0, 1, 24]);
+    fn broadcasts_and_multicasts_go_to_group_addresses() {
+        assert_eq!(group_address(Ipv4Addr::new(10, 1, 0, 255)), [0xFF; 6]);
+        assert_eq!(group_address(Ipv4Addr::new(224, 0, 1, 24)), [1, 0, 0x5E, 0, 1, 24]);
     }
 
     #[test]
@@ -286,15 +274,18 @@ mod tests {
 
     #[test]
     fn unknown_interfaces_and_oversized_datagrams_are_errors() {
-        let mut capture = CaptureWriter::new(Vec::new(), 0).expect("memory takes everything");
+        let mut capture = CaptureWriter::new(Vec::new(), 0).expect("writing to memory cannot fail");
         let unknown = CaptureInterface(0);
         let error =
             capture.frame(unknown, SimTime::ZERO, &datagram(b"x")).expect_err("no interface");
         assert_eq!(error.to_string(), "interface 0 was never added to this capture");
-        let lan = capture.interface("lan").expect("memory takes everything");
+        let lan = capture.interface("lan").expect("writing to memory cannot fail");
         let long = vec![0; DATAGRAM_LEN_MAX + 1];
         let error = capture.frame(lan, SimTime::ZERO, &datagram(&long)).expect_err("too long");
-        assert_eq!(error.to_string(), "a datagram of 65508 bytes, IPv4 carries at most 65507");
+        assert_eq!(
+            error.to_string(),
+            "a datagram of 65508 bytes exceeds the IPv4 limit of 65507 bytes"
+        );
         assert!(capture.frame(lan, SimTime::ZERO, &datagram(&long[1..])).is_ok());
     }
 

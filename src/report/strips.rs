@@ -6,7 +6,9 @@
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, ChartLine, SIZE};
-use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
+use super::draw::{
+    AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
+};
 use super::format::{pluralize, quantile};
 use super::ticks;
 
@@ -42,7 +44,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let widest = |text: fn(&ChartLine) -> &String| {
         lines.iter().map(|line| text_width(text(line), TEXT)).fold(0.0, f64::max)
     };
-    let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(300.0));
+    let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(400.0));
     let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
     let strip = strip_height(chart);
     let bottom = top + strip * lines.len() as f64;
@@ -57,12 +59,12 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
         }
     }
     stroke(out, (axis.left, bottom), (axis.right, bottom), 1.0, AXIS);
-    let what = chart.axis_label.clone() + if axis.log { " (logarithmic)" } else { "" };
+    let what = chart.axis_label.clone() + if axis.log { " (logarithmic scale)" } else { "" };
     let what = shorten(&what, TEXT, width - 2.0 * MARGIN);
     text(out, (axis.right, bottom + 40.0), &what, TEXT, Anchor::End, SOFT);
-    for (index, line) in lines.iter().enumerate() {
+    let short = shorten_all(lines.iter().map(|line| &*line.name), names + 1.0);
+    for (index, (line, name)) in lines.iter().zip(short).enumerate() {
         let middle = top + strip * (index as f64 + 0.5);
-        let name = shorten(&line.name, TEXT, names + 1.0);
         text(out, (MARGIN, middle), &name, TEXT, Anchor::Start, INK);
         let note = shorten(&line.note, TEXT, notes + 1.0);
         text(out, (axis.right + 22.0, middle), &note, TEXT, Anchor::Start, SOFT);
@@ -70,7 +72,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
             let y = top + strip * index as f64;
             stroke(out, (MARGIN, y), (width - MARGIN, y), 1.0, GRID);
         }
-        dots(out, &axis, line, index, (middle, strip));
+        dots(out, &axis, line, chart.first_colour + index, (middle, strip));
     }
     if chart.lines.len() > lines.len() {
         let more = pluralize((chart.lines.len() - lines.len()) as u64, "more setting");
@@ -168,7 +170,7 @@ mod tests {
         for shape in &out {
             match shape {
                 Shape::Dot { at, .. } => dots.push(*at),
-                Shape::Line { points, .. } => {
+                Shape::Line { points, .. } | Shape::Polygon { points, .. } => {
                     assert!(points.iter().all(|p| inside(*p)), "{points:?}")
                 }
                 Shape::Rect { from, to, .. } => assert!(inside(*from) && inside(*to), "{shape:?}"),
@@ -190,6 +192,17 @@ mod tests {
         let right = dots.iter().map(|at| at.0).fold(0.0, f64::max);
         let usual = dots[0].0;
         assert!(right > usual + 300.0, "the one far away is seen");
+    }
+
+    #[test]
+    fn a_chart_without_the_first_setting_keeps_the_colors_of_the_others() {
+        let mut chart = chart(&[vec![1.0]]);
+        chart.first_colour = 1;
+        let mut out = Vec::new();
+        draw(&mut out, &chart);
+        assert!(
+            out.iter().any(|it| matches!(it, Shape::Dot { colour: own, .. } if *own == colour(1)))
+        );
     }
 
     #[test]

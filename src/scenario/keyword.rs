@@ -19,7 +19,7 @@ use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::{
-    Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables,
+    Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables, Topology,
 };
 use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
@@ -161,6 +161,8 @@ pub struct Reporting {
     pub state: fn(&HostView<'_>, &mut StateTables),
     /// Updates the timeline lanes of a report page for a host event.
     pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
+    /// Returns the roles and replication partners to show in the network diagrams.
+    pub topology: fn(&Plan) -> Topology,
 }
 
 impl Reporting {
@@ -174,6 +176,7 @@ impl Reporting {
         packet: |_, _, _| None,
         state: |_, _| (),
         lane: |_, _, _| (),
+        topology: |_| Topology::default(),
     };
 }
 

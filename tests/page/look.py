@@ -1,10 +1,10 @@
-"""Opens pages in headless Chromium as readers would, and fails on what they would mind.
+"""Opens pages in headless Chromium and fails if they have layout or script errors.
 
     look.py SHOTS PAGE..
 
-Each page at three widths, light and dark, as screenshots in SHOTS: no text covers another, nothing sticks out
-sideways, every picture has a text, no script fails and nothing is fetched. The first page must be that of
-primary-failover, in which a lookup is followed by keyboard.
+Saves screenshots of each page in SHOTS, at three widths and in the light and dark themes. Checks that no texts
+overlap, nothing is wider than the window, every picture has alternative text, no script fails and nothing is
+fetched. The first page must be that of primary-failover, in which the script follows a lookup by keyboard.
 """
 
 import pathlib
@@ -15,7 +15,7 @@ from playwright.sync_api import sync_playwright
 
 WIDTHS = [390, 768, 1280]
 
-# Boxes of all lines of text, cut to what their elements let be seen; then those that cover each other.
+# Collects the visible box of every line of text, and returns the pairs that overlap.
 OVERLAPS = """() => {
   const boxes = [];
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
@@ -50,12 +50,15 @@ FLAWS = """() => [
   document.documentElement.scrollWidth > innerWidth && "the page is wider than its window",
   ...[...document.querySelectorAll("[role=img]")].map((it) =>
     !it.ariaLabel && !it.querySelector("title") && "a picture has no text"),
+  ...[...document.querySelectorAll(".row p, .row > time")].map((it) =>
+    it.getBoundingClientRect().left < document.getElementById("lifelines").getBoundingClientRect().right - 1 &&
+    "text lies across the hosts' lines"),
   ...[...document.querySelectorAll("a[href^='#']")].map((it) =>
     !document.getElementById(it.hash.slice(1)) && `${it.hash} leads nowhere`),
 ].filter(Boolean)"""
 
 
-def follow_a_look_up(page):
+def follow_a_lookup(page):
     page.locator(".follow").first.focus()
     page.keyboard.press("Enter")
     story = ""
@@ -63,7 +66,7 @@ def follow_a_look_up(page):
         story += page.inner_text("#chosen") + "\n"
         page.keyboard.press("ArrowDown")
     rest = story
-    for words in ["sends wins-a a query", "It is lost", "sends wins-b a query", "the answer that", " finds "]:
+    for words in ["sends wins-a a query", "It is dropped", "sends wins-b a query", "the answer that", " finds "]:
         assert words in rest, f"no `{words}` at its place in:\n{story}"
         rest = rest.split(words, 1)[1]
     page.keyboard.press("Escape")
@@ -72,7 +75,7 @@ def follow_a_look_up(page):
     assert page.locator(".row").count() > 10 * near, "zooming out shows more"
     assert not page.evaluate(OVERLAPS)
     page.add_style_tag(content="h1 + p { margin-top: -2rem }")
-    assert page.evaluate(OVERLAPS), "an overlap that is planted is found"
+    assert page.evaluate(OVERLAPS), "an injected overlap is detected"
 
 
 def main(shots, *files):
@@ -92,9 +95,9 @@ def main(shots, *files):
                 for scheme in ["light", "dark"]:
                     page.emulate_media(color_scheme=scheme)
                     page.screenshot(path=f"{shots}/{file.parent.name}-{width}-{scheme}.png", full_page=True, clip=top)
-        print("\n".join(complaints) or f"{len(files)} pages at {WIDTHS} pixels: nothing to mind")
+        print("\n".join(complaints) or f"{len(files)} pages at {WIDTHS} pixels: no problems found")
         page.goto(files[0].as_uri())
-        follow_a_look_up(page)
+        follow_a_lookup(page)
     return bool(complaints)
 
 

@@ -44,7 +44,8 @@ impl Capture {
         self.time += SimDuration::from_millis(1);
         self.packets += 1;
         let broadcast = *header.destination.ip() == SUBNET_BROADCAST;
-        let packet = CapturedPacket { header, broadcast, ip_id: self.packets, payload };
+        let (sender, receiver) = ([2, 0, 0, 0, 0, 1], (!broadcast).then_some([2, 0, 0, 0, 0, 2]));
+        let packet = CapturedPacket { header, sender, receiver, ip_id: self.packets, payload };
         self.writer.frame(self.lan, self.time, &packet).expect("a written packet");
     }
 

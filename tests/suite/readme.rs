@@ -28,7 +28,8 @@ const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 /// Returns the program's output for a scenario: the verdict and the given sections.
 fn printed(file: &str, sections: &[&str]) -> String {
     let plan = lab::file_plan(file, &[]);
-    let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a valid plan runs");
+    let result = run(file, &Arc::new(plan), RunOptions { lanes: true, ..RunOptions::default() })
+        .expect("a valid plan runs");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
     let all = text(&result, &SummaryExtras::default(), Style::PLAIN);
     let mut parts = all.split("\n\n").map(str::trim_end);

@@ -79,6 +79,7 @@ pub static BROWSERS: Plugin = Plugin {
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
+        ..Reporting::EMPTY
     },
     ..Plugin::named("browser")
 };

@@ -27,8 +27,7 @@ pub(super) fn topic_of(adapter: [u8; 6]) -> Topic {
 
 /// Returns the hardware address of a simulated host, from the locally administered range.
 pub(super) fn adapter_of(host: u32) -> [u8; 6] {
-    let [a, b, c, d] = host.to_be_bytes();
-    [2, 0, a, b, c, d]
+    winstorm_sim::net::Station::Host(winstorm_base::ActorId(host)).hardware_address()
 }
 
 /// Returns the client identifier of a simulated host.

@@ -41,6 +41,7 @@ pub static DNS: Plugin = Plugin {
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
+        topology: state::topology,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dns")

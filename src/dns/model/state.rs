@@ -8,7 +8,7 @@ use super::zones::describe_record;
 use crate::DnsServerConfig;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::HostView;
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
 use winstorm_sim::HostEventKind;
 
 const RECORDS: StateTableHeader = ("DNS records", &["name", "record"]);
@@ -38,6 +38,14 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
             out.row(CACHED, &[name, &found, &view.describe_time(*until)]);
         }
     }
+}
+
+/// Returns the DNS servers for the network diagram.
+pub(super) fn topology(plan: &winstorm_scenario::Plan) -> Topology {
+    let role = |(host, _): (winstorm_scenario::HostRef, _)| {
+        (winstorm_base::ActorId(host.0), "DNS server".to_string())
+    };
+    Topology { roles: plan.dns_servers().map(role).collect(), ..Topology::default() }
 }
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {

@@ -15,21 +15,22 @@ const FAULT_ROWS: usize = 6;
 /// The maximum number of bars that a lane's accessible label describes.
 const DESCRIBED_MAX: usize = 12;
 
-const TONES: [(LaneTone, &str); 6] = [
-    (LaneTone::Off, "off"),
-    (LaneTone::Booting, "booting"),
-    (LaneTone::On, "on"),
-    (LaneTone::Serving, "serving"),
-    (LaneTone::FailedOver, "failed-over"),
-    (LaneTone::Troubled, "in-trouble"),
+/// The CSS class and the legend text of each tone.
+const TONES: [(LaneTone, &str, &str); 7] = [
+    (LaneTone::Off, "off", "off"),
+    (LaneTone::Booting, "booting", "starting or stopping"),
+    (LaneTone::On, "on", "running"),
+    (LaneTone::Serving, "serving", "serving"),
+    (LaneTone::FailedOver, "failed-over", "failed over"),
+    (LaneTone::Diverged, "diverged", "databases differ"),
+    (LaneTone::Troubled, "in-trouble", "lookups fail, or another problem"),
 ];
 
 pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
     let end = result.sim_time.as_secs_f64().max(1e-9);
     page.heading("Hosts over time");
-    let legend = TONES.map(|(_, class)| {
-        format!("<span class=\"chip {class}\">{}</span>", class.replace('-', " "))
-    });
+    let legend =
+        TONES.map(|(_, class, text)| format!("<span class=\"chip {class}\">{text}</span>"));
     page.markup(&format!("<p>{}</p>", legend.join(" ")));
     page.markup(include_str!("lanes.html").trim_end());
     page.markup(
@@ -42,9 +43,10 @@ pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
     result.lanes.iter().for_each(|one| page.markup(&lane(one, end, BARS_MAX / result.lanes.len())));
     page.markup("</div></div>");
     let drawn = result.lanes.iter().filter(|lane| lane.host.is_some()).count();
-    let rest = "hosts: servers, victims of faults and the first few of each kind are drawn";
+    let rest = "hosts are not shown. Lanes are drawn for servers, for hosts that a fault hit, and for \
+                the first few hosts of each group";
     page.more(hosts, drawn, rest);
-    page.more(result.faults.len(), MARKS_MAX, "faults");
+    page.more(result.faults.len(), MARKS_MAX, "faults are not shown");
 }
 
 /// Returns the HTML attributes that position an element at its time span.
@@ -94,12 +96,12 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
     };
     let mut bars = String::new();
     for ((from, tone, description), until) in lane.spans.iter().zip(ends).take(bars_max) {
-        let (_, class) = *TONES.iter().find(|it| it.0 == *tone).expect("every tone has a class");
+        let (_, class, _) = *TONES.iter().find(|it| it.0 == *tone).expect("every tone has a class");
         bars += &bar(class, (from.as_secs_f64(), until), description);
     }
     if let Some((from, ..)) = lane.spans.get(bars_max) {
         let more = grouped((lane.spans.len() - bars_max) as u64);
-        let text = format!("{more} more changes, which are not drawn");
+        let text = format!("{more} more changes are not shown");
         bars += &bar("", (from.as_secs_f64(), end), &text);
     }
     let spans = lane.spans.iter().take(DESCRIBED_MAX);

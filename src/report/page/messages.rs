@@ -46,8 +46,10 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     {
         if let Some(from) = covered.filter(|&covered| covered < excerpt.from) {
             first_gap.get_or_insert(from);
-            let description =
-                format!("from here to {} nothing was kept", clock(excerpt.from.as_secs_f64()));
+            let description = format!(
+                "Messages from here to {} were not recorded.",
+                clock(excerpt.from.as_secs_f64())
+            );
             let row = json!([data.step_to(from), -1, "gap", data.texts.intern(description), 0]);
             data.rows.push(row);
         }
@@ -60,8 +62,8 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     if let Some(from) = first_gap.map(|from| from.since(SimTime::ZERO).secs()) {
         let stretch = format!("{from}s..{}s", (from + 60).min(result.sim_time.secs()));
         page.markup(&format!(
-            "<p class=\"soft\">This run is large: kept are its start and the time around faults, \
-             steps and its first failure. Any other stretch, however long, comes with <code>{} \
+            "<p class=\"soft\">This run is large, so messages were recorded only at its start and \
+             around faults, steps and the first failure. To see any other period, run <code>{} \
              --messages {stretch} --out DIR</code></p>",
             escape(&replay_command(result))
         ));

@@ -3,20 +3,19 @@
 
 mod lanes;
 mod messages;
-mod network;
 
+use super::chart::Placement;
 use super::command::{failure_command, replay_command};
 use super::format::{
     clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
 };
 use super::html::{Html, Markup, td};
+use super::overview::describe_downtimes;
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{
-    Explanation, FaultSpan, LaneTone, Metric, Reason, RunResult, TimeLane,
-};
+use winstorm_scenario::metrics::{Explanation, Metric, Reason, RunResult};
 
 /// The maximum number of timeline rows shown on the page. The file `timeline.txt` contains all
 /// rows.
@@ -26,7 +25,7 @@ const ENTRIES_MAX: usize = 500;
 const TEXT_MAX: usize = 200_000;
 
 /// Renders the report page with `charts` embedded. If `plan` is given, the page also shows the
-/// network, lanes, messages and scenario text.
+/// lanes, messages and scenario text.
 pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String {
     let RunResult { scenario, seed, digest, .. } = result;
     let begins = match result.epoch_unix_s {
@@ -44,36 +43,38 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     result.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     result.why.iter().for_each(|why| cause(&mut page, why));
     page.links_here();
+    page.charts("Overview", charts, Placement::Lead);
     super::impact::section(&mut page, &result.impacts());
     expectations(&mut page, result);
     if let Some(plan) = plan {
         about(&mut page, plan);
-        network::network(&mut page, plan);
+        page.charts("Network", charts, Placement::Network);
         lanes::lanes(&mut page, result, plan.host_count());
     }
     faults(&mut page, result);
     plan.iter().for_each(|plan| messages::messages(&mut page, result, plan));
-    page.charts(charts);
+    page.charts("Charts", charts, Placement::Charts);
     metrics_section(&mut page, result);
     timeline_section(&mut page, result);
-    page.heading("Run it again");
+    page.heading("Reproduce this run");
     page.markup(&format!(
-        "<p>The same scenario, overrides and seed give the same history on any machine: the \
-         digest must read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
+        "<p>The same scenario, overrides and seed produce the same run on any computer, with \
+         the digest <code>{digest:016x}</code>.</p>\n<pre>{}</pre>",
         escape(&replay_command(result))
     ));
     if let Some(why) = &result.why {
         page.paragraph(
             "",
-            "All causes, the nearest run that passes, the point of no return, a smaller scenario:",
+            "These commands list all causes of the failure, compare this run with the most similar \
+             passing run, find when the failure became inevitable, and minimize the scenario:",
         );
         let verbs = ["why", "diff", "when", "shrink"];
         page.lines(&verbs.map(|verb| failure_command(verb, result, &why.failure)).join("\n"));
     }
     if let Some(plan) = plan {
-        page.heading("The scenario");
+        page.heading("Scenario file");
         page.lines(&plan.text[..plan.text.floor_char_boundary(TEXT_MAX)]);
-        page.more(plan.text.len(), TEXT_MAX, "bytes in its file");
+        page.more(plan.text.len(), TEXT_MAX, "bytes are in the scenario file");
         page.markup(concat!("<script>\n", include_str!("page.js"), "</script>"));
     }
     page.end()
@@ -98,21 +99,21 @@ fn cause(page: &mut Html, why: &Explanation) {
     page.markup(&format!(
         "<section class=\"card\" id=\"cause\"><b class=\"fail\">{title}</b>: {detail}"
     ));
-    page.markup("<h3>Because, from the latest backwards</h3>");
+    page.markup("<h3>Causes, most recent first</h3>");
     page.table(&[], why.brief.iter().map(row));
     why.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
-    page.markup("<details><summary>More of what led to it</summary>");
+    page.markup("<details><summary>Show the full chain of causes</summary>");
     page.table(&[], why.chain.iter().map(row));
     page.markup("</details></section><br>");
 }
 
 /// Appends the description from the opening comment of the scenario file.
 fn about(page: &mut Html, plan: &Plan) {
-    page.heading("What this is");
+    page.heading("About this scenario");
     page.paragraph(
         "soft",
-        "One run of a simulated network, made by winstorm. Its seed decides all that is left to \
-         chance.",
+        "This page reports one run of a network simulated by winstorm. The seed determines every \
+         random choice in the run.",
     );
     for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         if lines.iter().any(|line| line.starts_with([' ', '-'])) {
@@ -131,7 +132,10 @@ fn about(page: &mut Html, plan: &Plan) {
 fn expectations(page: &mut Html, result: &RunResult) {
     page.heading("Expectations");
     if result.expectations.is_empty() {
-        return page.paragraph("", "None in this scenario: the verdict says only that it ran.");
+        return page.paragraph(
+            "",
+            "The scenario has no expectations, so the verdict means only that the run completed.",
+        );
     }
     let rows = result.expectations.iter().map(|e| {
         let class = format!("t verdict {}", verdict_key(e.verdict));
@@ -147,49 +151,34 @@ fn faults(page: &mut Html, result: &RunResult) {
     if result.faults.is_empty() {
         return;
     }
-    page.heading("Faults and what they cost");
+    page.heading("Faults and their impact");
     if result.faults.len() > 1 {
         page.paragraph(
             "soft",
-            "Each has what went wrong while it lasted, and the lookups that failed in the hour \
-             after it, whichever fault was to blame: so two faults can show the same damage.",
+            "Each row counts the problems during a fault and the lookups that failed in the hour \
+             after it, whatever their cause. Two faults can therefore show the same damage.",
         );
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
-        let figures = [outages(result, fault), fault_figures(result, i)].concat().join(" · ");
+        let figures =
+            [describe_downtimes(result, fault), fault_figures(result, i)].concat().join(" · ");
         let data = format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit));
         let time = time_cell(fault.from, &data, &fault_time(fault, result));
         time + td("", fault.title()) + td("", figures)
     });
     page.long_list(rows);
-    page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
-}
-
-/// Describes, for each resource that moves between hosts, the outage that began during `fault`.
-fn outages(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
-    let outage = |lane: &TimeLane| {
-        let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
-        let at = |n: usize| lane.spans[n].0.as_secs_f64();
-        let mut changes = 1..lane.spans.len();
-        let down = changes.find(|&n| {
-            serves(n - 1) && !serves(n) && (fault.from..=fault.until).contains(&at(n))
-        })?;
-        let length =
-            changes.find(|&n| serves(n)).map(|up| format!("for {}", duration(at(up) - at(down))));
-        Some(format!("{} out of service {}", lane.name, length.as_deref().unwrap_or("to the end")))
-    };
-    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(outage).collect()
+    page.more(result.faults.len(), ENTRIES_MAX, "faults are listed in timeline.txt");
 }
 
 fn metrics_section(page: &mut Html, result: &RunResult) {
     if result.metrics.is_empty() {
         return;
     }
-    page.heading("Measures");
+    page.heading("Metrics");
     let row = |m: &Metric| {
         td("", metric_label_in(result, &m.name)) + Markup::from_iter(cells(m).map(|it| td("n", it)))
     };
-    let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
+    let head = ["metric", "#values", "#min", "#median", "#p90", "#p99", "#max"];
     page.table(&head, result.metrics.iter().map(row));
 }
 
@@ -208,7 +197,7 @@ fn timeline_section(page: &mut Html, result: &RunResult) {
     if entries.is_empty() {
         return;
     }
-    page.heading("What happened");
+    page.heading("Timeline");
     let rows = entries.iter().take(ENTRIES_MAX).map(|e| {
         let class = match (e.fault, e.step) {
             (true, _) => "t fail",
@@ -218,6 +207,6 @@ fn timeline_section(page: &mut Html, result: &RunResult) {
         time_cell(e.at, "", &clock(e.at)) + td(class, &e.who) + td("", &e.what)
     });
     page.long_list(rows);
-    page.more(entries.len(), ENTRIES_MAX, "in timeline.txt");
-    page.more(result.notable_left_out as usize, 0, "moments, which --trace has");
+    page.more(entries.len(), ENTRIES_MAX, "events are listed in timeline.txt");
+    page.more(result.notable_left_out as usize, 0, "events are shown only by --trace");
 }

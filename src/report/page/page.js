@@ -1,17 +1,17 @@
-// The lanes' zoom and the message diagram of a run's page. Only rows in sight are drawn, so a diagram may have
-// any size. `messages.rs` writes the data; anything with `data-at` or `data-host` leads here.
+// Zooms the lanes and draws the message diagram of a run's page. Only visible rows are drawn, so the diagram can have
+// any size. `messages.rs` writes the data. Every element with `data-at` or `data-host` links to the diagram.
 "use strict";
 const byId = (id) => document.getElementById(id);
 const data = JSON.parse(byId("data").textContent);
 
-/** Heights of a row in pixels, and from which on it has a text. */
+/** The row height at each zoom level, and the smallest height at which a row has text, in pixels. */
 const HEIGHTS = [0.125, 0.5, 2, 6, 14, 44];
 const TEXT_FROM = 44;
-/** Browsers lay out nothing that is much higher. */
+/** The maximum height of the scrolled element. Browsers cannot lay out much taller ones. */
 const SHEET_MAX = 8e6;
-/** With more hosts than this, those of one entry of the scenario share a line. */
+/** With more hosts than this, the hosts of one scenario entry share a line. */
 const COLUMNS_MAX = 10;
-/** A request is followed as long as no more than so many seconds pass between two of its rows. */
+/** The longest gap between two rows of a followed request, in seconds. */
 const PAUSE_MAX = 20;
 
 let micros = 0;
@@ -21,7 +21,7 @@ const rows = data.rows.map(([step, host, kind, says, about, label, transaction, 
   return Object.assign(row, { label: data.texts[label], taken: taken ?? [], lost: lost ?? [] });
 });
 
-// ---- Words
+// ---- Text
 
 const nameOf = (host) => data.hosts[host]?.[0] ?? "";
 
@@ -54,12 +54,12 @@ function sentence(row) {
 function fate(row) {
   const missed = row.lost.map((it) => it[1]).filter((host) => host >= 0);
   const takers = someOf(row.taken.map((it) => it[0]));
-  const lost = missed.length ? `It does not reach ${someOf(missed)}` : "It is lost";
+  const lost = missed.length ? `It does not reach ${someOf(missed)}` : "It is dropped";
   const parts = [
     takers && `It reaches ${takers} after ${length(row.taken[0][1] / 1e6)}.`,
     row.lost.length && `${lost}: ${data.texts[row.lost[0][0]]}.`,
   ];
-  return parts.filter(Boolean).join(" ") || (row.label ? "Nobody acts on it in the time that is shown." : "");
+  return parts.filter(Boolean).join(" ") || (row.label ? "No host processes it in the period shown." : "");
 }
 
 function element(tag, className, style, text) {
@@ -71,7 +71,7 @@ function element(tag, className, style, text) {
 // ---- The diagram
 
 const diagram = byId("diagram");
-/** What is shown, the chosen place in it, the level of zoom, and where each host's line is, in per cent. */
+/** The rows shown, the index of the selected row, the zoom level, and the position of each host's line in percent. */
 const view = { rows, chosen: 0, zoom: HEIGHTS.length - 1, x: new Map() };
 
 function filtered() {
@@ -83,7 +83,7 @@ function filtered() {
   return rows.filter((row) => row.host < 0 || (!isDull(row) && (!word || fits(row))));
 }
 
-/** A request: its transaction, and what its asker sends, gets and does about the same thing meanwhile. */
+/** Returns the rows of a request: its transaction, and the client's other activity on the same subject meanwhile. */
 function followed(row) {
   const isSame = (other) => row.transaction && other.transaction === row.transaction;
   const asker = (rows.find((other) => isSame(other) && other.at >= row.at - PAUSE_MAX) ?? row).host;
@@ -109,14 +109,14 @@ function layOutColumns() {
   const titleOf = (host) => (isFolded(data.hosts[host][1]) ? data.texts[data.hosts[host][1]] : nameOf(host));
   const titles = [...new Set(hosts.map(titleOf))];
   view.x = new Map(hosts.map((host) => [host, ((titles.indexOf(titleOf(host)) + 0.5) * 100) / titles.length]));
-  const room = diagram.clientWidth / titles.length;
+  const room = byId("lifelines").clientWidth / titles.length;
   byId("columns").replaceChildren(...titles.map((title) => element("b", "", "", room < 15 ? "" : title)));
   byId("columns").className = titles.some((title) => title.length * 8 > room) ? "upright" : "";
-  byId("columns").style.width = `${diagram.clientWidth}px`;
-  byId("rows").style.backgroundSize = `${100 / titles.length}% 100%`;
+  byId("columns").style.width = `${byId("lifelines").clientWidth}px`;
+  diagram.style.setProperty("--column", `${100 / titles.length}%`);
 }
 
-/** Arrows of a message, or the dot of what a host does by itself. */
+/** Returns the arrows of a message, or the dot that marks a local event. */
 function shapes(row) {
   const from = view.x.get(row.host);
   const ends = new Map(row.taken.map(([host]) => [view.x.get(host), "arrow"]));
@@ -129,7 +129,7 @@ function shapes(row) {
   return row.host < 0 ? [] : [element("i", "dot", `left:${from}%`), ...arrows];
 }
 
-/** Pixels of rows that one pixel of scrolling stands for: 1, unless there are very many. */
+/** Returns how many pixels the rows move per pixel scrolled: 1, unless there are very many rows. */
 function gear() {
   const [all, sight] = [view.rows.length * HEIGHTS[view.zoom], diagram.clientHeight];
   return all > SHEET_MAX ? (all - sight) / (SHEET_MAX - sight) : 1;
@@ -143,12 +143,13 @@ function draw() {
     const place = first + n;
     const kind = `row is-${row.kind}${place === view.chosen ? " chosen" : ""}`;
     const made = element("div", kind, `top:${place * height - top}px;height:${height}px`);
-    made.append(...shapes(row));
+    made.appendChild(element("div", "track", "")).append(...shapes(row));
     made.onclick = () => choose(place);
     if (height >= TEXT_FROM) {
       const pause = row.at - (view.rows[place - 1]?.at ?? row.at);
-      const text = element("p", "", "", sentence(row));
-      text.prepend(element("time", "", "", clock(row.at)), element("small", "", "", pause ? `+${length(pause)}` : ""));
+      const text = element("p", "", "");
+      text.append(element("time", "", "", clock(row.at)), element("small", "", "", pause ? `+${length(pause)}` : ""));
+      text.append(element("span", "", "", sentence(row)));
       made.append(text);
     } else if (place % Math.ceil(60 / height) === 0) {
       made.append(element("time", "", "", clock(row.at)));
@@ -159,7 +160,7 @@ function draw() {
   byId("rows").replaceChildren(...inSight);
 }
 
-/** Chooses a row, and scrolls so that it stands at this part of the height, or just into sight. */
+/** Selects a row, and scrolls it to the fraction `part` of the height, or just into view. */
 function choose(place, part) {
   view.chosen = Math.max(0, Math.min(place, view.rows.length - 1));
   const [row, height] = [view.rows[view.chosen], HEIGHTS[view.zoom]];
@@ -167,14 +168,14 @@ function choose(place, part) {
   const [top, room] = [view.chosen * height, diagram.clientHeight - height];
   const nearest = Math.min(top, Math.max(diagram.scrollTop * gear(), top - room));
   diagram.scrollTop = (part === undefined ? nearest : top - Math.floor((room * part) / height) * height) / gear();
-  byId("chosen").textContent = row ? `${clock(row.at)} ${sentence(row)}. ${fate(row)}` : "Nothing of the kind.";
+  byId("chosen").textContent = row ? `${clock(row.at)} ${sentence(row)}. ${fate(row)}` : "No message matches the filter.";
   byId("count").textContent = row ? `${view.chosen + 1} of ${view.rows.length}` : "";
   lanes.style.setProperty("--chosen", `${((row?.at ?? 0) * 100) / data.end}%`);
   byId("follow").disabled = !(row?.host >= 0);
   draw();
 }
 
-/** Shows these rows, at one of them or at a time; a time of which nothing was kept leads to the gap. */
+/** Shows the given rows, and selects a row or a time. A time that was not recorded selects the gap. */
 function show(shown, target = view.rows[view.chosen] ?? { at: 0 }, part = 0.2) {
   view.rows = shown;
   layOutColumns();
@@ -226,7 +227,7 @@ function drawAxis() {
   byId("axis").replaceChildren(...ticks);
 }
 
-/** Around a time; else around the middle of what is in sight, or at first around the chosen row. */
+/** Zooms around the time `at`. The default is the middle of the view, or the selected row for the first zoom. */
 function zoomLanes(factor, at) {
   const half = (lanes.clientWidth - byId("axis").previousSibling.offsetWidth) / 2;
   const middle = ((lanes.scrollLeft + half) / byId("axis").clientWidth) * data.end;
@@ -239,7 +240,7 @@ function zoomLanes(factor, at) {
 
 // ---- Links
 
-/** Each fault leads to the first request of its victims that was lost meanwhile: a lookup, if there is one. */
+/** Links each fault to the first dropped request of the hosts that it hit, preferring a lookup. */
 function linkLostRequests() {
   const lost = rows.filter((row) => row.lost.length && row.kind !== "routine");
   for (const link of document.querySelectorAll("[data-until]")) {
@@ -248,7 +249,7 @@ function linkLostRequests() {
     const during = lost.filter((row) => row.at >= +link.dataset.at && row.at <= +link.dataset.until && isTheirs(row));
     const first = during.find((row) => row.label === "query") ?? during[0];
     if (!first) continue;
-    const follow = Object.assign(element("a", "follow", "", `follow a lost message (${first.label})`), { href: "#messages" });
+    const follow = Object.assign(element("a", "follow", "", `follow a dropped message (${first.label})`), { href: "#messages" });
     follow.onclick = () => show(followed(first), first);
     link.closest("tr").lastChild.append(" ", follow);
   }
@@ -281,7 +282,7 @@ byId("moment").onchange = () => goTo(byId("moment").value);
 window.onresize = () => (show(view.rows), drawAxis());
 
 const marks = [...lanes.querySelectorAll("a[data-at]")].sort((a, b) => a.dataset.at - b.dataset.at);
-byId("moment").append(new Option("the start", 0), ...marks.map((mark) => new Option(mark.title, mark.dataset.at)));
+byId("moment").append(new Option("start of the run", 0), ...marks.map((mark) => new Option(mark.title, mark.dataset.at)));
 const opening = ["broken", "hit", "step"].map((kind) => marks.find((mark) => mark.className === kind)).find(Boolean);
 byId("moment").selectedIndex = marks.indexOf(opening) + 1;
 goTo(byId("moment").value, undefined, opening?.className === "broken" ? 0.9 : 0.2);

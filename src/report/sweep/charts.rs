@@ -36,7 +36,7 @@ fn subtitle(sweep: &Sweep) -> String {
     let settings = match (sweep.combinations.len(), same) {
         (1, _) => String::new(),
         (n, true) => format!(" · {n} settings on the same seeds"),
-        (n, false) => format!(" · {n} settings, not all on each"),
+        (n, false) => format!(" · {n} settings, on different seeds"),
     };
     format!("{} · {}{settings}", sweep.title, pluralize(seeds, "seed"))
 }
@@ -57,7 +57,7 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     all.iter().filter(wanted).take(most).map(|s| strip(sweep, s)).collect()
 }
 
-/// Returns whether any run has data for the `--measure` argument `wanted`.
+/// Returns whether any run has data for the `--metric` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
     compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
 }
@@ -88,7 +88,7 @@ pub fn printed_name(text: &str) -> &str {
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     let (title, what) = (capitalize(&metric.name), metric.name.clone());
     let mut chart = Chart::strips(&metric.name, title, what, &metric.unit);
-    let dots = " · a dot: a run, or one per cent of them; bar: 10 % to 90 %; line: the median";
+    let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
     chart.subtitle = subtitle(sweep) + dots;
     for (c, combination) in sweep.combinations.iter().enumerate() {
         let name = match sweep.axes.is_empty() {
@@ -96,7 +96,7 @@ fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
             false => combination.label(&sweep.axes),
         };
         let note = match metric.spread(sweep, c) {
-            None => "never measured".to_string(),
+            None => "not measured".to_string(),
             Some(s) => {
                 let end = if metric.better == Better::More { "lowest" } else { "highest" };
                 let worst = s.worst.map(|v| format!(", {end} {}", value(v, &metric.unit)));
@@ -133,7 +133,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             made.title.push_str(", median of the runs");
             made.subtitle = subtitle(sweep);
             made.faults = faults.clone();
-            made.close_up_fault = Some(common_close_up_fault(sweep, chart, &faults));
+            made.close_up_fault = common_close_up_fault(sweep, chart, &faults);
             all.push((chart, made));
             all.len() - 1
         });
@@ -144,7 +144,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
                 Some(ChartLine { name: name.clone(), ..line })
             };
             let end = sweep.combinations[c].duration.as_secs_f64();
-            let fault = all[place].1.close_up_fault.and_then(|fault| faults.get(fault));
+            let fault = faults.get(all[place].1.close_up_fault);
             let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
             // Add an empty line, so that the other lines keep their colours.
             let whole =
@@ -163,10 +163,10 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             let lines = chart.lines.iter_mut().chain(&mut chart.close_up_lines);
             lines.for_each(|line| line.band.clear());
         } else {
-            chart.subtitle.push_str(" · shade: 10 % to 90 % of the runs");
+            chart.subtitle.push_str(" · shade: 10th to 90th percentile");
         }
         if sweep.combinations.iter().any(|c| c.faults == CommonFaults::Different) {
-            chart.subtitle.push_str(" · faults at other times in each run");
+            chart.subtitle.push_str(" · fault times differ between runs");
         }
     }
     finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
@@ -297,8 +297,8 @@ mod tests {
         let (first, second) = (("cut at 3600".to_string(), 50.0), ("cut at 7200".to_string(), 0.0));
         assert_eq!(close(&[run([0, 5])]), second, "the first one stopped nothing");
         assert_eq!(close(&[run([0, 5]), run([0, 7])]), second);
-        assert_eq!(close(&[run([0, 5]), run([3, 5])]), first, "all runs have values around it");
-        assert_eq!(close(&[run([3, 5])]), first);
+        assert_eq!(close(&[run([0, 5]), run([3, 0])]), first, "all runs have values around it");
+        assert_eq!(close(&[run([3, 5])]), second, "the second fault did more damage");
     }
 
     #[test]

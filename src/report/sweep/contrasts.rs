@@ -50,6 +50,7 @@ pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
             (format!("difference {}", metric.name), format!("less or more than with {first}"));
         let title = format!("{}: difference on the same seed", capitalize(&metric.name));
         let mut chart = Chart::strips(&name, title, what, &metric.unit);
+        chart.first_colour = 1;
         chart.subtitle =
             format!("{} · against {first} · a dot: a seed; line: the median", sweep.title);
         for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {

@@ -9,7 +9,7 @@ use super::losses;
 use super::reach::reached;
 use super::stats::{ComparedMetric, compared_metrics};
 use super::tables::describe_failures;
-use crate::Chart;
+use crate::chart::{Chart, Placement};
 use crate::format::{escape, grouped, pluralize, quantile, unique_in_order, value};
 use crate::html::{Html, Markup, td};
 use winstorm_scenario::metrics::Verdict;
@@ -35,16 +35,16 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) 
     loss_table(&mut page, sweep);
     heat_maps(&mut page, sweep);
     outliers_section(&mut page, sweep);
-    page.charts(charts);
+    page.charts("Charts", charts, Placement::Charts);
     comparison(&mut page, sweep);
     expectations(&mut page, sweep);
     reach(&mut page, sweep);
     failed_runs(&mut page, sweep);
     page.markup(
-        "<h2>The files</h2>\n<p><code>runs.csv</code> has a row for each run, \
-         <code>failures.csv</code> a row for each expectation that failed or was not judged in a \
-         run, the <code>.parquet</code> files have measures, verdicts and values over time for \
-         analysis, <code>summary.json</code> what stands here.</p>",
+        "<h2>Files</h2>\n<p><code>runs.csv</code> has one row per run. <code>failures.csv</code> \
+         has one row for each expectation that failed or was inconclusive in a run. The \
+         <code>.parquet</code> files contain the metrics, verdicts and time series for further \
+         analysis, and <code>summary.json</code> contains the results shown on this page.</p>",
     );
     page.end()
 }
@@ -52,17 +52,18 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) 
 /// Appends the table of losses by setting.
 fn loss_table(page: &mut Html, sweep: &Sweep) {
     let Some((titles, rows)) = losses::table(sweep) else { return };
-    page.heading("What the failure costs");
+    page.heading("Impact on clients");
     let columns: Vec<String> = titles.iter().skip(1).map(|title| format!("#{title}")).collect();
     let columns = titles.iter().take(1).chain(&columns).map(String::as_str);
     let cell = |(i, text)| td(if i == 0 { "" } else { "n" }, text);
     let rows = rows.iter().map(|row| row.iter().enumerate().map(cell).collect());
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
-        "<p class=\"soft\">Median of the runs (10 % to 90 % of them). Unresolved time: \
-         client-seconds in which lookups of live names got no answer or a failure; stale \
-         answers: with an address that led to no live holder; lost registrations: names of live \
-         hosts that no server that runs knew for over a minute.</p>",
+        "<p class=\"soft\">Each cell shows the median of the runs, with the 10th to 90th percentile \
+         in parentheses. Unresolved time is the time, summed over all clients, during which lookups \
+         of running hosts failed or got no answer. Stale answers returned an address at which no \
+         running host owned the name. Lost registrations are names of running hosts that no running \
+         server knew for more than a minute.</p>",
     );
 }
 
@@ -115,10 +116,10 @@ fn settings(page: &mut Html, sweep: &Sweep) {
         let overrides = td("soft", describe_overrides(combination));
         setting(sweep, c) + runs + verdicts(tally(sweep, c)) + overrides
     });
-    page.table(&["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"], rows);
+    page.table(&["setting", "#runs", "#passed", "#failed", "#inconclusive", "overrides"], rows);
     if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.inconclusive).next() {
         let name = &sweep.expectations[*id as usize];
-        page.paragraph("not-judged", &format!("The first that was not judged: {name}: {why}"));
+        page.paragraph("not-judged", &format!("First inconclusive expectation: {name}: {why}"));
     }
 }
 
@@ -134,16 +135,24 @@ fn describe_overrides(combination: &Combination) -> String {
 
 fn failures(page: &mut Html, sweep: &Sweep) {
     let groups = sweep.failure_groups();
-    page.heading("Failures");
+    page.heading("Failed expectations");
     if groups.is_empty() {
-        return page.paragraph("", "None.");
+        return page.paragraph("", "No expectation failed in any run.");
     }
     page.paragraph(
         "soft",
-        "Runs that failed the same expectation and saw the same, figures aside.",
+        "Runs are grouped if they failed the same expectation with the same message, ignoring numbers.",
     );
-    let head =
-        ["setting", "expectation", "seen first", "#runs", "#of", "#share", "#first seed", "again"];
+    let head = [
+        "setting",
+        "expectation",
+        "first message",
+        "#runs",
+        "#of",
+        "#share",
+        "#first seed",
+        "commands",
+    ];
     let rows = groups.iter().map(|g| {
         let (c, seed) = (g.combination as usize, g.first_seed);
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
@@ -162,21 +171,21 @@ fn failures(page: &mut Html, sweep: &Sweep) {
 fn comparison(page: &mut Html, sweep: &Sweep) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {
-        (false, _) => "Measures",
-        (true, true) => "Compared on the same seeds",
-        (true, false) => "Compared",
+        (false, _) => "Metrics",
+        (true, true) => "Comparison on the same seeds",
+        (true, false) => "Comparison",
     };
     page.heading(heading);
     if compared {
         page.markup(
-            "<p class=\"soft\">Against the first setting: on the seeds that both were run with. \
-             What is better is said where one direction is good; <code>winstorm metrics</code> \
-             tells which.</p>",
+            "<p class=\"soft\">Each setting is compared with the first setting on the seeds that \
+             both were run with. “Better” and “worse” are used for metrics that have a preferred \
+             direction, which <code>winstorm metrics</code> lists.</p>",
         );
     }
-    let mut columns = vec!["measure", "setting", "#runs", "#median", "#10 %", "#90 %", "#worst"];
+    let mut columns = vec!["metric", "setting", "#runs", "#median", "#p10", "#p90", "#worst"];
     if compared {
-        columns.extend(["against the first", "#median difference"]);
+        columns.extend(["compared with the first", "#median difference"]);
     } else {
         columns.remove(1);
     }
@@ -189,7 +198,7 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
         page.table(&columns, sensitive.into_iter().flat_map(rows));
     }
     if !insensitive.is_empty() {
-        page.markup("<details><summary>What depends on the seed alone</summary>");
+        page.markup("<details><summary>Metrics that depend only on the seed</summary>");
         page.table(&columns, insensitive.into_iter().flat_map(rows));
         page.markup("</details>");
     }
@@ -199,7 +208,10 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     };
     let same: Vec<String> = constant.iter().filter_map(figure).collect();
     if !same.is_empty() {
-        page.paragraph("soft", &format!("The same wherever it was measured: {}", same.join(" · ")));
+        page.paragraph(
+            "soft",
+            &format!("Identical in all runs that measured them: {}", same.join(" · ")),
+        );
     }
 }
 
@@ -222,11 +234,11 @@ fn metric_row(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> Markup {
             (by.partition_point(|by| *by < 0.0), by.iter().filter(|by| **by > 0.0).count());
         let text = match (c, (less, more, by.len())) {
             (0, _) | (_, (_, _, 0)) => String::new(),
-            (_, (0, 0, both)) => format!("the same on {both}"),
+            (_, (0, 0, both)) => format!("equal on {both} of {both} seeds"),
             (_, (less, more, both)) => match metric.better {
-                Better::Less => format!("better on {less}, worse on {more} of {both}"),
-                Better::More => format!("better on {more}, worse on {less} of {both}"),
-                Better::Neither => format!("less on {less}, more on {more} of {both}"),
+                Better::Less => format!("better on {less}, worse on {more} of {both} seeds"),
+                Better::More => format!("better on {more}, worse on {less} of {both} seeds"),
+                Better::Neither => format!("lower on {less}, higher on {more} of {both} seeds"),
             },
         };
         let median = (less + more > 0).then(|| signed(quantile(&by, 500), &metric.unit));
@@ -253,10 +265,13 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
             }
         }
     }
-    page.table(&["expectation", "setting", "#held", "#failed", "#not judged"], rows.into_iter());
+    page.table(
+        &["expectation", "setting", "#passed", "#failed", "#inconclusive"],
+        rows.into_iter(),
+    );
     for (id, why) in sweep.always_inconclusive() {
         let name = &sweep.expectations[id as usize];
-        page.paragraph("not-judged", &format!("{name}: judged in no run: {why}"));
+        page.paragraph("not-judged", &format!("{name}: inconclusive in every run: {why}"));
     }
 }
 
@@ -271,8 +286,8 @@ fn failed_runs(page: &mut Html, sweep: &Sweep) {
         let what = td("", describe_failures(sweep, row));
         setting(sweep, c) + td("n", seed) + what + command(sweep, c, seed)
     });
-    page.table(&["setting", "#seed", "what failed", "again"], rows);
-    page.more(failed.len(), FAILED_MAX, "in failures.csv");
+    page.table(&["setting", "#seed", "failures", "command"], rows);
+    page.more(failed.len(), FAILED_MAX, "failed runs are listed in failures.csv");
 }
 
 fn outliers_section(page: &mut Html, sweep: &Sweep) {
@@ -283,24 +298,25 @@ fn outliers_section(page: &mut Html, sweep: &Sweep) {
     page.heading("Outliers");
     page.paragraph(
         "soft",
-        "Of each measure and setting the run that lies farthest out, if it lies far out.",
+        "For each metric and setting, the most extreme run is listed if it lies more than three interquartile \
+         ranges outside the quartiles.",
     );
     let rows = all.iter().map(|it| {
         let figures = [it.figure, it.median].map(|figure| td("n", value(figure, &it.metric.unit)));
         let (name, c) = (td("", &it.metric.name), it.combination);
         name + setting(sweep, c) + Markup::from_iter(figures) + command(sweep, c, it.seed)
     });
-    page.table(&["measure", "setting", "#this run", "#median", "again"], rows);
+    page.table(&["metric", "setting", "#this run", "#median", "command"], rows);
 }
 
 fn reach(page: &mut Html, sweep: &Sweep) {
-    page.heading("Reached, and never reached");
+    page.heading("Coverage");
     let all = reached(sweep);
     let with = |runs: usize| {
         Vec::from_iter(all.iter().filter(|it| it.runs == runs as u64).map(|it| &*it.what))
     };
     for (class, when, runs) in
-        [("not-judged", "In no run", 0), ("soft", "In every run", sweep.rows.len())]
+        [("not-judged", "Never reached", 0), ("soft", "Reached in every run", sweep.rows.len())]
     {
         if !with(runs).is_empty() && !sweep.rows.is_empty() {
             page.paragraph(class, &format!("{when}: {}", with(runs).join(" · ")));
@@ -311,6 +327,6 @@ fn reach(page: &mut Html, sweep: &Sweep) {
         Some(td("", &it.what) + td("n", grouped(it.runs)) + command(sweep, c, seed))
     });
     if some.clone().next().is_some() {
-        page.table(&["in some runs", "#runs", "the first"], some);
+        page.table(&["reached in some runs", "#runs", "command for the first run"], some);
     }
 }

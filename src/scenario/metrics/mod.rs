@@ -33,7 +33,9 @@ pub use outcomes::{
     EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
     PacketsHit, Reason, SwarmResult, Verdict, Violation,
 };
-pub use picture::{Excerpt, LaneMarker, LaneTone, MessageDelivery, TimeLane};
+pub use picture::{
+    Activity, Excerpt, LaneMarker, LaneTone, MessageDelivery, Tally, TimeLane, Topology,
+};
 pub use result::RunResult;
 pub use state::{StateTable, StateTableHeader, StateTables};
 pub use values::{Dispersion, Histogram, Metric, Series};

@@ -1,4 +1,5 @@
-//! Plain data for the diagrams on a run's report page: timeline lanes and message excerpts.
+//! Plain data for the diagrams on a run's report page: the topology, timeline lanes, activity
+//! and message excerpts.
 
 use super::incident::Incident;
 use winstorm_base::{ActorId, SimTime};
@@ -14,6 +15,8 @@ pub enum LaneTone {
     Serving,
     /// Moved from its original server or owner to a different one.
     FailedOver,
+    /// Serving from a database that differs from that of another running server.
+    Diverged,
     /// Running, but unable to do its work.
     Troubled,
     /// Starting or stopping.
@@ -55,6 +58,53 @@ pub trait LaneMarker {
     /// If `tone` is `Serving` and `description` differs from the resource's first description, the
     /// resource is shown as failed over.
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str);
+
+    /// Counts one client request that the host has answered.
+    fn count_answer(&mut self);
+
+    /// Reports that the host has opened the replicated database `database`. A database is identified
+    /// by one host, even if it moves between the nodes of a cluster.
+    ///
+    /// `records` yields a hash of the key and a nonzero hash of the value of each record.
+    fn open_database(&mut self, database: ActorId, records: &mut dyn Iterator<Item = (u64, u64)>);
+
+    /// Reports that the host has closed its replicated database.
+    fn close_database(&mut self);
+
+    /// Reports the new value of a record in the host's open database; 0 stands for no record. The
+    /// hashes are those of [`LaneMarker::open_database`].
+    fn set_record(&mut self, key: u64, value: u64);
+}
+
+/// Event counts in order of time, as `(seconds since the start of the run, count)`.
+pub type Tally = Vec<(f64, u32)>;
+
+/// What clients and servers did during a run, at a finer resolution than its time series.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Activity {
+    /// The client requests that each server answered, with the name of its host.
+    pub answers: Vec<(String, Tally)>,
+    /// The lookups that could have succeeded.
+    pub lookups: Tally,
+    /// The lookups that returned a correct answer.
+    pub correct: Tally,
+    /// The lookups that returned a correct answer within one second.
+    pub prompt: Tally,
+    /// The number of records on which the replicated databases disagree, as `(seconds, records)`.
+    /// A stopped server counts with the records that it last had. Empty if not measured.
+    pub differing_records: Vec<(f64, f64)>,
+}
+
+/// What a protocol adds to the network diagrams.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Topology {
+    /// The role of each host that provides a service, such as `DNS server`.
+    pub roles: Vec<(ActorId, String)>,
+    /// The title of the diagram that shows `flows`.
+    pub title: &'static str,
+    /// The pairs of servers between which data is replicated, as `[source, destination]`. Each
+    /// server is given by its host and its name.
+    pub flows: Vec<[(ActorId, String); 2]>,
 }
 
 /// The delivery record of a message.

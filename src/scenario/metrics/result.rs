@@ -5,7 +5,7 @@ use super::impact::Impact;
 use super::outcomes::{
     ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
 };
-use super::picture::{Excerpt, TimeLane};
+use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
@@ -60,6 +60,8 @@ pub struct RunResult {
     pub warnings: Vec<String>,
     /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
+    /// The data for the overview chart, which is recorded together with the lanes.
+    pub activity: Activity,
     /// Descriptions of selected intervals of the run, if requested.
     pub excerpts: Vec<Excerpt>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

@@ -15,6 +15,8 @@ const CLOSE_UP_CHARTS: [&str; 2] = ["resolution", "names-known"];
 /// The maximum length of a close-up chart, as a fraction of the run. Only periods up to this length
 /// need a close-up, because they are hard to see in a chart of the whole run.
 const CLOSE_UP_FRACTION_MAX: f64 = 1.0 / 5.0;
+/// The maximum number of recent faults that are searched for the cause of a loss.
+const OVERLAPS_MAX: usize = 64;
 /// The tolerance for comparing times, in seconds. It exceeds the rounding error of summed
 /// fractions.
 const TIME_EPSILON: f64 = 1e-6;
@@ -61,7 +63,7 @@ impl SampledSeries {
 ///
 /// A series that shows the effect of faults is also sampled more finely for up to two close-up
 /// charts. The first close-up covers the first fault, which all runs have in common. The second
-/// covers the first fault that had an effect.
+/// covers the fault that did the most damage.
 pub fn sample(
     series: &[Series],
     faults: &[FaultSpan],
@@ -69,7 +71,7 @@ pub fn sample(
 ) -> Vec<SampledSeries> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
-    let reported = [faults.first(), faults.get(first_effective_fault(faults))];
+    let reported = [faults.first(), faults.get(main_fault(series, faults))];
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
         for span in reported.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
@@ -82,11 +84,38 @@ pub fn sample(
     series.iter().filter(finite).take(LINES_MAX).flat_map(one).collect()
 }
 
-/// Returns the index of the first fault that may have had an effect, or 0 if there is none. The
-/// only faults skipped are those that act on packets but affected no packet.
-pub fn first_effective_fault(faults: &[FaultSpan]) -> usize {
-    let idle = |fault: &FaultSpan| fault.packets.is_some_and(|packets| packets.count == 0);
-    faults.iter().position(|fault| !idle(fault)).unwrap_or(0)
+/// Returns the index of the fault that cost the most lookups, or `None` if no lookup failed or was
+/// slow after the first fault began.
+///
+/// A loss is attributed to the most recent fault that was active at the time, or to the most recent
+/// fault if none was active.
+pub fn most_damaging_fault(series: &[Series], faults: &[FaultSpan]) -> Option<usize> {
+    let mut damage = vec![0.0; faults.len()];
+    for line in series.iter().filter(|line| line.chart == CLOSE_UP_CHARTS[0]) {
+        for pair in line.points.windows(2).filter(|pair| pair[1].1 < 100.0) {
+            let [(start, _), (end, percent)] = [pair[0], pair[1]];
+            let begun = faults.partition_point(|fault| fault.from < end);
+            let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
+            let active = recent.clone().find(|&i| faults[i].until >= start);
+            if let Some(index) = active.or_else(|| recent.next()) {
+                damage[index] += 100.0 - percent;
+            }
+        }
+    }
+    let harmful = (0..faults.len()).rev().filter(|&i| damage[i] > 0.0);
+    harmful.max_by(|&a, &b| damage[a].total_cmp(&damage[b]))
+}
+
+/// Returns the index of the fault that close-ups show: the most damaging fault, or else the first
+/// fault that may have had an effect, or else 0.
+pub fn main_fault(series: &[Series], faults: &[FaultSpan]) -> usize {
+    let effective = || faults.iter().position(|fault| !is_idle(fault));
+    most_damaging_fault(series, faults).or_else(effective).unwrap_or(0)
+}
+
+/// Returns whether `fault` acts on packets but affected none.
+fn is_idle(fault: &FaultSpan) -> bool {
+    fault.packets.is_some_and(|packets| packets.count == 0)
 }
 
 /// Returns the interval of a close-up, from shortly before `fault` until a while after it, in

@@ -3,8 +3,8 @@
 
 use super::counters::DropCause;
 use super::packet::PacketHeader;
-use super::topology::{LinkId, SubnetId};
-use winstorm_base::SimTime;
+use super::topology::{LinkId, RouterId, SubnetId};
+use winstorm_base::{ActorId, SimTime};
 
 /// The subnet or link on which a frame was observed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -20,6 +20,52 @@ pub enum FrameLocation {
     },
 }
 
+/// The sender or receiver of a frame on one subnet or link.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Station {
+    /// A host, identified by its actor.
+    Host(ActorId),
+    /// A router.
+    Router(RouterId),
+}
+
+impl Station {
+    /// Returns the station's Ethernet address, from the locally administered range. All adapters of
+    /// a station share this address.
+    pub fn hardware_address(self) -> [u8; 6] {
+        let (kind, [a, b, c, d]) = match self {
+            Station::Host(host) => (0, host.0.to_be_bytes()),
+            Station::Router(router) => (1, router.0.to_be_bytes()),
+        };
+        [2, kind, a, b, c, d]
+    }
+}
+
+/// The IPv4 identification of each packet in flight, indexed by packet slot. Only captures show
+/// this field, so the table stays empty without a capture.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Identifications {
+    by_slot: Vec<u16>,
+    last: u16,
+}
+
+impl Identifications {
+    /// Gives the packet in `slot` the next identification.
+    pub(super) fn assign(&mut self, slot: u32) {
+        self.last = self.last.wrapping_add(1);
+        self.set(slot, self.last);
+    }
+
+    pub(super) fn get(&self, slot: u32) -> u16 {
+        self.by_slot.get(slot as usize).copied().unwrap_or(0)
+    }
+
+    pub(super) fn set(&mut self, slot: u32, identification: u16) {
+        self.by_slot.resize(self.by_slot.len().max(slot as usize + 1), 0);
+        self.by_slot[slot as usize] = identification;
+    }
+}
+
 /// A frame observed at the moment it is sent.
 #[derive(Copy, Clone, Debug)]
 pub struct Frame<'a> {
@@ -27,6 +73,12 @@ pub struct Frame<'a> {
     pub time: SimTime,
     /// The subnet or link that carries the frame.
     pub place: FrameLocation,
+    /// The host that sent the packet, or the router that forwards it.
+    pub sender: Station,
+    /// The host or router at the end of this hop, or `None` for a broadcast or multicast.
+    pub receiver: Option<Station>,
+    /// The IPv4 identification, which is the same on every hop of a packet.
+    pub identification: u16,
     /// The IPv4 and transport header fields.
     pub header: PacketHeader,
     /// The UDP or TCP payload.

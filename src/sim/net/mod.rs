@@ -28,7 +28,7 @@ mod rules;
 mod stream;
 mod topology;
 
-pub use capture::{Capture, Frame, FrameLocation};
+pub use capture::{Capture, Frame, FrameLocation, Station};
 pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;

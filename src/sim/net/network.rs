@@ -2,7 +2,7 @@
 //! receiving deliveries.
 
 use super::address::PrefixTable;
-use super::capture::{Capture, Frame, FrameLocation};
+use super::capture::{Capture, Frame, FrameLocation, Identifications, Station};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
@@ -86,6 +86,7 @@ pub struct Network {
     /// The event channel for each distinct fixed delay.
     channels: SortedMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
+    identifications: Identifications,
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
     missed: SortedMap<ActorId, u64>,
@@ -117,6 +118,7 @@ impl Network {
             outages: Outages::default(),
             channels: SortedMap::new(),
             capture: None,
+            identifications: Identifications::default(),
             packet_events: PacketEventLog::default(),
             missed: SortedMap::new(),
             multihomed: false,
@@ -629,8 +631,7 @@ impl Network {
             for l in 0..self.routers[router.0 as usize].links.len() {
                 let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
                 let (medium, other) = link.leaving(router);
-                let copy = self.duplicate(index);
-                self.packets.slot_mut(copy).ttl -= 1;
+                let copy = self.relayed_copy(index, router.0);
                 let actor = self.routers[other.0 as usize].actor;
                 self.transmit(medium, copy, HopTarget::Relay, other.0, actor, sched);
             }
@@ -652,11 +653,18 @@ impl Network {
         for i in 0..at.attached.len() {
             let subnet = self.routers[router as usize].attached[i].0.0;
             if Some(subnet) != except {
-                let copy = self.duplicate(index);
-                self.packets.slot_mut(copy).ttl -= 1;
+                let copy = self.relayed_copy(index, router);
                 self.broadcast(copy, subnet, HopTarget::SubnetRelayed, sched);
             }
         }
+    }
+
+    /// Returns the slot of the copy of a broadcast that `router` relays.
+    fn relayed_copy(&mut self, index: u32, router: u32) -> u32 {
+        let copy = self.duplicate(index);
+        let slot = self.packets.slot_mut(copy);
+        (slot.ttl, slot.target_kind, slot.target) = (slot.ttl - 1, HopTarget::Router, router);
+        copy
     }
 
     /// Puts a packet on a medium.
@@ -672,6 +680,8 @@ impl Network {
     ) {
         let slot = self.packets.slot_mut(index);
         let on = &mut self.media[medium as usize];
+        // A packet whose previous hop ended at a router is being forwarded by that router.
+        let forwarder = (slot.target_kind == HopTarget::Router).then_some(RouterId(slot.target));
         (slot.medium, slot.epoch, slot.target_kind, slot.target) = (medium, on.epoch, kind, target);
         let now = sched.now();
         if on.plain && on.up && !self.rules.any_active(now) && self.capture.is_none() {
@@ -684,7 +694,10 @@ impl Network {
             };
             return;
         }
-        self.transmit_slow_path(medium, index, actor, true, sched);
+        if forwarder.is_none() && self.capture.is_some() {
+            self.identifications.assign(index);
+        }
+        self.transmit_slow_path(medium, index, actor, forwarder, true, sched);
     }
 
     /// Puts a packet on a medium in the general case.
@@ -697,6 +710,7 @@ impl Network {
         medium: u32,
         index: u32,
         actor: ActorId,
+        forwarder: Option<RouterId>,
         may_duplicate: bool,
         sched: &mut S,
     ) {
@@ -714,7 +728,16 @@ impl Network {
             }
         }
         if let Some(capture) = self.capture.as_mut().filter(|_| medium != LOOPBACK) {
+            let slot = self.packets.slot(index);
+            let host = |interface: u32| Station::Host(self.interfaces[interface as usize].host);
             capture.frame(&Frame {
+                sender: forwarder.map_or_else(|| host(slot.from.0), Station::Router),
+                receiver: match slot.target_kind {
+                    HopTarget::Interface => Some(host(slot.target)),
+                    HopTarget::Router => Some(Station::Router(RouterId(slot.target))),
+                    _ => None,
+                },
+                identification: self.identifications.get(index),
                 time: now,
                 place: on.place,
                 header: self.packets.header(index),
@@ -734,7 +757,7 @@ impl Network {
         if fate.duplicate && may_duplicate {
             on.counters.duplicated += 1;
             let copy = self.duplicate(index);
-            self.transmit_slow_path(medium, copy, actor, false, sched);
+            self.transmit_slow_path(medium, copy, actor, forwarder, false, sched);
         }
     }
 
@@ -776,6 +799,9 @@ impl Network {
     fn duplicate(&mut self, index: u32) -> u32 {
         let copy = self.packets.duplicate(index);
         self.packet_events.copied(index, copy);
+        if self.capture.is_some() {
+            self.identifications.set(copy, self.identifications.get(index));
+        }
         copy
     }
 

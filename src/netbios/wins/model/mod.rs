@@ -51,6 +51,7 @@ pub static WINS: Plugin = Plugin {
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
+        topology: state::topology,
     },
     ..Plugin::named("wins")
 };

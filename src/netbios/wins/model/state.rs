@@ -1,11 +1,12 @@
-//! The state tables for a WINS server's database, and the server's lane on the timeline.
+//! The state tables for a WINS server's database, and the server's place in the diagrams.
 
-use super::events::WinsProtocolEvent;
+use super::events::{RecordView, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use winstorm_base::keyword_of;
-use winstorm_scenario::HostView;
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use crate::wins::Observation;
+use winstorm_base::{ActorId, hash_bytes, keyword_of};
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
+use winstorm_scenario::{HostRef, HostView, Plan};
 use winstorm_sim::HostEventKind;
 
 const SERVERS: StateTableHeader = ("WINS servers", &["service", "records"]);
@@ -31,12 +32,47 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     }
 }
 
-pub(super) fn lane(what: &HostEventKind<'_>, _: &HostView<'_>, out: &mut dyn LaneMarker) {
+/// Returns the WINS servers, and the directions in which their records replicate.
+pub(super) fn topology(plan: &Plan) -> Topology {
+    let mut topology = Topology { title: "WINS replication partners", ..Topology::default() };
+    let named = |server: HostRef| (ActorId(server.0), plan.server_name(server));
+    for server in plan.wins_servers() {
+        let hosts = plan.server_hosts(&server).iter();
+        topology.roles.extend(hosts.map(|host| (ActorId(host.0), "WINS server".to_string())));
+        let sources = plan.wins_of(server).into_iter().flat_map(|wins| &wins.pull_from);
+        topology.flows.extend(sources.map(|source| [named(source.host), named(server)]));
+    }
+    topology
+}
+
+pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
+    let names = || view.host().wins().map(|wins| &wins.core().names);
     match what.protocol_event() {
         Some(WinsProtocolEvent::Up) => {
-            out.set_host_state("wins", Some((LaneTone::Serving, "serving WINS".into())))
+            out.set_host_state("wins", Some((LaneTone::Serving, "serving WINS".into())));
+            let Some((server, names)) = view.plan.server_on(view.me).zip(names()) else { return };
+            let mut records = names.unsorted().filter_map(|record| {
+                Some((hash_bytes(record.name.as_bytes()), RecordView::of(&record).fingerprint()?))
+            });
+            out.open_database(ActorId(server.0), &mut records);
         }
-        Some(WinsProtocolEvent::Down) => out.set_host_state("wins", None),
+        Some(WinsProtocolEvent::Down) => {
+            out.set_host_state("wins", None);
+            out.close_database();
+        }
+        Some(&WinsProtocolEvent::Record { name, .. }) => {
+            let mut value = 0;
+            for record in names().into_iter().flat_map(|names| names.in_scopes(name)) {
+                match RecordView::of(&record) {
+                    RecordView::Active(print) => value ^= print,
+                    // A release does not replicate, so partners still see the previous value.
+                    RecordView::Released(_) => return,
+                    RecordView::Gone => {}
+                }
+            }
+            out.set_record(hash_bytes(name.as_bytes()), value);
+        }
+        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer(),
         _ => {}
     }
 }

@@ -1,0 +1,177 @@
+//! Counts lookups and differing database records over time, for the lanes and the overview chart.
+//! Only runs that record lanes do this work.
+
+use super::run_metrics::{SLOW_AFTER, window_of};
+use winstorm_base::figures::{grouped, pluralize};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
+use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
+use winstorm_scenario::{HostRef, Plan};
+
+/// The maximum number of subnets that get a lane for their failed lookups.
+const SUBNETS_MAX: usize = 16;
+/// The largest number of hosts for which databases are compared record by record. The comparison
+/// keeps a hash of every record of every server.
+const COMPARED_HOSTS_MAX: usize = 50_000;
+
+/// Adds one event to `tally`, at the time `at` rounded down to a multiple of `grain`.
+pub(super) fn count(tally: &mut Tally, at: SimTime, grain: SimDuration) {
+    let at = SimTime(at.0 - at.0 % grain.0).as_secs_f64();
+    match tally.last_mut() {
+        Some(last) if last.0 == at => last.1 += 1,
+        _ => tally.push((at, 1)),
+    }
+}
+
+/// The outcomes of lookups over time.
+#[derive(Default)]
+pub(super) struct LookupTallies {
+    activity: Activity,
+    window: SimDuration,
+    /// The number of failed lookups and of all lookups, by subnet and by window number.
+    subnets: SortedMap<u32, Vec<(u64, u64, u64)>>,
+}
+
+impl LookupTallies {
+    pub(super) fn new(plan: &Plan) -> LookupTallies {
+        LookupTallies { window: window_of(plan.duration), ..LookupTallies::default() }
+    }
+
+    pub(super) fn record(&mut self, lookup: &Lookup, grain: SimDuration) {
+        if !EVALUATED_RESULTS.contains(&lookup.answer) {
+            return;
+        }
+        let (at, is_correct) = (lookup.ended, lookup.answer == LookupResult::Right);
+        count(&mut self.activity.lookups, at, grain);
+        if is_correct {
+            count(&mut self.activity.correct, at, grain);
+        }
+        if is_correct && at.since(lookup.started) <= SLOW_AFTER {
+            count(&mut self.activity.prompt, at, grain);
+        }
+        let (windows, number) =
+            (self.subnets.entry(lookup.site).or_default(), at.0 / self.window.0);
+        let (_, failed, all) = windows.pop_if(|last| last.0 == number).unwrap_or_default();
+        windows.push((number, failed + u64::from(!is_correct), all + 1));
+    }
+
+    /// Returns a lane for each subnet on which lookups failed, and the lookups of the whole run.
+    pub(super) fn finish(self, plan: &Plan) -> (Vec<TimeLane>, Activity) {
+        let lane = |(&subnet, windows): (&u32, &Vec<(u64, u64, u64)>)| {
+            let name = format!("lookups in {}", plan.subnets[subnet as usize].name);
+            let mut lane = TimeLane { name, host: None, spans: Vec::new() };
+            for run in windows.chunk_by(|a, b| (a.1 > 0) == (b.1 > 0)) {
+                let (failed, all) = run.iter().fold((0, 0), |sum, it| (sum.0 + it.1, sum.1 + it.2));
+                let text = format!("{} of {} failed", grouped(failed), pluralize(all, "lookup"));
+                let tone = if failed > 0 { LaneTone::Troubled } else { LaneTone::On };
+                lane.set(SimTime(run[0].0 * self.window.0), tone, &text);
+            }
+            lane
+        };
+        let failing = self.subnets.iter().filter(|(_, windows)| windows.iter().any(|it| it.1 > 0));
+        (failing.take(SUBNETS_MAX).map(lane).collect(), self.activity)
+    }
+}
+
+/// Compares replicated databases record by record.
+#[derive(Default)]
+pub(super) struct Databases {
+    is_enabled: bool,
+    /// Each database that has been opened, with the host that has it open now.
+    all: Vec<(ActorId, Option<HostRef>)>,
+    /// For each key, the value in each database. A missing value is 0.
+    records: SortedMap<u64, Vec<u64>>,
+    /// The number of records that differ among all databases, and among the open databases.
+    differing: [u64; 2],
+    has_changed: bool,
+    points: Vec<(f64, f64)>,
+}
+
+impl Databases {
+    pub(super) fn new(plan: &Plan) -> Databases {
+        Databases { is_enabled: plan.hosts.len() <= COMPARED_HOSTS_MAX, ..Databases::default() }
+    }
+
+    /// Replaces the records of `database`, which `host` has opened.
+    pub(super) fn open(
+        &mut self,
+        host: HostRef,
+        database: ActorId,
+        records: &mut dyn Iterator<Item = (u64, u64)>,
+    ) {
+        if !self.is_enabled {
+            return;
+        }
+        let known = self.all.iter().position(|it| it.0 == database);
+        let column = known.unwrap_or(self.all.len());
+        self.all.extend(known.is_none().then_some((database, None)));
+        self.all[column].1 = Some(host);
+        let width = self.all.len();
+        for row in self.records.values_mut() {
+            row.resize(width, 0);
+            row[column] = 0;
+        }
+        for (key, value) in records {
+            self.records.entry(key).or_insert_with(|| vec![0; width])[column] ^= value;
+        }
+        self.recount();
+    }
+
+    pub(super) fn close(&mut self, host: HostRef) {
+        if let Some(column) = self.column_of(host) {
+            self.all[column].1 = None;
+            self.recount();
+        }
+    }
+
+    pub(super) fn set(&mut self, host: HostRef, key: u64, value: u64) {
+        let Some(column) = self.column_of(host) else { return };
+        let row = self.records.entry(key).or_insert_with(|| vec![0; self.all.len()]);
+        let before = differences(row, &self.all);
+        row[column] = value;
+        let after = differences(row, &self.all);
+        self.differing = [0, 1].map(|i| self.differing[i] + after[i] - before[i]);
+        self.has_changed |= before != after;
+    }
+
+    pub(super) fn is_open_on(&self, host: HostRef) -> bool {
+        self.column_of(host).is_some()
+    }
+
+    /// Records the current count. If anything has changed since the last call, returns whether the
+    /// open databases differ.
+    pub(super) fn settle(&mut self, at: SimTime, grain: SimDuration) -> Option<bool> {
+        std::mem::take(&mut self.has_changed).then(|| {
+            let at = at.as_secs_f64();
+            let close = self.points.pop_if(|last| at - last.0 < grain.as_secs_f64());
+            self.points.push((close.map_or(at, |last| last.0), self.differing[0] as f64));
+            self.differing[1] > 0
+        })
+    }
+
+    /// Returns the number of differing records over time, or nothing for fewer than two databases.
+    pub(super) fn finish(self) -> Vec<(f64, f64)> {
+        if self.all.len() > 1 { self.points } else { Vec::new() }
+    }
+
+    fn column_of(&self, host: HostRef) -> Option<usize> {
+        self.all.iter().position(|it| it.1 == Some(host))
+    }
+
+    fn recount(&mut self) {
+        let rows = self.records.values().map(|row| differences(row, &self.all));
+        self.differing = rows.fold([0, 0], |sum, row| [sum[0] + row[0], sum[1] + row[1]]);
+        self.has_changed = true;
+    }
+}
+
+/// Returns 1 or 0 for whether the values in `row` differ among all databases, and among the open
+/// databases.
+fn differences(row: &[u64], databases: &[(ActorId, Option<HostRef>)]) -> [u64; 2] {
+    [true, false].map(|with_closed| {
+        let counted = row.iter().zip(databases).filter(|(_, it)| with_closed || it.1.is_some());
+        let mut values = counted.map(|(value, _)| value);
+        let first = values.next();
+        u64::from(values.any(|value| Some(value) != first))
+    })
+}

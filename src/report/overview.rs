@@ -1,0 +1,429 @@
+//! Draws the overview chart, which shows the most damaging fault of a run and the recovery from it.
+//!
+//! The chart stacks panels over one time axis: the states of servers and resources, the server that
+//! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
+//! without data are left out, and other time charts that change during the fault take their place.
+
+use super::canvas::{Anchor, Colour, Shape, text_width};
+use super::chart::{
+    Chart, ChartKind, Placement, SIZE, run_subtitle, series_charts, with_unique_names,
+};
+use super::draw::{
+    self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
+};
+use super::format::{capitalize, duration, title_of};
+use super::{network, ticks};
+use plotters::style::RGBColor;
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
+use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
+use winstorm_scenario::metrics::sampled::{main_fault, most_damaging_fault};
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
+
+const LANES_MAX: usize = 8;
+const PANELS_MAX: usize = 3;
+/// The maximum number of servers with their own color. The remaining servers share one.
+const SERVERS_MAX: usize = 6;
+const LANE_HEIGHT: f64 = 26.0;
+/// The height of a panel's title row.
+const HEADING: f64 = 38.0;
+const PANEL_HEIGHT: f64 = 104.0;
+/// The possible widths of a bar, in seconds.
+const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
+const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
+
+/// A period during which a resource was out of service, in seconds. `None` means until the end.
+type Downtime = (f64, Option<f64>);
+
+/// One of the stacked series of a panel: its name, its color, and its value in each bar.
+type Layer = (String, Colour, Vec<f64>);
+
+enum Panel<'a> {
+    Bars { title: String, unit: &'static str, layers: Vec<Layer> },
+    DifferingRecords,
+    Lines(&'a Chart),
+}
+
+/// Returns the charts of a run: the overview, if the run has a fault and recorded lanes, followed by
+/// the charts of its series and distributions.
+pub fn charts(result: &RunResult) -> Vec<Chart> {
+    let others = series_charts(result);
+    with_unique_names(overview(result, &others).into_iter().chain(others).collect())
+}
+
+/// Returns the charts of a run and, if `plan` is given, the network diagrams.
+pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Vec<Chart> {
+    let diagrams = plan.into_iter().flat_map(|plan| network::diagrams(plan, title_of(result)));
+    with_unique_names(charts(result).into_iter().chain(diagrams).collect())
+}
+
+/// Returns each resource that went out of service during `fault`, with the first such period.
+fn downtimes<'a>(result: &'a RunResult, fault: &FaultSpan) -> Vec<(&'a TimeLane, Downtime)> {
+    let downtime = |lane: &'a TimeLane| {
+        let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
+        let at = |n: usize| lane.spans[n].0.as_secs_f64();
+        let mut changes = 1..lane.spans.len();
+        let down = changes.find(|&n| {
+            serves(n - 1) && !serves(n) && (fault.from..=fault.until).contains(&at(n))
+        })?;
+        Some((lane, (at(down), changes.find(|&n| serves(n)).map(at))))
+    };
+    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(downtime).collect()
+}
+
+/// Describes, for each resource that moves between hosts, the downtime that began during `fault`.
+pub(super) fn describe_downtimes(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+    let describe = |(lane, (down, up)): (&TimeLane, Downtime)| match up {
+        Some(up) => format!("{} was offline for {}", lane.name, duration(up - down)),
+        None => format!("{} was offline until the end", lane.name),
+    };
+    downtimes(result, fault).into_iter().map(describe).collect()
+}
+
+/// Returns the index of the fault that cost the most lookups, or else the longest downtime.
+fn chosen_fault(result: &RunResult) -> usize {
+    let longest = |(index, fault)| {
+        let all = downtimes(result, fault).into_iter();
+        let lengths = all.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
+        Some((index, lengths.reduce(f64::max)?))
+    };
+    let by_downtime = || {
+        let all = result.faults.iter().enumerate().rev().filter_map(longest);
+        all.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| index)
+    };
+    most_damaging_fault(&result.series, &result.faults)
+        .or_else(by_downtime)
+        .unwrap_or_else(|| main_fault(&result.series, &result.faults))
+}
+
+/// Returns the convergence time that was measured after the fault with the given index, in seconds.
+fn convergence_time(result: &RunResult, index: usize) -> Option<f64> {
+    let slug = result.faults[index].slug();
+    let nth = result.faults[..=index].iter().filter(|other| other.slug() == slug).count();
+    let labels = [format!("{slug}.{nth}")].into_iter().chain((nth == 1).then_some(slug));
+    let mut names = labels.map(|label| CONVERGENCE_TIME.count(&[&label], 0.0).name);
+    names
+        .find_map(|name| result.metrics.iter().find(|it| it.name == name && it.n > 0))
+        .map(|it| it.max)
+}
+
+/// The data and the time range of the overview chart.
+struct Overview<'a> {
+    result: &'a RunResult,
+    fault: &'a FaultSpan,
+    convergence_time: Option<f64>,
+    from: f64,
+    until: f64,
+    /// The width of a bar, in seconds.
+    bar: f64,
+}
+
+fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
+    result.lanes.first()?;
+    let (index, end) = (chosen_fault(result), result.sim_time.as_secs_f64());
+    let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
+    let back = downtimes(result, fault).into_iter().filter_map(|(_, (_, up))| up);
+    let recovered = back.fold(fault.until + convergence_time.unwrap_or(0.0), f64::max);
+    // A fault that is over at once has no length to go by.
+    let long = match recovered - fault.from {
+        long if fault.until > fault.from => long.max(30.0),
+        long => long.max(end / 20.0),
+    };
+    let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.from + long * 2.0).min(end));
+    // Widen the bars if lookups are rare, so that a bar stands for several of them.
+    let lookups = result.activity.lookups.iter().filter(|it| (from..until).contains(&it.0));
+    let lookups: f64 = lookups.map(|it| f64::from(it.1)).sum();
+    let least = (until - from) / (lookups / 8.0).clamp(30.0, 90.0);
+    let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
+    let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
+    let from = (from / bar).floor() * bar;
+    Overview { result, fault, convergence_time, from, until, bar }.chart(others)
+}
+
+impl Overview<'_> {
+    fn chart(&self, others: &[Chart]) -> Option<Chart> {
+        let (lanes, panels) = (self.lanes(), self.panels(others));
+        if self.until <= self.from || lanes.is_empty() && panels.is_empty() {
+            return None;
+        }
+        let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 220.0)));
+        let left = MARGIN + 10.0 + names.iter().map(|it| text_width(it, TEXT)).fold(56.0, f64::max);
+        let lane_height = if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT };
+        let (right, top) = (f64::from(SIZE.0) - MARGIN - 8.0, 108.0);
+        let below_lanes = top + lanes.len() as f64 * lane_height;
+        let bottom = below_lanes + panels.len() as f64 * (HEADING + PANEL_HEIGHT);
+        let x = (self.from, self.until);
+        let area = |top, bottom| Plot { left, right, top, bottom, x, log: false, y_top: 1.0 };
+        let mut out = Vec::new();
+        self.time_axis(&mut out, &area(top, bottom));
+        for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
+            let y = top + row as f64 * lane_height;
+            text(&mut out, (left - 10.0, y + lane_height / 2.0), name, TEXT, Anchor::End, INK);
+            self.lane(&mut out, &area(y + 2.0, y + lane_height - 2.0), lane);
+        }
+        for (row, panel) in panels.iter().enumerate() {
+            let y = below_lanes + row as f64 * (HEADING + PANEL_HEIGHT) + HEADING;
+            self.panel(&mut out, area(y, y + PANEL_HEIGHT), panel);
+        }
+        let titles = [self.headline(), run_subtitle(self.result)];
+        Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, bottom as u32 + 58)))
+    }
+
+    /// Returns the title, which states the longest downtime or the convergence time.
+    fn headline(&self) -> String {
+        let downtimes = downtimes(self.result, self.fault).into_iter();
+        let lengths = downtimes.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
+        let described = lengths.zip(describe_downtimes(self.result, self.fault));
+        let longest = described.max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, text)| text);
+        let converged = self.convergence_time.filter(|&time| time > 0.0);
+        let converged = converged
+            .map(|time| format!("the databases converged {} after it ended", duration(time)));
+        let fault = format!("Fault “{}”", shorten(&self.fault.title(), TEXT, 280.0));
+        longest
+            .or(converged)
+            .map_or(format!("{fault} and its effects"), |text| format!("{fault}: {text}"))
+    }
+
+    /// Returns the spans of `lane` within the chart, as (start, end, tone, description).
+    fn spans<'a>(&self, lane: &'a TimeLane) -> Vec<(f64, f64, LaneTone, &'a str)> {
+        let ends = lane.spans.iter().skip(1).map(|it| it.0.as_secs_f64()).chain([self.until]);
+        let all =
+            lane.spans.iter().zip(ends).map(|(it, end)| (it.0.as_secs_f64(), end, it.1, &*it.2));
+        all.filter(|span| span.1 > self.from && span.0 < self.until).collect()
+    }
+
+    /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
+    /// those that the fault hit and those that change are preferred.
+    fn lanes(&self) -> Vec<&TimeLane> {
+        let is_hit = |lane: &TimeLane| self.fault.hit.split([' ', ',']).any(|it| it == lane.name);
+        let serves = |lane: &TimeLane| {
+            let mut tones = self.spans(lane).into_iter().map(|span| span.2);
+            tones.any(|tone| match tone {
+                LaneTone::FailedOver => lane.host.is_none(),
+                tone => matches!(tone, LaneTone::Serving | LaneTone::Diverged),
+            })
+        };
+        let all = self.result.lanes.iter().enumerate().filter(|(_, it)| is_hit(it) || serves(it));
+        let rank =
+            |(_, lane): &(_, &TimeLane)| (self.spans(lane).len() < 2, !serves(lane), !is_hit(lane));
+        let best = winstorm_base::sorted_by_key(all, rank).into_iter().take(LANES_MAX);
+        winstorm_base::sorted_by_key(best, |it| it.0).into_iter().map(|it| it.1).collect()
+    }
+
+    /// Returns the sum of `tally` in each bar.
+    fn bars(&self, tally: &Tally) -> Vec<f64> {
+        let mut bars = vec![0.0; ((self.until - self.from) / self.bar).ceil() as usize];
+        for &(at, count) in tally.iter().filter(|it| it.0 >= self.from) {
+            if let Some(bar) = bars.get_mut(((at - self.from) / self.bar) as usize) {
+                *bar += f64::from(count);
+            }
+        }
+        bars
+    }
+
+    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
+        let (activity, mut panels) = (&self.result.activity, Vec::new());
+        let is_used = |bars: &[f64]| bars.iter().any(|&count| count > 0.0);
+        let mut layers: Vec<Layer> = Vec::new();
+        for (name, bars) in activity.answers.iter().map(|(name, tally)| (name, self.bars(tally))) {
+            match layers.get_mut(SERVERS_MAX) {
+                _ if !is_used(&bars) => {}
+                Some(rest) => {
+                    rest.0 = "others".into();
+                    rest.2.iter_mut().zip(bars).for_each(|(sum, count)| *sum += count);
+                }
+                None => layers.push((name.clone(), draw::colour(layers.len()), bars)),
+            }
+        }
+        if !layers.is_empty() {
+            let title = format!("Requests answered per {}, by server", duration(self.bar));
+            panels.push(Panel::Bars { title, unit: "1", layers });
+        }
+        let [all, correct, prompt] =
+            [&activity.lookups, &activity.correct, &activity.prompt].map(|it| self.bars(it));
+        if is_used(&all) {
+            let share = |part: &dyn Fn(usize) -> f64| {
+                Vec::from_iter((0..all.len()).map(|i| 100.0 * part(i) / all[i].max(1.0)))
+            };
+            let layers = vec![
+                ("answered within 1 s".into(), RGBColor(0x8F, 0xD0, 0xB5), share(&|i| prompt[i])),
+                ("answered later".into(), PALETTE[4], share(&|i| correct[i] - prompt[i])),
+                ("failed or wrong".into(), FAULT, share(&|i| all[i] - correct[i])),
+            ];
+            panels.push(Panel::Bars { title: "Client lookups".into(), unit: "%", layers });
+        }
+        panels.extend((!activity.differing_records.is_empty()).then_some(Panel::DifferingRecords));
+        let is_telling = |chart: &&Chart| {
+            matches!(chart.kind, ChartKind::Time { .. })
+                && !chart.has_lanes()
+                && FIRST_CHARTS.iter().all(|first| first.id != chart.key)
+                && chart.changes_within(self.from, self.until)
+        };
+        panels.extend(others.iter().filter(is_telling).map(Panel::Lines));
+        panels.truncate(PANELS_MAX);
+        panels
+    }
+
+    /// Draws the time axis under `plot`, the shade of each fault, and the label of the main fault.
+    fn time_axis(&self, out: &mut Vec<Shape>, plot: &Plot) {
+        for (at, label) in ticks::clock(self.from, self.until, 10) {
+            let x = plot.x(at);
+            stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
+            let x = x.min(f64::from(SIZE.0) - 6.0 - text_width(&label, TEXT) / 2.0);
+            text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
+        }
+        text(out, (plot.right, plot.bottom + 42.0), "simulated time", TEXT, Anchor::End, SOFT);
+        let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
+        let until = until.max(from + 3.0);
+        rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
+        rect(out, (from, plot.top - 10.0), (until, plot.top - 4.0), FAULT, 0.8);
+        let label = match self.fault.until - self.fault.from {
+            long if long > 0.0 => format!("{}, {}", self.fault.title(), duration(long)),
+            _ => self.fault.title(),
+        };
+        let label = shorten(&label, TEXT, 800.0);
+        let x = from.min(plot.right - text_width(&label, TEXT));
+        text(out, (x, plot.top - 22.0), &label, TEXT, Anchor::Start, FAULT);
+        let is_visible = |it: &&FaultSpan| it.until >= self.from && it.from <= self.until;
+        let others =
+            self.result.faults.iter().filter(is_visible).filter(|it| !it.is_like(self.fault));
+        let others = winstorm_base::unique_in_order(others.map(FaultSpan::title));
+        if !others.is_empty() {
+            let note = shorten(
+                &format!("Other faults in this period: {}", others.join(", ")),
+                TEXT,
+                950.0,
+            );
+            text(out, (MARGIN, plot.bottom + 42.0), &note, TEXT, Anchor::Start, SOFT);
+        }
+    }
+
+    fn lane(&self, out: &mut Vec<Shape>, plot: &Plot, lane: &TimeLane) {
+        for (from, until, tone, description) in self.spans(lane) {
+            let (left, right) = (plot.x(from), plot.x(until));
+            let (fill, ink) = match tone {
+                LaneTone::On => (RGBColor(0xDB, 0xE7, 0xF6), INK),
+                LaneTone::Serving => (RGBColor(0xB5, 0xE3, 0xCF), INK),
+                LaneTone::FailedOver => (RGBColor(0xF9, 0xD9, 0x8C), INK),
+                LaneTone::Diverged => (RGBColor(0xDD, 0xC8, 0xEE), INK),
+                LaneTone::Troubled => (RGBColor(0xEE, 0x8F, 0x82), INK),
+                LaneTone::Booting => (RGBColor(0xC5, 0xCA, 0xD2), INK),
+                LaneTone::Off => (SOFT, draw::PAPER),
+            };
+            rect(out, (left, plot.top), (right, plot.bottom), fill, 1.0);
+            if right - left > text_width(description, TEXT).min(70.0) + 12.0 {
+                let label = shorten(description, TEXT, right - left - 12.0);
+                text(
+                    out,
+                    (left + 6.0, (plot.top + plot.bottom) / 2.0),
+                    &label,
+                    TEXT,
+                    Anchor::Start,
+                    ink,
+                );
+            }
+        }
+    }
+
+    fn panel(&self, out: &mut Vec<Shape>, mut plot: Plot, panel: &Panel<'_>) {
+        match panel {
+            Panel::Bars { title, unit, layers } => {
+                let mut sums = vec![0.0; layers[0].2.len()];
+                let total = |i: usize| layers.iter().map(|layer| layer.2[i]).sum::<f64>().round();
+                let max = (0..sums.len()).map(total).fold(0.0, f64::max);
+                let legend = Vec::from_iter(layers.iter().map(|layer| (&*layer.0, layer.1)));
+                heading_and_scale(out, &mut plot, title, &legend, (max, unit));
+                for (_, colour, values) in layers {
+                    for (i, (sum, &value)) in sums.iter_mut().zip(values).enumerate() {
+                        let [left, right] =
+                            [i, i + 1].map(|i| plot.x(self.from + i as f64 * self.bar));
+                        let below = std::mem::replace(sum, *sum + value);
+                        if value > 0.0 && right - left > 1.0 {
+                            rect(
+                                out,
+                                (left, plot.y(*sum)),
+                                (right - 1.0, plot.y(below)),
+                                *colour,
+                                1.0,
+                            );
+                        }
+                    }
+                }
+            }
+            Panel::DifferingRecords => self.differing_records(out, plot),
+            Panel::Lines(chart) => {
+                let max = chart.lines.iter().flat_map(|it| it.values_within(self.from, self.until));
+                let names = chart.lines.iter().take(SERVERS_MAX).enumerate();
+                let legend = Vec::from_iter(names.map(|(i, line)| (&*line.name, draw::colour(i))));
+                let scale = (max.fold(0.0, f64::max), &*chart.unit);
+                heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, scale);
+                let kind = ChartKind::Time { from: self.from, until: self.until };
+                draw::lines(out, &plot, &(*chart).clone().with_kind(kind));
+            }
+        }
+    }
+
+    fn differing_records(&self, out: &mut Vec<Shape>, mut plot: Plot) {
+        let points = &self.result.activity.differing_records;
+        let ends = points.iter().skip(1).map(|point| point.0).chain([self.until]);
+        let steps =
+            points.iter().zip(ends).filter(|(it, end)| *end > self.from && it.0 < self.until);
+        let max = steps.clone().map(|(point, _)| point.1).fold(0.0, f64::max);
+        heading_and_scale(out, &mut plot, "Records on which the servers disagree", &[], (max, "1"));
+        // Draw one rectangle per pixel column at most, with the column's highest value.
+        let mut peak = 0.0_f64;
+        for (&(from, count), until) in steps {
+            let (left, right) = (plot.x(from).floor(), plot.x(until).floor());
+            peak = peak.max(count);
+            if right > left {
+                for (left, right, count) in [(left, left + 1.0, peak), (left + 1.0, right, count)] {
+                    if count > 0.0 && right > left {
+                        rect(out, (left, plot.y(count)), (right, plot.bottom), DIVERGED, 1.0);
+                    }
+                }
+                peak = 0.0;
+            }
+        }
+        if let Some(time) = self.convergence_time.filter(|&time| time > 0.0) {
+            let x = plot.x(self.fault.until + time);
+            stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, INK);
+            let label = format!("convergence time: {}", duration(time));
+            let (x, anchor) = match x + 8.0 + text_width(&label, TEXT) < plot.right {
+                true => (x + 8.0, Anchor::Start),
+                false => (x - 8.0, Anchor::End),
+            };
+            text(out, (x, plot.top - 16.0), &label, TEXT, anchor, INK);
+        }
+    }
+}
+
+/// Draws the title, legend and value axis of a panel, and scales `plot` to include `max`.
+fn heading_and_scale(
+    out: &mut Vec<Shape>,
+    plot: &mut Plot,
+    title: &str,
+    legend: &[(&str, Colour)],
+    (max, unit): (f64, &str),
+) {
+    let (y, title) = (plot.top - 16.0, shorten(title, TEXT + 1.0, 460.0));
+    text(out, (plot.left, y), &title, TEXT + 1.0, Anchor::Start, INK);
+    let mut x = plot.left + text_width(&title, TEXT + 1.0) + 30.0;
+    let room = (plot.right - x) / legend.len().max(1) as f64 - 36.0;
+    let names = draw::shorten_all(legend.iter().map(|it| it.0), room);
+    for (name, &(_, colour)) in names.iter().zip(legend).filter(|(name, _)| !name.is_empty()) {
+        rect(out, (x, y - 7.0), (x + 14.0, y + 7.0), colour, 1.0);
+        text(out, (x + 20.0, y), name, TEXT, Anchor::Start, SOFT);
+        x += 36.0 + text_width(name, TEXT);
+    }
+    let (top, marks) = ticks::value(max, unit, max.fract() == 0.0);
+    plot.y_top = top;
+    for (value, label) in [marks.first(), marks.last()].into_iter().flatten() {
+        let y = plot.y(*value);
+        stroke(out, (plot.left, y), (plot.right, y), 1.0, if *value == 0.0 { AXIS } else { GRID });
+        text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
+    }
+}
+
+fn rect(out: &mut Vec<Shape>, from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64) {
+    out.push(Shape::Rect { from, to, colour, alpha });
+}
