@@ -108,7 +108,7 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     let mut plot = Plot {
         left: MARGIN + widest + 10.0,
         right: width - MARGIN - 8.0,
-        top: below_legend + 30.0,
+        top: below_legend + 36.0,
         bottom: height - 60.0,
         x,
         log,
@@ -433,7 +433,7 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     let x_name = shorten(&x_name, TEXT, 500.0);
     text(out, (plot.right, plot.bottom + 40.0), &x_name, TEXT, Anchor::End, SOFT);
     let y_name = shorten(&y_name, TEXT, 500.0);
-    text(out, (MARGIN, plot.top - 16.0), &y_name, TEXT, Anchor::Start, SOFT);
+    text(out, (MARGIN, plot.top - 21.0), &y_name, TEXT, Anchor::Start, SOFT);
 }
 
 /// Draws the band in which most values lie as a shade under each line.

@@ -21,9 +21,15 @@ const FOLD_FROM: f64 = 1700.0;
 /// minimum horizontal or vertical space between two boxes.
 pub(super) fn layout(sizes: &[Point], edges: &[[usize; 2]], gap: Point) -> (Vec<Point>, Point) {
     let order = depth_first(sizes.len(), edges);
-    let mut places = on_circle(&order);
-    relax(&mut places, &distances(sizes.len(), edges));
-    turn_level(&mut places);
+    let (mut places, distances) = (on_circle(&order), distances(sizes.len(), edges));
+    let from_first = order.first().map_or(&[][..], |&first| &distances[first]);
+    if order.iter().enumerate().skip(1).all(|(place, &node)| from_first[node] == place as f64) {
+        // The graph is a chain, which stress majorization would leave slightly bent.
+        order.iter().enumerate().for_each(|(place, &node)| places[node] = (place as f64, 0.0));
+    } else {
+        relax(&mut places, &distances);
+        turn_level(&mut places);
+    }
     let (centers, size) = spread(&places, sizes, gap);
     if size.0 <= FOLD_FROM || size.0 < size.1 * 5.0 {
         return (centers, size);
@@ -142,7 +148,9 @@ fn spread(places: &[Point], sizes: &[Point], gap: Point) -> (Vec<Point>, Point) 
     let scales = widths.map(|x| {
         (x, needs.iter().filter(|need| need.0 > x).fold(x / 2.5, |y, need| need.1.max(y)))
     });
-    let best = scales.min_by(|&a, &b| excess(a).total_cmp(&excess(b))).expect("there are scales");
+    // Only nodes at the same position have no scale of moderate proportions.
+    let moderate = scales.filter(|scale| scale.1 <= scale.0 * 1.2);
+    let best = moderate.min_by(|&a, &b| excess(a).total_cmp(&excess(b))).unwrap_or((300.0, 150.0));
     // Use spare room for longer edges.
     let spare = (1.0 / excess(best)).clamp(1.0, 1.6);
     scaled((best.0 * spare, best.1 * spare))

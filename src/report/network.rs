@@ -21,7 +21,7 @@ const BOXES_MAX: usize = 64;
 const LINKS_MAX: usize = 96;
 /// The maximum number of hosts with several adapters that get their own box.
 const MULTIHOMED_MAX: usize = 8;
-/// The largest number of subnets for which links are named and subnets list many hosts.
+/// The largest number of subnets or servers for which a diagram shows all details.
 const DETAILED_MAX: usize = 10;
 const LINE: f64 = 20.0;
 const PADDING: f64 = 10.0;
@@ -184,7 +184,8 @@ fn replication(plan: &Plan, topology: &Topology) -> (Graph, bool) {
     let mut graph = Graph { is_directed: true, ..Graph::default() };
     for (host, name) in &shown {
         let subnet = &plan.subnets[plan.hosts[host.0 as usize].subnet.index()].name;
-        graph.add(SERVER, vec![(name.clone(), INK), (format!("on {subnet}"), SOFT)]);
+        let place = (shown.len() <= DETAILED_MAX).then(|| (format!("on {subnet}"), SOFT));
+        graph.add(SERVER, [(name.clone(), INK)].into_iter().chain(place).collect());
     }
     for flow in &topology.flows {
         if let [Ok(from), Ok(to)] = flow.each_ref().map(|server| shown.binary_search(&server)) {
@@ -208,7 +209,7 @@ impl Graph {
             let widest = labels.iter().map(|it| text_width(&it.0, TEXT)).fold(0.0, f64::max);
             (widest + 2.0 * PADDING, labels.len() as f64 * LINE + PADDING)
         }));
-        let gap = if self.is_directed { (64.0, 56.0) } else { (22.0, 16.0) };
+        let gap = if self.is_directed { (48.0, 44.0) } else { (22.0, 16.0) };
         let (centers, size) = layout(&sizes, &self.edges, gap);
         let width = (size.0 + 2.0 * MARGIN).max(f64::from(SIZE.0)).ceil();
         let centers =

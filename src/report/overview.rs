@@ -123,10 +123,14 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     let (index, end) = (chosen_fault(result), result.sim_time.as_secs_f64());
     let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
     let back = downtimes(result, fault).into_iter().filter_map(|(_, (_, up))| up);
-    let recovered = back.fold(fault.until + convergence_time.unwrap_or(0.0), f64::max);
+    let settled = fault.until + convergence_time.unwrap_or(0.0);
+    // Without clients to show, the failover itself is of more interest than the end of the fault.
+    let has_clients = !result.activity.lookups.is_empty();
+    let recovered =
+        back.reduce(f64::max).map_or(settled, |up| if has_clients { up.max(settled) } else { up });
     // A fault that is over at once has no length to go by.
     let long = match recovered - fault.from {
-        long if fault.until > fault.from => long.max(30.0),
+        long if fault.until > fault.from => long.max(15.0),
         long => long.max(end / 20.0),
     };
     let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.from + long * 2.0).min(end));
@@ -236,7 +240,8 @@ impl Overview<'_> {
             }
         }
         if !layers.is_empty() {
-            let title = format!("Requests answered per {}, by server", duration(self.bar));
+            let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
+            let title = format!("Requests answered per {}, by server", period);
             panels.push(Panel::Bars { title, unit: "1", layers });
         }
         let [all, correct, prompt] =
@@ -311,16 +316,14 @@ impl Overview<'_> {
                 LaneTone::Off => (SOFT, draw::PAPER),
             };
             rect(out, (left, plot.top), (right, plot.bottom), fill, 1.0);
-            if right - left > text_width(description, TEXT).min(70.0) + 12.0 {
-                let label = shorten(description, TEXT, right - left - 12.0);
-                text(
-                    out,
-                    (left + 6.0, (plot.top + plot.bottom) / 2.0),
-                    &label,
-                    TEXT,
-                    Anchor::Start,
-                    ink,
-                );
+            // In a short bar, fall back to the first clause in a smaller font, or to no text.
+            let clause = description.split(',').next().unwrap_or_default();
+            let mut choices = [(description, TEXT), (clause, TEXT), (clause, 12.0)].into_iter();
+            if let Some((label, size)) =
+                choices.find(|it| text_width(it.0, it.1) + 10.0 < right - left)
+            {
+                let at = (left + 6.0, (plot.top + plot.bottom) / 2.0);
+                text(out, at, &shorten(label, size, right - left), size, Anchor::Start, ink);
             }
         }
     }

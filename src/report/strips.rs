@@ -18,7 +18,7 @@ const DOTS_MAX: usize = 100;
 pub(super) const STRIPS_MAX: usize = 14;
 /// The ratio of the largest to the smallest value at which the axis becomes logarithmic.
 const LOG_FROM: f64 = 100.0;
-const RADIUS: f64 = 3.5;
+const RADIUS: f64 = 5.0;
 const HEIGHT_MAX: f64 = 96.0;
 /// The height reserved for the title above the strips, in pixels.
 const TOP: f64 = 76.0;
@@ -44,7 +44,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let widest = |text: fn(&ChartLine) -> &String| {
         lines.iter().map(|line| text_width(text(line), TEXT)).fold(0.0, f64::max)
     };
-    let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(400.0));
+    let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(380.0));
     let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
     let strip = strip_height(chart);
     let bottom = top + strip * lines.len() as f64;

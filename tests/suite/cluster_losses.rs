@@ -104,7 +104,7 @@ fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best(
     assert!(reported[1] < reported[0] && reported[2] < reported[0], "stale answers: {reported:?}");
 
     let (chart, page) = (text("charts/losses.svg"), text("report.html"));
-    let (_, costs) = page.split_once("What the failure costs</h2>").expect("the table of losses");
+    let (_, costs) = page.split_once("Impact on clients</h2>").expect("the table of losses");
     let (costs, _) = costs.split_once("<h2").expect("what comes after it");
     for design in DESIGN_NAMES {
         assert!(chart.contains(&format!("\n{design}\n")), "{design} is not in the chart");

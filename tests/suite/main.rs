@@ -19,6 +19,7 @@ mod cluster_losses;
 mod cluster_reports;
 mod determinism;
 mod diagnosis;
+mod diagrams;
 mod each_of;
 mod expectations;
 mod fault_effects;

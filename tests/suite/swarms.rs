@@ -175,5 +175,5 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     assert!(maps.contains(&hottest), "{hottest} in {maps}");
     assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");
     assert!(section("Charts").contains("difference on the same seed"));
-    assert!(section("Compared on the same seeds").contains("<td class=\"n\">+"));
+    assert!(section("Comparison on the same seeds").contains("<td class=\"n\">+"));
 }

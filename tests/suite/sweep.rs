@@ -215,7 +215,12 @@ fn the_folder_holds_tables_a_page_and_charts() {
                 assert!(!page.contains("<script") && !page.contains("<link"), "it opens offline");
                 assert_contains(
                     page,
-                    &["Settings", "Failures", "Compared on the same seeds", "Failed runs"],
+                    &[
+                        "Settings",
+                        "Failed expectations",
+                        "Comparison on the same seeds",
+                        "Failed runs",
+                    ],
                 );
             }
             "json" => drop(serde_json::from_slice::<Value>(bytes).expect("JSON")),

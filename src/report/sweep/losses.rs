@@ -89,7 +89,7 @@ pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
         }
     };
     let panels = metrics.into_iter().map(panel).collect();
-    let mut chart = Chart::panels("losses", "What the failure costs".into(), panels);
+    let mut chart = Chart::panels("losses", "Impact on clients".into(), panels);
     chart.subtitle = subtitle + " · bar and figure: the median · a dot: a run";
     Some(chart)
 }

@@ -8,6 +8,7 @@ use winstorm_base::{ActorId, hash_bytes, keyword_of};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
 use winstorm_scenario::{HostRef, HostView, Plan};
 use winstorm_sim::HostEventKind;
+use winstorm_wire::ScopeId;
 
 const SERVERS: StateTableHeader = ("WINS servers", &["service", "records"]);
 const RECORDS: StateTableHeader =
@@ -62,7 +63,10 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
         }
         Some(&WinsProtocolEvent::Record { name, .. }) => {
             let mut value = 0;
-            for record in names().into_iter().flat_map(|names| names.in_scopes(name)) {
+            let unscoped = names().and_then(|names| names.get(&name, &ScopeId::none()));
+            for record in
+                names().into_iter().flat_map(|names| names.in_scopes(name)).chain(unscoped)
+            {
                 match RecordView::of(&record) {
                     RecordView::Active(print) => value ^= print,
                     // A release does not replicate, so partners still see the previous value.
