@@ -35,7 +35,7 @@ const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 /// A period during which a resource was out of service, in seconds. `None` means until the end.
 type Downtime = (f64, Option<f64>);
 
-/// One of the stacked series of a panel: its name, its color, and its value in each bar.
+/// A stacked series of a panel: its name, its color, and its value in each bar.
 type Layer = (String, Colour, Vec<f64>);
 
 enum Panel<'a> {

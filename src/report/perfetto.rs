@@ -133,7 +133,7 @@ impl<W: Write> PerfettoWriter<W> {
     pub fn received(&mut self, at: SimTime, message: u64, by: ActorId) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
         let slice_ns =
-            self.mark(by, at, &format!("takes {}", sent.label), json!({ "message": message }))?;
+            self.mark(by, at, &format!("receives {}", sent.label), json!({ "message": message }))?;
         self.extend_transaction(sent.transaction, at);
         self.flows += 1;
         let ends = [(r#""s""#, sent.by, sent.slice_ns), (r#""f","bp":"e""#, by, slice_ns)];
@@ -155,7 +155,7 @@ impl<W: Write> PerfettoWriter<W> {
     /// Returns any error from the underlying writer.
     pub fn lost(&mut self, at: SimTime, message: u64, cause: DropCause) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
-        let name = format!("{} is lost: {cause}", sent.label);
+        let name = format!("{} is dropped: {cause}", sent.label);
         self.mark(sent.by, at, &name, json!({ "message": message })).map(drop)
     }
 

@@ -79,7 +79,7 @@ pub trait LaneMarker {
 /// Event counts in order of time, as `(seconds since the start of the run, count)`.
 pub type Tally = Vec<(f64, u32)>;
 
-/// What clients and servers did during a run, at a finer resolution than its time series.
+/// The activity of clients and servers during a run, at a finer resolution than its time series.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Activity {
     /// The client requests that each server answered, with the name of its host.
@@ -95,7 +95,7 @@ pub struct Activity {
     pub differing_records: Vec<(f64, f64)>,
 }
 
-/// What a protocol adds to the network diagrams.
+/// The roles and replication partners that a protocol adds to the network diagrams.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Topology {
     /// The role of each host that provides a service, such as `DNS server`.
