@@ -316,8 +316,11 @@ impl Overview<'_> {
                 LaneTone::Off => (SOFT, draw::PAPER),
             };
             rect(out, (left, plot.top), (right, plot.bottom), fill, 1.0);
-            // In a short bar, fall back to the first clause in a smaller font, or to no text.
-            let clause = description.split(',').next().unwrap_or_default();
+            // In a short bar, fall back to one clause, a smaller font, or no text.
+            let mut clauses = description.split(", ");
+            // The note that databases differ comes last, and explains the bar's color.
+            let clause = if tone == LaneTone::Diverged { clauses.last() } else { clauses.next() };
+            let clause = clause.unwrap_or_default();
             let mut choices = [(description, TEXT), (clause, TEXT), (clause, 12.0)].into_iter();
             if let Some((label, size)) =
                 choices.find(|it| text_width(it.0, it.1) + 10.0 < right - left)
