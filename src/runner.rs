@@ -62,7 +62,8 @@ impl Scenario {
     #[track_caller]
     pub fn assert_passes(&self, seed: u64) -> RunResult {
         let result = self.run(seed);
-        let summary = || winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
+        let extras = SummaryExtras { verbose: true, ..SummaryExtras::default() };
+        let summary = || winstorm_report::text(&result, &extras, Style::PLAIN);
         assert!(result.verdict() == Verdict::Pass, "{}", summary());
         result
     }

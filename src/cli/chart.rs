@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, not_deterministic, output_failure, report_fatal, sweep_exit_code};
 use super::files::{PathArgument, ensure_distinct};
-use super::metrics::{METRIC_HELP, ensure_known_metrics};
+use super::metrics::MetricSelection;
 use super::run::SummaryFormat;
 use super::share::share_failure;
 use super::sweep::write_and_show;
@@ -30,8 +30,8 @@ pub(super) struct ChartArguments {
     /// some are missing, that is not judged; different ones are compared.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
-    #[arg(long, value_name = "NAME", help = METRIC_HELP)]
-    measure: Vec<String>,
+    #[command(flatten)]
+    metrics: MetricSelection,
     /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`,
     /// that folder.
     #[arg(long, value_name = "DIR")]
@@ -39,10 +39,13 @@ pub(super) struct ChartArguments {
     /// What to print.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
+    /// Print the full summary instead of the short one. JSON output is always complete.
+    #[arg(long, short)]
+    verbose: bool,
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
-    ensure_known_metrics(plugins, &arguments.measure)?;
+    arguments.metrics.check(plugins)?;
     let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
     let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
@@ -78,14 +81,18 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     if arguments.format == SummaryFormat::Json {
         resume_commands.iter().for_each(|line| noteln!("{line}"));
     }
-    let extras = SummaryExtras { resume_commands, ..SummaryExtras::default() };
-    write_and_show(&whole, &arguments.measure, &folder, arguments.format, extras)?;
+    let extras =
+        SummaryExtras { resume_commands, verbose: arguments.verbose, ..SummaryExtras::default() };
+    write_and_show(&whole, &arguments.metrics.names(), &folder, arguments.format, extras)?;
     Ok(sweep_exit_code(&whole))
 }
 
 fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|e| e.to_string());
     read_sweep(plugins.catalogue(), &read).map_err(|error| match Folder::unfinished_in(folder) {
+        _ if matches!(error, winstorm_report::ReadError::Outdated(_)) => {
+            usage_error!("cannot read the results in `{}`: {error}", folder.display())
+        }
         Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
         None => usage_error!("`{}` is no folder of a sweep or run: {error}", folder.display()),
     })
@@ -165,11 +172,11 @@ fn completion_commands(
         }
     }
     if commands.is_empty() {
-        return vec![sweep_command(whole, None, &arguments.measure, out)];
+        return vec![sweep_command(whole, None, &arguments.metrics.names(), out)];
     }
     let mut words = Vec::from_iter(folders.iter().map(|folder| path_argument(folder)));
-    let metrics = arguments.measure.iter();
-    words.extend(metrics.flat_map(|name| ["--measure".to_string(), name.clone()]));
+    let metrics = arguments.metrics.names().into_iter();
+    words.extend(metrics.flat_map(|name| ["--metric".to_string(), name]));
     words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
     commands.push(command_line("chart", &words));
     commands

@@ -11,19 +11,46 @@ use winstorm_scenario::{Plugins, nearest};
 /// Maximum line width in columns.
 const WIDTH: usize = 100;
 /// Indentation of a metric's description, in columns.
-const INDENT: usize = 6;
+const INDENT: usize = 4;
+const LIST_HINT: &str = "`winstorm metrics` lists all metrics";
 
-/// Help text for `--measure` in every command that charts many runs.
-pub(super) const METRIC_HELP: &str = "Draw these measures instead of those that matter most: a \
-                                      name as `winstorm metrics` or a table has it, or its \
-                                      beginning and `*`";
+/// The `--metric` option of the commands that chart many runs.
+#[derive(Args, Debug)]
+pub(super) struct MetricSelection {
+    /// Chart this metric instead of the default selection. Give a name or title from `winstorm
+    /// metrics`, or the start of a name followed by `*`. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    metric: Vec<String>,
+    /// The spelling of `--metric` before version 0.3.
+    #[arg(long, value_name = "NAME", hide = true)]
+    measure: Vec<String>,
+}
+
+impl MetricSelection {
+    /// Returns the selected metrics.
+    pub(super) fn names(&self) -> Vec<String> {
+        self.metric.iter().chain(&self.measure).cloned().collect()
+    }
+
+    /// Warns about outdated spellings, and fails if a name matches no metric.
+    pub(super) fn check(&self, plugins: &Plugins) -> Result<(), Exit> {
+        if !self.measure.is_empty() {
+            noteln!("warning: `--measure` has been renamed to `--metric`");
+        }
+        match self.names().iter().find(|name| !is_known_metric(plugins, name)) {
+            Some(name) => Err(usage_error!("--metric {name}: unknown metric; {LIST_HINT}")),
+            None => Ok(()),
+        }
+    }
+}
 
 #[derive(Args, Debug)]
 pub(super) struct MetricsArguments {
-    /// Only this one, as reports print it, too, or those that begin so: `lookup.time`, `fault`.
+    /// List only the metric with this name or title, or the metrics whose names start with this
+    /// prefix, such as `lookup.time` or `fault`.
     #[arg(value_name = "NAME")]
     name: Option<String>,
-    /// What to print.
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -32,10 +59,11 @@ pub(super) struct MetricsArguments {
 #[derive(Serialize)]
 struct MetricJson {
     name: String,
+    title: String,
     unit: &'static str,
     better: Better,
     distribution: bool,
-    meaning: &'static str,
+    description: &'static str,
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Exit, Exit> {
@@ -48,21 +76,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
             plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        let help = "`winstorm metrics` lists all";
-        return Err(usage_error!("nothing is measured as `{name}`{near}\n{help}"));
+        return Err(usage_error!("unknown metric `{name}`{near}\n{LIST_HINT}"));
     }
     let text = match arguments.format {
         SummaryFormat::Text => chosen.into_iter().map(describe_metric).collect(),
         SummaryFormat::Json => json(&chosen),
     };
     print(&text).map(|()| Exit::Success)
-}
-
-/// Fails if any name in `wanted` matches no metric that a run can record.
-pub(super) fn ensure_known_metrics(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
-    let why = "nothing is measured under that name; `winstorm metrics` lists all";
-    let unknown = wanted.iter().find(|name| !is_known_metric(plugins, name));
-    unknown.map_or(Ok(()), |name| Err(usage_error!("--measure {name}: {why}")))
 }
 
 fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
@@ -75,7 +95,7 @@ fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
 }
 
 /// Returns the metrics that `name` selects. An exact metric name is tried first. If there is none,
-/// `name` is treated as a prefix, and if that matches nothing, as a display name from a report.
+/// `name` is treated as a prefix, and if that matches nothing, as a title.
 fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
     let catalogue = plugins.catalogue();
     if let Some(metric) = catalogue.find(name) {
@@ -94,27 +114,30 @@ fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinit
 
 fn describe_metric(metric: &MetricDefinition) -> String {
     let better = match metric.better {
-        Better::Less => " · less is better",
-        Better::More => " · more is better",
+        Better::Less => " · lower is better",
+        Better::More => " · higher is better",
         Better::Neither => "",
     };
     let unit = match (metric.unit, metric.each) {
-        ("1", _) => "a count".to_string(),
-        ("s", true) => "seconds, each time".to_string(),
+        ("1", _) => "count".to_string(),
+        ("s", true) => "seconds (distribution)".to_string(),
         ("s", false) => "seconds".to_string(),
         (unit, _) => unit.to_string(),
     };
     let meaning = winstorm_base::text::hanging(metric.what, INDENT, WIDTH);
-    format!("{}  {unit}{better}\n{:INDENT$}{meaning}\n", metric.display_pattern(), "")
+    let (title, name, indent) =
+        (metric.display_title(), metric.display_pattern(), " ".repeat(INDENT));
+    format!("{title}\n{indent}{name} · {unit}{better}\n{indent}{meaning}\n")
 }
 
 fn json(chosen: &[&MetricDefinition]) -> String {
     let described = chosen.iter().map(|metric| MetricJson {
         name: metric.display_pattern(),
+        title: metric.display_title(),
         unit: metric.unit,
         better: metric.better,
         distribution: metric.each,
-        meaning: metric.what,
+        description: metric.what,
     });
     serde_json::to_string(&Vec::from_iter(described)).expect("plain data") + "\n"
 }

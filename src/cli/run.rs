@@ -19,44 +19,56 @@ use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{HostRef, Plan, Plugins, parse_moment};
 use winstorm_sim::World;
 
+/// The explanation of seeds in the help of `run` and `sweep`.
+pub(super) const SEED_HELP: &str = "\
+The same scenario and seed always produce the same run. Host names and fault labels also seed the
+random streams. If you rename a host or a fault, or reorder the hosts in `one of`, a seed may
+produce a different run, and a seed that failed may pass.";
+
 #[derive(Args, Debug)]
+#[command(after_help = SEED_HELP)]
 pub(super) struct RunArguments {
     #[command(flatten)]
     chosen: RunSelection,
-    /// Stop at this simulated time: `9h 30min` or `09:30`.
+    /// Stop at this simulated time, such as `9h 30min` or `09:30`.
     #[arg(long, value_name = "T")]
     until: Option<String>,
-    /// Run twice and compare; exit with 3 and the first difference if the runs are not the same.
+    /// Run the scenario twice to check determinism. If the runs differ, print the first difference
+    /// and exit with code 3.
     #[arg(long)]
     twice: bool,
-    /// With 2, measuring has a thread of its own; the result is the same. Default: 2, where there are two
-    /// processors.
+    /// The number of threads. With 2, metrics are collected on a separate thread; the result is the
+    /// same. Default: 2 if the computer has at least two processors.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
     threads: Option<u8>,
-    /// Write report, charts, measures and summary into this folder.
+    /// Write the HTML report, charts, metric tables and JSON summary to this folder.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// Write every event in words to events.jsonl in the output folder, and to trace.perfetto.json.
+    /// Write a description of every event to events.jsonl and trace.perfetto.json in the output
+    /// folder.
     #[arg(long, requires = "out")]
     trace: bool,
-    /// Give the page all messages of this stretch too, however many: `09:00..09:30`.
+    /// Include every message of this time range in the HTML report, such as `09:00..09:30`.
     #[arg(long, value_name = "FROM..UNTIL", requires = "out")]
     messages: Option<String>,
     /// Write every packet to packets.pcapng in the output folder, for Wireshark.
     #[arg(long, requires = "out")]
     pcap: bool,
-    /// Write the registry of this host too, as registry/HOST.reg in the output folder. Those of WINS servers,
-    /// of nodes of clusters and of hosts whose registry the scenario fills are there anyway.
+    /// Also write this host's registry to registry/HOST.reg in the output folder. The registries of
+    /// WINS servers, cluster nodes and hosts with registry values in the scenario are always written.
     #[arg(long, value_name = "HOST", requires = "out")]
     registry: Vec<String>,
-    /// What to print.
+    /// Print the full summary instead of the short one. JSON output is always complete.
+    #[arg(long, short)]
+    verbose: bool,
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub(super) enum SummaryFormat {
-    /// A summary for people.
+    /// A human-readable summary.
     Text,
     /// One JSON object.
     Json,
@@ -69,7 +81,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let messages =
         arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
-        return Err(usage_error!("--messages begins after --until has ended the run"));
+        return Err(usage_error!("the range of --messages starts after the run ends at --until"));
     }
     let registries = registry_hosts(&arguments.registry, &plan)?;
     let folder = open_output(arguments.out.as_deref(), &plan)?;
@@ -86,7 +98,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let trace = out(arguments.trace).map(|folder| TraceFiles::create(folder, &plan));
     let mut trace = trace.transpose().map_err(report_fatal)?;
     let end = until.map_or(plan.duration, |at| at.since(SimTime::ZERO));
-    let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} to go");
+    let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} left");
     let mut progress = |at: SimTime| {
         bar.set_position(at.0 / 1_000_000_000);
         signals.received().is_none()
@@ -129,7 +141,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     });
     // Print the result even if the output files could not be written.
     let files = written.as_ref().cloned().unwrap_or_default();
-    let extras = SummaryExtras { wall_s, files, ..SummaryExtras::default() };
+    let extras =
+        SummaryExtras { wall_s, files, verbose: arguments.verbose, ..SummaryExtras::default() };
     match arguments.format {
         SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
         SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
@@ -144,12 +157,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
 
 fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
     let range = text.split_once("..");
-    let (from, until) =
-        range.ok_or_else(|| usage_error!("--messages {text}: write 09:00..09:30"))?;
+    let (from, until) = range.ok_or_else(|| {
+        usage_error!("--messages {text}: expected a time range such as 09:00..09:30")
+    })?;
     let from = parse_moment(from).map_err(|why| usage_error!("--messages {from}: {why}"))?;
     let until = parse_time_option("--messages", until, plan)?;
     if from > until {
-        return Err(usage_error!("--messages {text}: it runs backwards"));
+        return Err(usage_error!("--messages {text}: the range ends before it starts"));
     }
     Ok((from, until))
 }
@@ -158,9 +172,9 @@ fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit>
 fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     let host = |name: &String| {
         let why = match plan.host_refs().find(|&host| plan.name_of(host) == name) {
-            None => "there is no such host",
+            None => "the scenario has no host with this name",
             Some(host) if plan.has_registry(host) => return Ok(host),
-            Some(_) => "nothing is installed there; give the host a `registry` or a `service`",
+            Some(_) => "the host has no registry; add `registry` or `service` to the host",
         };
         Err(usage_error!("--registry {name}: {why}"))
     };
@@ -180,7 +194,11 @@ fn check_determinism(
     let options = RunOptions { seed, until, ..RunOptions::default() };
     let second = run(name, plan, options).map_err(report_fatal)?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
-        noteln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
+        noteln!(
+            "deterministic: both runs had the same {} events and digest {:016x}",
+            first.events,
+            first.digest
+        );
         return Ok(());
     }
     noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
@@ -188,7 +206,9 @@ fn check_determinism(
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
     match first_difference(name, plan, seed, until).map_err(report_fatal)? {
         Some(difference) => noteln!("{difference}"),
-        None => noteln!("two further runs did not differ; actors that did: {actors}"),
+        None => noteln!(
+            "two more runs did not reproduce the difference; the first two differed in: {actors}"
+        ),
     }
     Err(Exit::NotDeterministic)
 }

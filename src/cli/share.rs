@@ -32,6 +32,7 @@ pub(super) struct SharedSweepWorker<'a> {
     pub signals: &'a Signals,
     pub metrics: &'a [String],
     pub format: SummaryFormat,
+    pub verbose: bool,
 }
 
 impl SharedSweepWorker<'_> {
@@ -130,7 +131,8 @@ impl SharedSweepWorker<'_> {
         print_identical_settings(&sweep);
         let again = || share_command(&sweep, self.metrics, self.dir);
         let resume_commands = (sweep.missing() > 0).then(again).into_iter().collect();
-        let extras = SummaryExtras { resume_commands, ..SummaryExtras::default() };
+        let extras =
+            SummaryExtras { resume_commands, verbose: self.verbose, ..SummaryExtras::default() };
         let folder = guard.folder().map_err(output_failure)?;
         write_and_show(&sweep, self.metrics, &folder, self.format, extras)?;
         drop(folder);

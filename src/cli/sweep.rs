@@ -5,8 +5,8 @@ use super::exit::{
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
 use super::files::ensure_output_apart_from;
-use super::metrics::{METRIC_HELP, ensure_known_metrics};
-use super::run::SummaryFormat;
+use super::metrics::MetricSelection;
+use super::run::{SEED_HELP, SummaryFormat};
 use super::run_selection::seed_override;
 use super::share::SharedSweepWorker;
 use super::signals::Signals;
@@ -32,48 +32,54 @@ pub(super) const RUNS_MAX: u64 = 10_000_000;
 const SHARDS_MAX: u32 = 100_000;
 
 #[derive(Args, Debug)]
+#[command(after_help = SEED_HELP)]
 pub(super) struct SweepArguments {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The seeds, both ends included: `1..1000`, or one seed. With --budget and without this: from 1 on.
+    /// The seeds to run: an inclusive range such as `1..1000`, or a single seed. With --budget, the
+    /// default is to start at seed 1.
     #[arg(long, value_name = "A..B", required_unless_present = "budget", value_parser = parse_seeds)]
     seeds: Option<RangeInclusive<u64>>,
-    /// End after this time, `10min`, with the seed that is under way.
+    /// Stop after this much real time, such as `10min`. The seed in progress is finished first.
     #[arg(long, value_name = "TIME", conflicts_with = "shard", value_parser = parse_interval)]
     budget: Option<SimDuration>,
-    /// End with the first seed that fails.
+    /// Stop after the first seed that fails.
     #[arg(long, conflicts_with = "shard")]
     until_failure: bool,
-    /// Try these values, instead of those the file gives: `link.wan.delay=5ms,50ms`; or of its named
-    /// alternatives only these: `design=pair,both`.
+    /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms`, or select some
+    /// of the file's named alternatives, as in `design=pair,both`.
     #[arg(long, value_name = "PATH=V1,V2")]
     vary: Vec<String>,
-    /// Set a value of the file in every run: `host.wins-a.wins.pull_interval=15min`.
+    /// Override a value of the file in every run, as in `host.wins-a.wins.pull_interval=15min`.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// How many runs at a time; as many as the machine has processors if not given.
+    /// The number of runs to execute in parallel. Default: the number of processors.
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..))]
     jobs: Option<usize>,
-    /// Only the I-th of N equal parts; `winstorm chart` puts the folders of all parts together.
+    /// Run only part I of N equal parts. `winstorm chart` merges the output folders of the parts.
     #[arg(long, value_name = "I/N", requires = "out", value_parser = parse_shard)]
     shard: Option<(u32, u32)>,
-    /// Make the sweep together with all others that are started like this, here or wherever DIR is mounted,
-    /// now or later, also with more seeds. The last one writes tables, report and charts into DIR. Exits
-    /// with 0 when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
+    /// Run as one of several workers that share DIR, on this computer or any other that mounts DIR.
+    /// Workers can join later and can add seeds. The last worker writes the tables, report and charts
+    /// to DIR. Exits with code 0 when no runs are left, whatever their verdicts; `winstorm chart DIR`
+    /// exits with the code of the verdict.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
     share: Option<PathBuf>,
-    #[arg(long, value_name = "NAME", help = METRIC_HELP)]
-    measure: Vec<String>,
-    /// Exit with 0 when the runs were made, whatever they found: schedulers take another code for a task that
-    /// has to be tried again.
+    #[command(flatten)]
+    metrics: MetricSelection,
+    /// Exit with code 0 if all runs were executed, whatever their verdicts. Use this with job
+    /// schedulers that retry a task after any other exit code.
     #[arg(long)]
     exit_zero: bool,
-    /// The folder for tables, report and charts. After an interruption the same command goes on where it was.
-    /// Default: `out/` and the name of the file.
+    /// The folder for the tables, report and charts. If the sweep is interrupted, the same command
+    /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// What to print.
+    /// Print the full summary instead of the short one. JSON output is always complete.
+    #[arg(long, short)]
+    verbose: bool,
+    /// The output format.
     #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
     format: SummaryFormat,
 }
@@ -87,16 +93,19 @@ impl SweepArguments {
         if (last - first).saturating_add(1).saturating_mul(settings as u64) <= RUNS_MAX {
             return Ok(seeds);
         }
-        let each = if settings == 1 { String::new() } else { format!("with {settings} settings ") };
-        Err(usage_error!("--seeds {first}..{last}: {each}more than {RUNS_MAX} runs"))
+        let each = if settings == 1 { String::new() } else { format!(" with {settings} settings") };
+        Err(usage_error!(
+            "--seeds {first}..{last}: the sweep would have more than {RUNS_MAX} runs{each}"
+        ))
     }
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
     let (budget, shard) = (arguments.budget, arguments.shard);
-    ensure_known_metrics(plugins, &arguments.measure)?;
+    arguments.metrics.check(plugins)?;
+    let (metrics, verbose) = (&arguments.metrics.names(), arguments.verbose);
     if let Some(set) = seed_override(&arguments.set) {
-        return Err(usage_error!("--set {set}: the seeds of a sweep are those of --seeds"));
+        return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
     }
     let plan = load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary)
         .map_err(report_invalid_input)?;
@@ -124,10 +133,18 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
         let empty_sweep = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
-        let (metrics, format) = (&arguments.measure, arguments.format);
+        let format = arguments.format;
         let (plan, options, signals) = (&plan, &options, &signals);
-        let worker =
-            SharedSweepWorker { dir, plan, options, empty_sweep, signals, metrics, format };
+        let worker = SharedSweepWorker {
+            dir,
+            plan,
+            options,
+            empty_sweep,
+            signals,
+            metrics,
+            format,
+            verbose,
+        };
         return worker.main();
     }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
@@ -137,21 +154,22 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let mut begun = begin_sweep(&plan, &options).map_err(sweep_failure)?;
     let mut rows = RowLog::resume(&folder, &mut begun)?;
     let template = match budget {
-        None => "{wide_bar} {pos} of {len} runs, {msg}{eta} to go",
+        None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
         Some(_) => "{pos} runs, {msg}{elapsed}",
     };
     let swept = run_logged(&plan, &options, begun, &mut rows, template, &unwritable)?;
     if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
-        noteln!("the budget is spent after seed {}", swept.seeds.end());
+        noteln!("the time budget ran out after seed {}", swept.seeds.end());
     }
     print_identical_settings(&swept);
-    let again = || winstorm_report::sweep_command(&swept, shard, &arguments.measure, &out);
+    let again = || winstorm_report::sweep_command(&swept, shard, metrics, &out);
     let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
         resume_commands: (swept.missing() > 0).then(again).into_iter().collect(),
+        verbose,
         ..SummaryExtras::default()
     };
-    write_and_show(&swept, &arguments.measure, &folder, arguments.format, extras)?;
+    write_and_show(&swept, metrics, &folder, arguments.format, extras)?;
     let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
     if interrupted.is_none() || may_end_early {
         rows.remove(&folder)?;
@@ -189,7 +207,7 @@ fn run_logged(
     bar.finish_and_clear();
     let swept = swept.map_err(sweep_failure)?;
     if let Err(error) = kept {
-        noteln!("what was written is kept: the same command goes on with it");
+        noteln!("the finished runs are saved; run the same command again to resume");
         return Err(report_fatal(error));
     }
     Ok(swept)
@@ -228,7 +246,7 @@ impl RowLog {
         sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
         if !sweep.rows.is_empty() {
             let planned = pluralize(sweep.planned(), "run");
-            noteln!("goes on after {} of {planned}", sweep.rows.len());
+            noteln!("resuming after {} of {planned}", sweep.rows.len());
         }
         let (path, file) = folder.create_rows().map_err(report_fatal)?;
         let mut rows = RowLog { path, file, writer: RowWriter::default() };
@@ -264,7 +282,9 @@ pub(super) fn write_and_show(
     extras: SummaryExtras,
 ) -> Result<(), Exit> {
     for wanted in metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
-        noteln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
+        noteln!(
+            "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
+        );
     }
     let files = winstorm_report::sweep_files(sweep, metrics, &extras.resume_commands);
     // Print the summary even if the files could not be written.
@@ -286,7 +306,7 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
         let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
         let name = combination.label(&sweep.axes);
         if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
-            noteln!("note: `{name}` made no difference to `{twin}`: all runs went the same way");
+            noteln!("note: the settings `{name}` and `{twin}` produced identical runs");
         } else {
             known.insert(histories, name);
         }
@@ -296,12 +316,17 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
 fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     let number = |text: &str| {
         let number = text.trim().parse::<u64>();
-        number.map_err(|_| format!("`{}` is no seed; write 1..1000, or one seed", text.trim()))
+        number.map_err(|_| {
+            format!(
+                "`{}` is not a seed; expected a range such as 1..1000, or one number",
+                text.trim()
+            )
+        })
     };
     let (from, until) = text.split_once("..").unwrap_or((text, text));
     let (from, until) = (number(from)?, number(until.strip_prefix('=').unwrap_or(until))?);
     if from > until {
-        return Err(format!("the range runs backwards; did you mean {until}..{from}?"));
+        return Err(format!("the range ends before it starts; did you mean {until}..{from}?"));
     }
     Ok(from..=until)
 }
@@ -310,9 +335,13 @@ fn parse_shard(text: &str) -> Result<(u32, u32), String> {
     let parts = text.split_once('/').map(|(i, n)| (i.trim().parse(), n.trim().parse()));
     match parts {
         Some((Ok(i), Ok(n))) if (1..=n).contains(&i) && n <= SHARDS_MAX => Ok((i, n)),
-        Some((Ok(_), Ok(n))) if n > SHARDS_MAX => Err(format!("more than {SHARDS_MAX} parts")),
-        Some((Ok::<u32, _>(_), Ok::<u32, _>(n))) => Err(format!("the parts are 1/{n} to {n}/{n}")),
-        _ => Err("write 2/5 for the second of five parts".to_string()),
+        Some((Ok(_), Ok(n))) if n > SHARDS_MAX => {
+            Err(format!("a sweep can have at most {SHARDS_MAX} parts"))
+        }
+        Some((Ok::<u32, _>(_), Ok::<u32, _>(n))) => {
+            Err(format!("the part must be from 1/{n} to {n}/{n}"))
+        }
+        _ => Err("expected I/N, such as 2/5 for the second of five parts".to_string()),
     }
 }
 

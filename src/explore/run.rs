@@ -266,6 +266,7 @@ fn evaluate(
         sim_time: end.since(SimTime::ZERO),
         expectations,
         metrics,
+        expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
         labels,
         series,
         histograms,

@@ -169,7 +169,7 @@ fn faults_of(finished: &FinishedRun) -> Vec<FaultSpan> {
 pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
-    let mut rules = SortedSet::new();
+    let (mut rules, mut expected_metrics) = (SortedSet::new(), SortedSet::new());
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
@@ -178,6 +178,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
                 expectations.push(name);
             }
         }
+        expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
         let plugins = combined.plugins().iter();
         let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
@@ -201,6 +202,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
     let seeds = options.seeds.clone();
     let mut sweep = Sweep::new(catalogue, title, seeds, axes, combinations, expectations);
     sweep.shard = options.shard;
+    sweep.expected_metrics = expected_metrics.into_iter().collect();
     let given = |name: &str, values: &[String]| {
         values.iter().flat_map(|value| [format!("--{name}"), value.clone()]).collect::<Vec<_>>()
     };

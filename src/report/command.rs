@@ -121,7 +121,7 @@ fn sweep_into(
     let mut words = vec![scenario, "--seeds".into(), seeds];
     words.extend(sweep.options.iter().cloned());
     words.extend(shard.into_iter().flat_map(|(i, n)| ["--shard".into(), format!("{i}/{n}")]));
-    words.extend(metrics.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
+    words.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
     words.extend([option.to_string(), path_argument(dir)]);
     command_line("sweep", &words)
 }

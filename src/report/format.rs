@@ -2,7 +2,8 @@
 //! [`winstorm_base::figures`].
 
 use chrono::{Datelike, NaiveDate};
-pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per, value};
+use winstorm_base::figures;
+pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per};
 pub(super) use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
 
@@ -30,33 +31,37 @@ pub(super) fn date(days: u64) -> String {
     }
 }
 
-/// Replaces the separators in a name by spaces, as in `lookup stale answers`.
+/// Formats the value of a metric. A duration, percentage or size has its unit. A count has none,
+/// because the title of its metric names what is counted.
+pub(super) fn value(v: f64, unit: &str) -> String {
+    let has_unit = seconds_per(unit).is_some() || matches!(unit, "%" | "bytes");
+    figures::value(v, if has_unit { unit } else { "1" })
+}
+
+/// Replaces the separators in the ID of a chart by spaces, as in `queue length`.
 pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
-/// Returns the display name of a metric, such as `lookup time`. If the metric belongs to something
-/// named in the scenario, that name is a prefix, as in `power cut: recover time` or
-/// `billing: downtime`.
+/// Returns the title of a metric, such as `Lookup time` or `Recovery time (outage)`, or its name if
+/// the catalogue does not know it.
 pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        return catalogue::describe_event(id, catalogue.events());
+        return capitalize(&catalogue::describe_event(id, catalogue.events()));
     }
-    let known = catalogue.find(name).filter(|known| !known.is_counted_when_seen());
-    let Some(parts) = known.and_then(|known| known.parts(name)) else { return humanize(name) };
-    let owners: Vec<String> =
-        parts.into_iter().filter(|part| !part.is_empty()).map(humanize).collect();
-    let what = name.rsplit('.').next().unwrap_or_default();
-    match owners.is_empty() {
-        true => humanize(name),
-        false => format!("{}: {}", owners.join(", "), humanize(what)),
+    let Some(definition) = catalogue.find(name) else { return name.to_string() };
+    match &definition.parts(name).unwrap_or_default()[..] {
+        // The label of a repeating fault is followed by a dot and the number of the occurrence.
+        [label] if name.starts_with("fault.") => definition.title_for(&[&label.replace('.', " #")]),
+        parts => definition.title_for(parts),
     }
 }
 
-/// Returns the display name of a metric of the run `result`. Labels recorded by the run, which
+/// Returns the title of a metric of the run `result`. Labels recorded by the run, which
 /// describe the events that it logged, take precedence over the catalogue.
 pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
-    result.labels.get(name).cloned().unwrap_or_else(|| metric_label(&result.catalogue, name))
+    let recorded = result.labels.get(name).map(|label| capitalize(label));
+    recorded.unwrap_or_else(|| metric_label(&result.catalogue, name))
 }
 
 /// Escapes `text` for HTML and XML.
@@ -124,10 +129,10 @@ mod tests {
     }
 
     metrics! {
-        GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, always, "Of one group.";
-        DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always, "Of all groups.";
-        DETECT = each "cluster.CLUSTER?.detection_time", "s", Less, always, "Time to detect a failure.";
-        BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "1", Less, always, "Violations of one invariant.";
+        GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of {GROUP}", "s", Less, always, "Of one group.";
+        DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime", "s", Less, always, "Of all groups.";
+        DETECT = each "cluster.CLUSTER?.detection_time", "Detection", "s", Less, always, "Of a failure.";
+        BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "Violations", "1", Less, always, "Of one kind.";
     }
     static PLUGIN: Plugin = Plugin {
         instrumentation: Instrumentation {
@@ -138,19 +143,26 @@ mod tests {
     };
 
     #[test]
-    fn metric_labels_begin_with_names_from_the_scenario() {
+    fn metric_labels_are_titles_with_names_from_the_scenario() {
         for (name, text) in [
-            ("lookup.time", "lookup time"),
-            ("fault.power-cut.recovery_time", "power cut: recover time"),
-            ("cluster.cluster-group.downtime", "cluster group: downtime"),
-            ("cluster.downtime", "cluster downtime"),
-            ("cluster.mars.detection_time", "mars: detect"),
-            ("cluster.violated.one-owner", "cluster broken one owner"),
-            ("no.such", "no such"),
+            ("lookup.time", "Lookup time"),
+            ("fault.power-cut.recovery_time", "Recovery time (power-cut)"),
+            ("fault.cut.2.recovery_time", "Recovery time (cut #2)"),
+            ("cluster.cluster-group.downtime", "Downtime of cluster-group"),
+            ("cluster.downtime", "Downtime"),
+            ("cluster.mars.detection_time", "Detection (mars)"),
+            ("cluster.violated.one-owner", "Violations (one-owner)"),
+            ("no.such", "no.such"),
         ] {
             assert_eq!(metric_label(Plugins::new(&[&PLUGIN]).unwrap().catalogue(), name), text);
         }
         assert_eq!([1, 2, 1000].map(|n| pluralize(n, "run")), ["1 run", "2 runs", "1,000 runs"]);
+    }
+
+    #[test]
+    fn counts_do_not_repeat_what_their_title_names() {
+        let printed = ["lookups", "1", "bytes", "%", "s"].map(|unit| value(2.0, unit));
+        assert_eq!(printed, ["2", "2", "2 bytes", "2 %", "2 s"]);
     }
 
     #[test]

@@ -1,32 +1,36 @@
 //! The impact table, which shows the hosts that cannot reach a name after a change. The same table
 //! is written to the terminal, the page, CSV and JSON.
 
-use super::format::{clock, duration, escape, grouped, pluralize, unique_in_order};
+use super::format::{clock, duration, escape, grouped, pluralize, sorted_by_key, unique_in_order};
 use super::html::{Html, Markup, td};
+use super::limits::Limits;
 use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
+use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
 use winstorm_wire::name_calls::LookupOutcome;
 
-/// The maximum number of rows per setting on the terminal. The page has its own limit, and
-/// `impact.csv` has all rows.
-const ROWS_MAX: usize = 10;
+/// The maximum number of rows per setting on the page. `impact.csv` has all rows.
 const PAGE_ROWS_MAX: usize = 300;
 /// The maximum number of host entries or names in one row on the terminal.
 const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
+/// The maximum number of host entries or names in one sentence of the short summary.
+const NAMED_MAX: usize = 3;
 
 /// The number of nanoseconds in a minute. The impact table shows times in whole minutes, with
 /// starts rounded down and ends rounded up.
 const MINUTE_NS: u64 = 60_000_000_000;
 
-const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
-const OVERVIEW: [&str; 4] = ["plan", "hosts cut off", "from names", "slowed or interrupted"];
-const LEGEND: &str = "Of each plan the most urgent row comes first. since: from the change to the \
-                      first such lookup; caches and leases hide it for a while. takes: the \
-                      longest lookup now, and one before. Of several seeds the worst counts. \
-                      Only names that the scenario's hosts ask for are judged.";
+const HEAD: [&str; 6] = ["effect", "name", "hosts", "starts", "lookup time (before)", "cause"];
+const OVERVIEW: [&str; 4] =
+    ["plan", "hosts that lose names", "names lost", "hosts slowed or interrupted"];
+const LEGEND: &str = "Each plan lists its most urgent finding first. \"Starts\" is the time from the \
+                      change to the first affected lookup; caches and leases can delay it. \"Lookup \
+                      time\" is the slowest lookup after the change, with a lookup from before the \
+                      change in parentheses. With several seeds, the worst result is shown. Only \
+                      names that the scenario's hosts look up are checked.";
 
 /// The impact of a change under each setting of a sweep, paired with the name of the setting. A
 /// single run has one entry, with an empty name.
@@ -37,15 +41,15 @@ pub(super) type Impacts = [(String, Impact)];
 #[derive(Serialize)]
 pub(super) struct ImpactLine {
     plan: String,
-    what: ImpactKind,
+    effect: ImpactKind,
     name: String,
     hosts: String,
-    machines: u64,
+    host_count: u64,
     first_s: Option<f64>,
     last_s: Option<f64>,
-    takes_s: Option<f64>,
-    took_s: Option<f64>,
-    why: String,
+    lookup_after_s: Option<f64>,
+    lookup_before_s: Option<f64>,
+    cause: String,
 }
 
 fn seconds(nanos: u64) -> f64 {
@@ -58,18 +62,18 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     let mut lines = Vec::new();
     for (plan, impact) in all {
         let since = |at: u64| seconds(at.saturating_sub(impact.since_ns));
-        for (what, needs) in impact.findings() {
+        for (effect, needs) in impact.findings() {
             lines.extend(needs.into_iter().map(|need| ImpactLine {
                 plan: plan.clone(),
-                what,
+                effect,
                 name: need.name.clone(),
                 hosts: affected_hosts(need),
-                machines: need.hosts(),
+                host_count: need.hosts(),
                 first_s: need.worst.as_ref().map(|it| since(it.first_ns)),
                 last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
-                takes_s: need.after.took_ns.map(seconds),
-                took_s: need.before.took_ns.map(seconds),
-                why: explanation(what, &[need]),
+                lookup_after_s: need.after.took_ns.map(seconds),
+                lookup_before_s: need.before.took_ns.map(seconds),
+                cause: explanation(effect, &[need]),
             }));
         }
     }
@@ -79,8 +83,16 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
 /// Returns the header and all rows as text cells.
 pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
     let head = [
-        "plan", "what", "name", "hosts", "machines", "first_s", "last_s", "takes_s", "took_s",
-        "why",
+        "plan",
+        "effect",
+        "name",
+        "hosts",
+        "host_count",
+        "first_s",
+        "last_s",
+        "lookup_after_s",
+        "lookup_before_s",
+        "cause",
     ];
     let rows = lines(all).into_iter().map(|line| {
         let line = serde_json::json!(line);
@@ -107,23 +119,23 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
     let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
     let ways = found.map(|it| it.before.way.as_str());
     let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
-        ways if ways.is_empty() => "not seen before".into(),
-        ways => format!("was found by {ways}"),
+        ways if ways.is_empty() => "not resolved before the change".into(),
+        ways => format!("was resolved by {ways}"),
     };
     match kind {
         ImpactKind::NotAsked => {
-            "not asked since the last change, but for caches; or its holder is off".into()
+            "only caches were asked since the last change, or the name owner is down".into()
         }
-        ImpactKind::FailedBefore => format!("no answer, or a wrong one ({now})"),
+        ImpactKind::FailedBefore => format!("no answer or a wrong answer ({now})"),
         ImpactKind::Slower if needs[0].before.always_failed() => {
-            "never found; waits longer for that".into()
+            "never resolved, and now takes longer to fail".into()
         }
         ImpactKind::Slower if was.ends_with(&format!("by {now}")) => {
-            format!("still found by {now}, after a time-out")
+            format!("still resolved by {now}, but after a timeout")
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
         ImpactKind::NotFound | ImpactKind::Interrupted => {
-            format!("{was}; now: {now}{}", LookupOutcome::hint(&was, now))
+            format!("{was}; now {now}{}", LookupOutcome::hint(&was, now))
         }
     }
 }
@@ -158,14 +170,14 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
     let (needs, all) = (&names[0], || names.iter().flatten());
     let what = match kind {
         ImpactKind::NotFound => "not found",
-        ImpactKind::Elsewhere => "elsewhere",
-        ImpactKind::Interrupted => "for a while",
+        ImpactKind::Elsewhere => "misdirected",
+        ImpactKind::Interrupted => "interrupted",
         ImpactKind::Slower => "slower",
-        ImpactKind::FailedBefore => "failed before",
-        ImpactKind::NotAsked => "not judged",
+        ImpactKind::FailedBefore => "already failing",
+        ImpactKind::NotAsked => "untested",
     };
     let after = |at: u64| match seconds(at.saturating_sub(since_ns)) {
-        ..60.0 => "at once".into(),
+        ..60.0 => "immediately".into(),
         time => format!("+{}", duration(time - time % 60.0)),
     };
     let harms =
@@ -181,7 +193,7 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
     [
         what.into(),
         listed(names.iter().map(|needs| needs[0].name.clone()).collect(), most),
-        if needs.len() > 1 { format!("{} in all: {hosts}", grouped(count)) } else { hosts },
+        if needs.len() > 1 { format!("{} ({hosts})", pluralize(count, "host")) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
         explanation(kind, needs),
@@ -189,7 +201,7 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
 }
 
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
-    let figure = |n: u64| if impact.lookups == 0 { "not judged".into() } else { grouped(n) };
+    let figure = |n: u64| if impact.lookups == 0 { "inconclusive".into() } else { grouped(n) };
     let names = impact.names_lost() as u64;
     [plan.clone(), figure(impact.cut_off), figure(names), figure(impact.slowed)]
 }
@@ -200,36 +212,114 @@ fn caveats(all: &Impacts) -> Vec<String> {
     let line = |caveat: &String| {
         let affected = all.iter().filter(|(_, it)| it.caveats.contains(caveat));
         match Vec::from_iter(affected.map(|(plan, _)| &**plan)) {
-            plans if plans.len() < all.len() => format!("Mind ({}): {caveat}", plans.join(", ")),
-            _ => format!("Mind: {caveat}"),
+            plans if plans.len() < all.len() => format!("Warning ({}): {caveat}", plans.join(", ")),
+            _ => format!("Warning: {caveat}"),
         }
     };
     let distinct = unique_in_order(all.iter().flat_map(|(_, impact)| &impact.caveats));
     distinct.into_iter().map(line).collect()
 }
 
-/// Summarizes the impact of one setting in a sentence.
-fn title((plan, impact): &(String, Impact)) -> String {
-    let mut what = match (impact.lookups, impact.cut_off, impact.slowed) {
-        (0, ..) => "NOT JUDGED: no lookup says anything of the change".into(),
+/// Summarizes an impact in a sentence. If `has_names` is set, the sentence lists the first few
+/// hosts and names.
+fn outcome(impact: &Impact, has_names: bool) -> String {
+    let findings = impact.findings();
+    let needs = |kinds: &[ImpactKind]| {
+        Vec::from_iter(findings.iter().filter(|it| kinds.contains(&it.0)).flat_map(|it| &it.1))
+    };
+    let names = |kinds| unique_in_order(needs(kinds).iter().map(|need| need.name.clone()));
+    let hosts = |kinds| {
+        let largest_first = sorted_by_key(needs(kinds), |need| Reverse(need.hosts()));
+        unique_in_order(largest_first.iter().map(|need| affected_hosts(need)))
+    };
+    let count = |n: u64, noun: &str, items: Vec<String>| match has_names && !items.is_empty() {
+        true => format!("{} ({})", pluralize(n, noun), listed(items, NAMED_MAX)),
+        false => pluralize(n, noun),
+    };
+    let lost = &[ImpactKind::NotFound, ImpactKind::Elsewhere][..];
+    let slowed = &[ImpactKind::Interrupted, ImpactKind::Slower][..];
+    let mut text = match (impact.lookups, impact.cut_off, impact.slowed) {
+        (0, ..) => return "INCONCLUSIVE: no lookup tested the change".into(),
         (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "lookup")),
-        (_, 0, slowed) => format!("{} slowed or interrupted", pluralize(slowed, "machine")),
-        (_, hosts, _) => {
-            let names = pluralize(impact.names_lost() as u64, "name");
-            format!("{} cut off from {names}", pluralize(hosts, "machine"))
+        (_, 0, n) => format!("{} slowed or interrupted", count(n, "host", hosts(slowed))),
+        (_, n, others) => {
+            let verb = if n == 1 { "loses" } else { "lose" };
+            let names = count(impact.names_lost() as u64, "name", names(lost));
+            let others =
+                (others > 0).then(|| format!("; {} more slowed or interrupted", grouped(others)));
+            format!(
+                "{} {verb} {names}{}",
+                count(n, "host", hosts(lost)),
+                others.unwrap_or_default()
+            )
         }
     };
-    let not_asked = impact.needs.iter().filter(|it| it.harm() == Some(ImpactKind::NotAsked));
-    let count = unique_in_order(not_asked.map(|it| &it.name)).len() as u64;
-    if count > 0 && impact.lookups > 0 {
-        what += &format!("; {} not judged", pluralize(count, "name"));
+    for (kind, what) in
+        [(&[ImpactKind::FailedBefore], "already failing"), (&[ImpactKind::NotAsked], "untested")]
+    {
+        let n = names(kind).len() as u64;
+        text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n, "name"))));
     }
-    let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
-    format!("{plan}since {}: {what}", clock(seconds(impact.since_ns)))
+    text
 }
 
-/// Appends the impact tables to the text summary of a run or sweep.
-pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
+/// Returns the heading of the table of one setting.
+fn title((plan, impact): &(String, Impact)) -> String {
+    let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
+    format!("{plan}after {}: {}", clock(seconds(impact.since_ns)), outcome(impact, false))
+}
+
+/// Appends the impact of each setting, and the caveats, to the text summary of a run or sweep.
+pub(super) fn text(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
+    match limits.verbose {
+        true => tables(out, all, limits, style),
+        false => sentences(out, all, limits, style),
+    }
+    for (index, caveat) in caveats(all).iter().enumerate() {
+        let gap = if index == 0 { "\n" } else { "" };
+        *out += &format!("{gap}{}\n", style.paint(Paint::Open, &hanging(caveat, 2, style.width)));
+    }
+}
+
+/// Appends a sentence for each setting, most harmful first, and one for each of its most urgent
+/// findings.
+fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
+    let Some((_, first)) = all.first() else { return };
+    let mut title = "what breaks".to_string();
+    if all.iter().all(|(_, impact)| impact.since_ns == first.since_ns) {
+        title += &format!(" after {}", clock(seconds(first.since_ns)));
+    }
+    heading(out, &(title + if all.len() > 1 { ", worst plan first" } else { "" }), style);
+    let mut shown = sorted_by_key(all, |(_, it)| {
+        Reverse((it.cut_off, it.names_lost(), it.slowed, it.lookups == 0))
+    });
+    shown.truncate(limits.settings);
+    let label = |plan: &str| if all.len() > 1 { one_line(plan) + "  " } else { String::new() };
+    let column =
+        shown.iter().map(|(plan, _)| columns(&label(plan))).max().unwrap_or(0).min(style.width / 4);
+    for (plan, impact) in &shown {
+        let (label, indent) = (label(plan), column + 2);
+        let label = match columns(&label) > column {
+            true => format!("{}\n{:indent$}", label.trim_end(), ""),
+            false => format!("{label:column$}"),
+        };
+        let text = hanging(&outcome(impact, limits.findings == 0), indent, style.width);
+        *out += &format!("  {}{text}\n", style.paint(Paint::Strong, &label));
+        let rows = if limits.findings == 0 { Vec::new() } else { rows(impact, NAMED_MAX) };
+        for (_, [effect, names, hosts, _, _, cause]) in rows.iter().take(limits.findings) {
+            let text =
+                hanging(&format!("{names} {effect} for {hosts}: {cause}"), indent + 2, style.width);
+            *out += &format!("{:indent$}- {text}\n", "");
+        }
+        if rows.len() > limits.findings {
+            *out += &format!("{:indent$}  and {} more\n", "", rows.len() - limits.findings);
+        }
+    }
+    more(out, all.len(), shown.len(), " with no greater impact");
+}
+
+/// Appends a table of findings for each setting, and an overview if there are several settings.
+fn tables(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
     let mut reported = Vec::new();
     for one in all {
         *out +=
@@ -239,11 +329,11 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
         rows.retain(|(kind, row)| {
             *kind != ImpactKind::FailedBefore || !reported.contains(&row[1..3].concat())
         });
-        let shown = &rows[..rows.len().min(ROWS_MAX)];
+        let shown = &rows[..rows.len().min(limits.findings)];
         let earlier = shown.iter().filter(|it| it.0 == ImpactKind::FailedBefore);
         reported.extend(earlier.map(|(_, row)| row[1..3].concat()));
         table(out, &HEAD, shown.iter().map(|(_, row)| row.to_vec()).collect(), style);
-        more(out, rows.len(), ROWS_MAX, " in report.html and impact.csv");
+        more(out, rows.len(), limits.findings, " in report.html and impact.csv");
     }
     if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
         heading(out, &hanging(LEGEND, 0, style.width), style);
@@ -252,13 +342,10 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
         out.push('\n');
         table(out, &OVERVIEW, all.iter().map(|one| overview(one).to_vec()).collect(), style);
     }
-    for caveat in caveats(all) {
-        *out += &format!("\n{}\n", style.paint(Paint::Open, &hanging(&caveat, 2, style.width)));
-    }
 }
 
 /// Appends a table, wrapping its widest columns until it fits.
-fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>, style: Style) {
+pub(super) fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>, style: Style) {
     if rows.is_empty() {
         return;
     }

@@ -3,7 +3,7 @@
 //!
 //! Keys have a fixed order, and metrics are in the order of the run. The digest is sixteen hex
 //! digits, because a 64-bit integer does not survive parsers that read numbers as floats. A value
-//! that was never measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm`
+//! that was never measured is `null`. `faults`, `timeline`, `notes`, `warnings`, `why` and `swarm`
 //! are omitted if empty.
 
 use super::impact::{self, ImpactLine};
@@ -27,7 +27,7 @@ struct RunSummary<'a> {
     missing_ns: Option<u64>,
     wall_s: Option<f64>,
     expectations: &'a [ExpectationResult],
-    measures: OrderedObject<&'a Metric>,
+    metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -35,7 +35,7 @@ struct RunSummary<'a> {
     #[serde(skip_serializing_if = "<[Note]>::is_empty")]
     notes: &'a [Note],
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
-    remarks: &'a [String],
+    warnings: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     why: Vec<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -101,12 +101,12 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
         wall_s,
         expectations: &result.expectations,
-        measures: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
+        metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
-        remarks: &result.warnings,
+        warnings: &result.warnings,
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
     }

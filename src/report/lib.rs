@@ -17,6 +17,7 @@ mod format;
 mod html;
 mod impact;
 mod json;
+mod limits;
 mod output;
 mod page;
 mod panels;

@@ -26,7 +26,7 @@ pub fn state_text(
     let mut out =
         format!("{title} · seed {} · at {}\n", result.seed, clock(result.sim_time.as_secs_f64()));
     if !faults.is_empty() {
-        heading(&mut out, "faults in force", style);
+        heading(&mut out, "active faults", style);
     }
     for fault in faults {
         out += &format!("  {} since {}\n", one_line(&fault.title()), clock(fault.from));
@@ -41,7 +41,7 @@ pub fn state_text(
         for (n, row) in rows.iter().enumerate() {
             table_line(&mut out, &format!("  {}", table_row(&layout, row)), n == 0, style);
         }
-        more(&mut out, table.rows.len(), shown, " with --full");
+        more(&mut out, table.rows.len(), shown, "; add --full to list all rows");
     }
     out
 }

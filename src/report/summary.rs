@@ -1,16 +1,19 @@
-//! The terminal summary of a run: the verdict, each expectation, the faults, the key metrics, the
-//! output files, and the command to replay it.
+//! The terminal summary of a run: the verdict, the expectations, the cost of each fault, the key
+//! metrics, the output files, and the command to replay it. The short and the full summary have the
+//! same sections, with different [`Limits`].
 //!
-//! Lines fit the width of [`Style`], and columns are aligned. Without colour the text has no
+//! Lines fit the width of [`Style`], and columns are aligned. Without color the text has no
 //! control characters, so it is the same in a pipe, a file and a test.
 
 use super::command::{failure_command, replay_command};
-use super::format::{clock, duration, metric_label_in, seconds_per, title_of, value};
-use super::timeline::{self, fault_figures};
+use super::format::{clock, duration, metric_label_in, pluralize, seconds_per, title_of, value};
+use super::limits::{Limits, fit, select};
+use super::timeline::{self, describe_cost, fault_figures, fault_metrics};
+use std::cmp::Reverse;
 use std::path::PathBuf;
+use winstorm_base::escape_controls;
 use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
-use winstorm_base::{escape_controls, sorted_by_key};
-use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::definition::{Better, Prominence};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
@@ -20,23 +23,16 @@ pub(super) const WIDTH_MIN: usize = 60;
 /// to the next line instead of widening the column.
 const NAME_COLUMN_MAX: usize = 44;
 const NAME_COLUMN_MIN: usize = 12;
-/// The maximum number of metrics printed on the terminal. For further metrics, the terminal shows
-/// only how many there are, and the output files have their values.
-const ROWS_MAX: usize = 24;
 /// The maximum width of the host column, so that one long name does not shift every line.
 const WHO_MAX: usize = 16;
-/// The maximum number of faults printed on the terminal. The output files list all faults.
-const FAULTS_MAX: usize = 12;
-/// The maximum number of steps printed on the terminal. The output files list all steps.
-const STEPS_MAX: usize = 16;
 
 /// The word shown instead of a verdict when a scenario only asks for the impact of a change.
 pub(super) const DONE: &str = "DONE";
 
-/// The colour and width settings of terminal output.
+/// The color and width settings of terminal output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Style {
-    /// Whether to colour verdicts and dim headings (only for a terminal).
+    /// Whether to color verdicts and dim headings (only for a terminal).
     pub colour: bool,
     /// The maximum line width in columns; 80 to 100 is the most readable.
     pub width: usize,
@@ -79,11 +75,17 @@ pub struct SummaryExtras {
     pub files: Vec<PathBuf>,
     /// The commands that execute the missing runs of a sweep.
     pub resume_commands: Vec<String>,
+    /// Whether to print the full summary instead of the short one, which has about 30 lines.
+    pub verbose: bool,
 }
 
 /// Returns the summary of a run, with a trailing newline.
 pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
+    fit(extras.verbose, |limits| render(result, extras, limits, style))
+}
+
+fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Style) -> String {
     let mut out = headline(result, extras, style);
     if let Some(missing) = missing(result) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
@@ -91,28 +93,36 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
     if let Some(swarm) = &result.swarm {
         out.push_str(&format!("      {}\n", hanging(&swarm.describe(), 6, style.width)));
     }
-    expectations(&mut out, result, style);
+    expectations(&mut out, result, limits, style);
     if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
         let title = hanging(&format!("why: {}", why.failure.title()), 5, style.width);
         heading(&mut out, &title, style);
         reasons(&mut out, &why.brief, style);
     }
     if !result.warnings.is_empty() {
-        heading(&mut out, "remarks", style);
+        heading(&mut out, "warnings", style);
         out.extend(result.warnings.iter().map(|it| format!("  {}\n", hanging(it, 4, style.width))));
     }
-    faults(&mut out, result, style);
-    steps(&mut out, result, style);
-    if !result.is_impact_only() {
-        numbers(&mut out, result, style);
+    faults(&mut out, result, limits, style);
+    steps(&mut out, result, limits, style);
+    match (result.is_impact_only(), limits.verbose) {
+        (true, _) => {}
+        (false, true) => all_metrics(&mut out, result, limits, style),
+        (false, false) => key_metrics(&mut out, result, limits, style),
     }
-    super::impact::text(&mut out, &result.impacts(), style);
+    super::impact::text(&mut out, &result.impacts(), limits, style);
     out.push('\n');
-    files(&mut out, &extras.files, style);
+    files(&mut out, &extras.files, limits, style);
+    if !limits.verbose {
+        let report =
+            if extras.files.is_empty() { ", or --out DIR for a report with charts" } else { "" };
+        let hint = format!("add --verbose for the full summary{report}");
+        labelled(&mut out, "more ", &hanging(&hint, 7, style.width), style);
+    }
     if let Some(why) = &result.why {
         labelled(&mut out, "cause", &failure_command("why", result, &why.failure), style);
     }
-    labelled(&mut out, "again", &replay_command(result), style);
+    labelled(&mut out, "rerun", &replay_command(result), style);
     out
 }
 
@@ -121,12 +131,8 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
 pub(super) fn missing(result: &RunResult) -> Option<String> {
     let missing = result.missing.as_secs_f64();
     let (at, rest) = (clock(result.sim_time.as_secs_f64()), duration(missing));
-    (missing > 0.0).then(|| {
-        format!(
-            "interrupted at {at}: the last {rest} were not simulated, and \
-             nothing here is about them"
-        )
-    })
+    (missing > 0.0)
+        .then(|| format!("interrupted at {at}: the results do not cover the remaining {rest}"))
 }
 
 fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
@@ -163,11 +169,20 @@ pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "PASS",
         Verdict::Fail => "FAIL",
-        Verdict::Inconclusive => "NOT JUDGED",
+        Verdict::Inconclusive => "INCONCLUSIVE",
     }
 }
 
-/// Returns a verdict in the form used in tables and as a CSS class.
+/// Returns a verdict as it is written in tables and JSON.
+pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Pass => "pass",
+        Verdict::Fail => "fail",
+        Verdict::Inconclusive => "inconclusive",
+    }
+}
+
+/// Returns the CSS class of a verdict.
 pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
@@ -207,16 +222,46 @@ pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
     }
 }
 
-fn expectations(out: &mut String, result: &RunResult, style: Style) {
-    heading(out, "expectations", style);
-    let Some(marks) = result.expectations.iter().map(|e| mark(e.verdict).len()).max() else {
-        return out.push_str("  none in this scenario: the verdict says only that it ran\n");
-    };
-    let names = result.expectations.iter().map(|e| columns(&one_line(&e.title())));
+fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+    let all = &result.expectations;
+    if all.is_empty() {
+        if limits.verbose || !result.is_impact_only() {
+            heading(out, "expectations", style);
+            let text = "The scenario has no expectations, so the verdict means only that it ran.";
+            out.push_str(&format!("  {}\n", hanging(text, 2, style.width)));
+        }
+        return;
+    }
+    let count = |verdict| all.iter().filter(|e| e.verdict == verdict).count();
+    let passed = count(Verdict::Pass);
+    let mut shown = Vec::from_iter(all);
+    let mut problems = 0;
+    if limits.verbose {
+        heading(out, "expectations", style);
+    } else {
+        let counts = [
+            (Verdict::Fail, "failed"),
+            (Verdict::Inconclusive, "inconclusive"),
+            (Verdict::Pass, "passed"),
+        ];
+        let counts = counts.iter().filter(|(verdict, _)| count(*verdict) > 0);
+        let counts =
+            Vec::from_iter(counts.map(|(verdict, word)| format!("{} {word}", count(*verdict))));
+        heading(out, &format!("expectations: {}", counts.join(", ")), style);
+        problems = all.len() - passed;
+        // The earliest failure comes first, because it is the one that the summary explains.
+        let first = result.first_failure();
+        winstorm_base::sort_by_key(&mut shown, |e| (Some(*e) != first, Reverse(e.verdict)));
+        if passed > limits.passed || problems > limits.failures {
+            shown.truncate(problems.min(limits.failures));
+        }
+    }
+    let marks = shown.iter().map(|e| mark(e.verdict).len()).max().unwrap_or(0);
+    let names = shown.iter().map(|e| columns(&one_line(&e.title())));
     let names = names.filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
     let indent = 2 + marks + 2;
     let beside = indent + names + 2;
-    for e in &result.expectations {
+    for e in &shown {
         let (name, detail) = (one_line(&e.title()), one_line(&e.detail));
         let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
         let gap = " ".repeat(marks - mark(e.verdict).len());
@@ -228,6 +273,7 @@ fn expectations(out: &mut String, result: &RunResult, style: Style) {
         };
         out.push_str(&format!("{gap}{}\n", hanging(&detail, column, style.width)));
     }
+    more(out, problems, shown.len(), " that did not pass");
 }
 
 /// Appends one line per reason: time, actor and description.
@@ -242,26 +288,63 @@ pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
 }
 
 fn mark(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Pass => "pass",
-        Verdict::Fail => "FAIL",
-        Verdict::Inconclusive => "not judged",
+    if verdict == Verdict::Fail { "FAIL" } else { verdict_name(verdict) }
+}
+
+/// Returns whether the short summary shows `metric`.
+fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
+    match result.catalogue.prominence(&metric.name) {
+        Prominence::Headline => true,
+        Prominence::Cost if metric.max > 0.0 => true,
+        _ => result.expected_metrics.contains(&metric.name),
     }
 }
 
-fn faults(out: &mut String, result: &RunResult, style: Style) {
-    let shown = result.faults.iter().take(FAULTS_MAX).enumerate();
-    let rows = shown.map(|(i, f)| (fault_time(f, result), f.title(), fault_figures(result, i)));
-    timed(out, "faults", rows.collect(), style);
-    more(out, result.faults.len(), FAULTS_MAX, "");
+fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+    let mut costs = if limits.verbose { Vec::new() } else { fault_metrics(result) };
+    costs.iter_mut().for_each(|metrics| metrics.retain(|metric| is_key_metric(result, metric)));
+    // A fault is costlier if it harmed more lookups, then if its effects lasted longer, then if it
+    // affected more packets. The full summary has no costs here, and keeps the earliest faults.
+    let cost = |index: usize| {
+        let metrics = costs.get(index)?;
+        let (times, counts): (Vec<&Metric>, Vec<&Metric>) =
+            metrics.iter().partition(|m| m.unit == "s");
+        let sum = |metrics: Vec<&Metric>| metrics.iter().map(|m| m.max).sum::<f64>().ceil() as u64;
+        Some(Reverse((sum(counts), sum(times), result.faults[index].packets.map(|hit| hit.count))))
+    };
+    let all = result.faults.len();
+    let shown = select(&Vec::from_iter(0..all), limits.faults, cost);
+    let row = |&index: &usize| {
+        let fault = &result.faults[index];
+        let figures = match limits.verbose {
+            true => fault_figures(result, index),
+            false => describe_cost(result, fault, &costs[index]),
+        };
+        (fault_time(fault, result), fault.title(), figures)
+    };
+    let title = if limits.verbose || all == shown.len() { "faults" } else { "costliest faults" };
+    timed(out, title, shown.iter().map(row).collect(), style);
+    let ineffective = (0..all).filter(|i| result.faults[*i].had_no_effect && !shown.contains(i));
+    let rest = match ineffective.count() {
+        0 => String::new(),
+        count => format!(", of which {count} had no effect"),
+    };
+    more(out, all, shown.len(), &rest);
 }
 
 /// Appends the steps of the run and their outcomes.
-fn steps(out: &mut String, result: &RunResult, style: Style) {
+fn steps(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let steps: Vec<_> = timeline::entries(result).into_iter().filter(|entry| entry.step).collect();
-    let rows = steps.iter().take(STEPS_MAX).map(|s| (clock(s.at), s.what.clone(), Vec::new()));
+    if limits.steps == 0 && !steps.is_empty() {
+        return heading(
+            out,
+            &format!("{} not shown", pluralize(steps.len() as u64, "step")),
+            style,
+        );
+    }
+    let rows = steps.iter().take(limits.steps).map(|s| (clock(s.at), s.what.clone(), Vec::new()));
     timed(out, "steps", rows.collect(), style);
-    more(out, steps.len(), STEPS_MAX, "");
+    more(out, steps.len(), limits.steps, "");
 }
 
 /// Appends a section of (time, description, numbers) rows, with the numbers under the description.
@@ -287,19 +370,15 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     }
 }
 
-/// Strips the prefix `fault.SLUG.` from a metric name, where `SLUG` is `slug`. For example,
-/// `fault.SLUG.detection_time` gives `detection_time`. Returns `None` if the metric does not belong to
-/// that fault.
-pub(super) fn fault_metric<'a>(metric: &'a str, slug: &str) -> Option<&'a str> {
-    metric.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
-}
-
 /// Formats a metric briefly: a single value, or the median and maximum.
 pub(super) fn brief(m: &Metric) -> String {
     match value(m.max, &m.unit) {
-        _ if m.n == 0 => "never".to_string(),
+        _ if m.n == 0 => "not measured".to_string(),
         max if is_single(m) => max,
-        max => format!("{} (at most {max})", value(m.p50, &m.unit)),
+        max if max == value(m.min, &m.unit) => {
+            format!("{max} ({} times)", super::format::grouped(m.n))
+        }
+        max => format!("median {}, max {max}", value(m.p50, &m.unit)),
     }
 }
 
@@ -308,33 +387,64 @@ pub(super) fn is_single(m: &Metric) -> bool {
     m.n <= 1 || (m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
-/// Selects at most `ROWS_MAX` metrics for the terminal, and returns them in their original order.
+/// Selects at most `limit` metrics for the full summary, and returns them in their original order.
 ///
 /// If there are too many, metrics whose value is zero are dropped first, followed by metrics that
 /// the catalogue ranks as details. Within each group, later metrics are dropped first.
-fn most_informative<'a>(catalogue: &Catalogue, rows: &[&'a Metric]) -> Vec<&'a Metric> {
-    let ranked = sorted_by_key(0..rows.len(), |&index| {
-        let m = rows[index];
+fn most_informative<'a>(
+    catalogue: &Catalogue,
+    rows: &[&'a Metric],
+    limit: usize,
+) -> Vec<&'a Metric> {
+    select(rows, limit, |m| {
         // A zero is informative for a metric where more is better.
         let is_wanted = || catalogue.find(&m.name).is_some_and(|it| it.better == Better::More);
         (m.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&m.name), Rank::Detail(_)))
-    });
-    let kept = &ranked[..ranked.len().min(ROWS_MAX)];
-    (0..rows.len()).filter(|index| kept.contains(index)).map(|index| rows[index]).collect()
+    })
 }
 
-fn numbers(out: &mut String, result: &RunResult, style: Style) {
-    let slugs: Vec<String> = result.faults.iter().take(FAULTS_MAX).map(FaultSpan::slug).collect();
-    let free = |m: &&Metric| !slugs.iter().any(|s| fault_metric(&m.name, s).is_some());
-    let rows: Vec<&Metric> = result.metrics.iter().filter(free).collect();
-    let shown = most_informative(&result.catalogue, &rows);
+/// Appends the metrics of the short summary. If there are too many, those that an expectation names
+/// are kept first, and then those that count harm.
+fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+    let is_key = |m: &&Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
+    let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
+    let shown = select(&rows, limits.metrics, |m| {
+        let is_expected = result.expected_metrics.contains(&m.name);
+        (
+            !is_expected,
+            result.catalogue.prominence(&m.name) != Prominence::Cost,
+            result.catalogue.rank(&m.name),
+        )
+    });
+    let titles = shown.iter().map(|m| columns(&metric_label_in(result, &m.name)));
+    let Some(longest) = titles.max() else { return };
+    let figures = shown.iter().map(|m| columns(&brief(m))).max().unwrap_or(0);
+    let column = name_column_width(longest.min(NAME_COLUMN_MAX), figures + 2, style);
+    heading(out, "metrics", style);
+    for m in &shown {
+        out.push_str(&format!("  {}  {}\n", name_cell(result, &m.name, column), brief(m)));
+    }
+    more(out, rows.len(), shown.len(), "");
+}
+
+/// Appends the metrics of the full summary, except those that are shown with their fault.
+fn all_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
+    let with_faults =
+        Vec::from_iter(fault_metrics(result).into_iter().take(limits.faults).flatten());
+    let is_free = |m: &&Metric| !with_faults.iter().any(|other| other.name == m.name);
+    let rows: Vec<&Metric> = result.metrics.iter().filter(is_free).collect();
+    let informative = most_informative(&result.catalogue, &rows, limits.metrics);
+    // The full summary must not lack a metric that the short one has.
+    let is_key = |m: &Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
+    let shown =
+        Vec::from_iter(rows.iter().copied().filter(|m| informative.contains(m) || is_key(m)));
     let (single, spread): (Vec<&Metric>, Vec<&Metric>) =
         shown.iter().copied().partition(|m| is_single(m));
     let longest =
         shown.iter().map(|m| columns(&metric_label_in(result, &m.name))).max().unwrap_or(0);
     let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
     if !single.is_empty() {
-        heading(out, "numbers", style);
+        heading(out, "metrics", style);
         let figure = |m: &&Metric| if m.n == 0 { "-".into() } else { value(m.max, &m.unit) };
         let figures: Vec<String> = single.iter().map(figure).collect();
         let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
@@ -347,7 +457,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
     if !spread.is_empty() {
         distributions(out, result, &spread, name_column, style);
     }
-    more(out, rows.len(), ROWS_MAX, " in the files of --out");
+    more(out, rows.len(), shown.len(), " in the files that --out writes");
 }
 
 fn distributions(
@@ -357,7 +467,7 @@ fn distributions(
     name_column: usize,
     style: Style,
 ) {
-    let mut table = vec![["median", "p90", "p99", "max", "of"].map(String::from)];
+    let mut table = vec![["median", "p90", "p99", "max", "count"].map(String::from)];
     table.extend(rows.iter().map(|m| {
         let [p50, p90, p99, max] = [m.p50, m.p90, m.p99, m.max].map(|v| value(v, &m.unit));
         [p50, p90, p99, max, super::format::grouped(m.n)]
@@ -398,8 +508,20 @@ fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
 }
 
 /// Appends the list of written files, with one line per folder, such as `out/  report.html,
-/// summary.json, measures.parquet`. A long line is wrapped between file names.
-pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
+/// summary.json, metrics.parquet`. A long line is wrapped between file names. The short summary
+/// names only the report.
+pub(super) fn files(out: &mut String, files: &[PathBuf], limits: Limits, style: Style) {
+    if let Some(report) = files.iter().find(|file| file.ends_with("report.html"))
+        && !limits.verbose
+    {
+        let (report, others) = (report.display().to_string(), files.len() as u64 - 1);
+        let others = if others > 0 {
+            format!(" and {}", pluralize(others, "more file"))
+        } else {
+            String::new()
+        };
+        return labelled(out, "files", &format!("{}{others}", escape_controls(&report)), style);
+    }
     let mut folders: Vec<(String, Vec<String>)> = Vec::new();
     for file in files {
         let folder = file.parent().map(|p| p.display().to_string()).unwrap_or_default();
@@ -432,13 +554,13 @@ mod tests {
     #[test]
     fn zeros_and_then_details_are_dropped_and_the_order_is_kept() {
         let catalogue = Catalogue::default();
-        let row = |name, value| catalogue.find(name).expect("a measure").count(&[], value);
+        let row = |name, value| catalogue.find(name).expect("a metric").count(&[], value);
         let first = [row("lookup.stale", 0.0), row("net.bytes", 9.0), row("lookup.success", 0.0)];
         let other = row("lookup.count", 1.0);
         for too_many in 0..3 {
-            let others = std::iter::repeat_n(&other, ROWS_MAX - first.len() + too_many);
+            let others = std::iter::repeat_n(&other, 8 - first.len() + too_many);
             let rows: Vec<&Metric> = first.iter().chain(others).collect();
-            assert_eq!(most_informative(&catalogue, &rows), rows[too_many..]);
+            assert_eq!(most_informative(&catalogue, &rows, 8), rows[too_many..]);
         }
     }
 }

@@ -2,8 +2,9 @@
 //! The text file, the page, the summary and the JSON all use these entries.
 
 use super::format::{clock, date, grouped, pluralize};
-use super::summary::{brief, fault_metric};
+use super::summary::brief;
 use serde::Serialize;
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, RunResult};
 
 /// An entry of the timeline.
@@ -22,33 +23,50 @@ pub(super) struct TimelineEntry {
     pub(super) step: bool,
 }
 
-/// Formats the metrics and packet counts of the fault occurrence `result.faults[place]`. Each
-/// occurrence of a repeating fault is measured separately.
-pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
-    let fault = &result.faults[place];
-    let slug = fault.slug();
-    let measured = |slug: &str| -> Vec<String> {
-        let named = result.metrics.iter().filter_map(|m| Some((m, fault_metric(&m.name, slug)?)));
-        // Omit `not_recovered` when it is zero.
-        let is_shown = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
-        let own = named.filter(|(m, what)| !what.contains('.') && is_shown(m, what));
-        own.map(|(m, what)| format!("{} {}", super::format::humanize(what), brief(m))).collect()
-    };
-    let nth = result.faults[..=place].iter().filter(|other| other.slug() == slug).count();
-    let mut all = measured(&format!("{slug}.{nth}"));
-    if all.is_empty() && nth == 1 {
-        all = measured(&slug);
+/// Returns the metrics of each fault occurrence in `result.faults`. Each occurrence of a repeating
+/// fault is measured separately.
+pub(super) fn fault_metrics(result: &RunResult) -> Vec<Vec<&Metric>> {
+    let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
+    for metric in &result.metrics {
+        if let Some((label, _)) =
+            metric.name.strip_prefix("fault.").and_then(|it| it.rsplit_once('.'))
+        {
+            by_label.entry(label).or_default().push(metric);
+        }
     }
-    all.extend(packets(fault));
-    all
+    let mut occurrences: SortedMap<String, usize> = SortedMap::new();
+    let of = |fault: &FaultSpan| {
+        let slug = fault.slug();
+        let nth = *occurrences.entry(slug.clone()).and_modify(|n| *n += 1).or_insert(1);
+        let numbered = by_label.remove(format!("{slug}.{nth}").as_str());
+        numbered.or_else(|| by_label.remove(slug.as_str())).unwrap_or_default()
+    };
+    result.faults.iter().map(of).collect()
 }
 
-/// Describes how many packets a fault stopped, delayed or duplicated: `stopped 12 packets`,
-/// `stopped no packet`.
+/// Formats all metrics and the packet count of the fault occurrence `result.faults[place]`.
+pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
+    let mut metrics = fault_metrics(result).swap_remove(place);
+    metrics.retain(|metric| metric.max > 0.0 || !metric.name.ends_with(".not_recovered"));
+    describe_cost(result, &result.faults[place], &metrics)
+}
+
+/// Formats `metrics`, which belong to `fault`, followed by the fault's packet count.
+pub(super) fn describe_cost(
+    result: &RunResult,
+    fault: &FaultSpan,
+    metrics: &[&Metric],
+) -> Vec<String> {
+    let figure = |metric: &&Metric| {
+        let title = result.catalogue.find(&metric.name).map_or(&*metric.name, |it| it.title);
+        format!("{title}: {}", brief(metric))
+    };
+    metrics.iter().map(figure).chain(packets(fault)).collect()
+}
+
+/// Describes how many packets a fault dropped, delayed or duplicated, as in `12 packets dropped`.
 fn packets(fault: &FaultSpan) -> Option<String> {
-    let hit = fault.packets?;
-    let count = if hit.count == 0 { "no packet".into() } else { pluralize(hit.count, "packet") };
-    Some(format!("{} {count}", hit.how))
+    fault.packets.map(|hit| format!("{} {}", pluralize(hit.count, "packet"), hit.how))
 }
 
 /// Returns the faults and notable events in chronological order. Simultaneous entries keep the

@@ -22,6 +22,14 @@ pub struct ExpectPlan {
 }
 
 impl ExpectPlan {
+    /// Returns the name of the metric that the expectation tests, if it tests one.
+    pub fn metric_name(&self) -> Option<String> {
+        match &self.condition.evaluation {
+            crate::ConditionEvaluation::Metric(metric) => Some(metric.name.clone()),
+            _ => None,
+        }
+    }
+
     /// Returns the expectation's name as shown in reports.
     pub fn title(&self) -> String {
         self.kind.keyword().title(&self.name)

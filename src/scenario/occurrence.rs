@@ -160,7 +160,7 @@ impl Occurrence {
 
     /// Returns the occurrence's effect on packets, or `None` if the fault does not act on packets.
     pub fn packets_hit(&self, state: &ActionState, world: &World) -> Option<PacketsHit> {
-        let stopped = |count| PacketsHit { how: "stopped", count };
+        let stopped = |count| PacketsHit { how: "dropped", count };
         let rules = self.rules.iter().map(|rule| {
             let (rule, counters) = world.net.rule(*rule);
             PacketsHit { how: describe_effect(&rule.effect), count: counters.acted }
@@ -177,9 +177,9 @@ impl Occurrence {
 fn describe_effect(effect: &RuleEffect) -> &'static str {
     use winstorm_sim::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
-        RuleEffect::Partition { .. } | RuleEffect::Block(_) => "stopped",
+        RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
         RuleEffect::Impair { impairment, .. } => match impairment {
-            Loss(_) | Corrupt(_) => "stopped",
+            Loss(_) | Corrupt(_) => "dropped",
             Delay(..) | Reorder(..) => "delayed",
             Duplicate(_) => "duplicated",
         },

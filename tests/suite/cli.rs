@@ -65,21 +65,22 @@ fn inconclusive_is_5_unless_something_failed() {
     let open =
         "\n[[expect]]\nalways = \"it\"\nuntil = \"1s\"\nlookup_success = { at_least = \"1%\" }\n";
     let failing =
-        "\n[[expect]]\nalways = \"nothing\"\nmeasure = { name = \"net.packets\", at_most = 0 }\n";
+        "\n[[expect]]\nalways = \"nothing\"\nmetric = { name = \"net.packets\", at_most = 0 }\n";
     let (folder, path) = scenario(|text| text + open);
     let output = expect_code(5, &["run", arg(&path)]);
-    assert!(output.stdout.starts_with("NOT JUDGED"), "{}", output.stdout);
-    assert_eq!(json(&["run", arg(&path)])["verdict"], "not-judged");
+    assert!(output.stdout.starts_with("INCONCLUSIVE"), "{}", output.stdout);
+    assert_eq!(json(&["run", arg(&path)])["verdict"], "inconclusive");
     // A sweep in which no run evaluated the expectation also exits with 5, and so does charting
     // that sweep later.
     let (swept, drawn) = (folder.path().join("swept"), folder.path().join("drawn"));
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
-    let named = "  not judged  it\n              no lookup that could succeed ended in that time\n";
+    let named =
+        "  inconclusive  it\n                no lookup that could succeed ended in that time\n";
     let printed = expect_code(5, &sweep).stdout;
-    assert!(printed.starts_with("NOT JUDGED") && printed.contains(named), "{printed}");
+    assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
     let chart = ["chart", arg(&swept), "--out", arg(&drawn)];
     let printed = expect_code(5, &chart).stdout;
-    assert!(printed.starts_with("NOT JUDGED") && printed.contains(named), "{printed}");
+    assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
     let (_folder, path) = scenario(|text| text + open + failing);
     expect_code(1, &["run", arg(&path)]);
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
@@ -280,7 +281,7 @@ fn a_closed_pipe_is_not_an_error() {
 #[test]
 fn json_has_exactly_its_keys() {
     let result = json(&["run", TWO_HOSTS, "--seed", "5"]);
-    let wanted = "digest events expectations measures scenario seed sim_time_ns verdict wall_s";
+    let wanted = "digest events expectations metrics scenario seed sim_time_ns verdict wall_s";
     assert_eq!(keys(&result), wanted.split(' ').collect());
     assert_eq!(result["scenario"], TWO_HOSTS);
     assert_eq!(result["seed"], 5);
@@ -292,7 +293,7 @@ fn json_has_exactly_its_keys() {
     for expectation in result["expectations"].as_array().expect("a list") {
         assert_eq!(keys(expectation), ["detail", "kind", "name", "verdict"].into());
     }
-    let metrics = result["measures"].as_object().expect("an object");
+    let metrics = result["metrics"].as_object().expect("an object");
     assert!(metrics.contains_key("lookup.time"));
     for (name, metric) in metrics {
         assert_eq!(keys(metric), ["max", "min", "n", "p50", "p90", "p99", "unit"].into(), "{name}");
@@ -310,7 +311,7 @@ fn the_output_folder_gets_well_formed_files() {
     for name in [
         "summary.json",
         "report.html",
-        "measures.parquet",
+        "metrics.parquet",
         "events.jsonl",
         "packets.pcapng",
         "charts/resolution.svg",
@@ -332,7 +333,7 @@ fn the_output_folder_gets_well_formed_files() {
             "json" => {
                 let summary: Value = serde_json::from_slice(bytes).expect("JSON");
                 assert_eq!(summary["digest"], printed["digest"]);
-                assert_eq!(summary["measures"], printed["measures"]);
+                assert_eq!(summary["metrics"], printed["metrics"]);
             }
             "jsonl" => {
                 let lines: Vec<Value> = as_text()
@@ -420,7 +421,7 @@ fn seed_until_and_set_change_the_run_as_they_say() {
 
     let often = json(&["run", TWO_HOSTS, "--set", "workload.work.lookups.every=10s"]);
     let asked =
-        |result: &Value| result["measures"]["lookup.count"]["max"].as_f64().expect("a number");
+        |result: &Value| result["metrics"]["lookup.count"]["max"].as_f64().expect("a number");
     assert!(asked(&often) > 3.0 * asked(&plain), "{} and {}", asked(&often), asked(&plain));
     let output = expect_code(2, &["run", TWO_HOSTS, "--set", "workload.work.lookups.every=10x"]);
     assert_contains(&output.stderr, &["--set"]);

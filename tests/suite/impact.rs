@@ -178,7 +178,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
         let mut command = winstorm(&Vec::from_iter(line.split(' ')));
         command
             .current_dir(&folder)
-            .args(["--measure", "impact.slowed"])
+            .args(["--metric", "impact.slowed", "--verbose"])
             .finish()
             .expect_code(0)
             .stdout
@@ -191,11 +191,11 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
     );
     for text in [output, read("out/office/report.html")] {
         for part in [
-            "as-it-is, since 00:20:00: nothing breaks",
-            "6 machines cut off from 4 names",
+            "as-it-is, after 00:20:00: nothing breaks",
+            "6 hosts lose 4 names",
             "client-{1..5}",
             "6.75 s",
-            "Mind: all is guessed",
+            "Warning: all is guessed",
         ] {
             assert!(text.contains(part), "no {part} in {text}");
         }

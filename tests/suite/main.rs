@@ -58,6 +58,7 @@ mod scenario_files;
 mod scenarios;
 mod share;
 mod shrink;
+mod summaries;
 mod support;
 mod swarms;
 mod sweep;

@@ -92,7 +92,7 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     for parts in ["'k 1'", "'k 1' 'k 3'"] {
         let put = paste(&place, &format!("winstorm chart {parts} --out together"));
         let output = put.text();
-        assert!(output.starts_with("NOT JUDGED") && output.contains("of 3 runs"), "{output}");
+        assert!(output.starts_with("INCONCLUSIVE") && output.contains("of 3 runs"), "{output}");
         assert_eq!(put.code, Some(5), "{put:?}");
     }
     let put = paste(&place, "winstorm chart 'k 1' 'k 3' --out together");

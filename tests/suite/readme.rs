@@ -33,7 +33,7 @@ fn printed(file: &str, sections: &[&str]) -> String {
     let all = text(&result, &SummaryExtras::default(), Style::PLAIN);
     let mut parts = all.split("\n\n").map(str::trim_end);
     let head = parts.next().expect("the verdict").to_string();
-    let wanted = |part: &&str| sections.contains(&part.lines().next().unwrap_or_default());
+    let wanted = |part: &&str| sections.iter().any(|section| part.starts_with(section));
     let parts: Vec<&str> = parts.filter(wanted).collect();
     assert_eq!(parts.len(), sections.len(), "{file} prints no {sections:?}:\n{all}");
     format!("{head}\n...\n{}\n", parts.join("\n"))
@@ -87,7 +87,7 @@ fn imported(plan: &str) -> String {
     let commands = Vec::from_iter(commands).join(" >/dev/null && ");
     let commands = commands.replace(" docs/", concat!(" ", env!("CARGO_MANIFEST_DIR"), "/docs/"));
     let script = format!(
-        r#"winstorm() {{ "$0" "$@"; }}; {commands} --vary plan={plan} --measure impact.slowed"#
+        r#"winstorm() {{ "$0" "$@"; }}; {commands} --vary plan={plan} --metric impact.slowed -v"#
     );
     let output = std::process::Command::new("sh")
         .current_dir(&folder)

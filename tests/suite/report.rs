@@ -55,7 +55,7 @@ fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_char
     for width in [60, 80, 100] {
         let text = summary_of(&sample::failover(), width);
         // Commands are exempt, because a wrapped command cannot be pasted.
-        for line in text.lines().filter(|line| !line.starts_with("again")) {
+        for line in text.lines().filter(|line| !line.starts_with("rerun")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
             assert!(!line.chars().any(char::is_control), "{line:?}");
         }
@@ -77,7 +77,7 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
     run.faults[0].name = "</svg><b>&".into();
     let text = winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN);
     assert!(!text.contains('\u{1b}'));
-    let again = r"again  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
+    let again = r"rerun  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
     assert!(text.contains(again), "{text}");
     let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     assert!(!page.contains("<script") && !page.contains("</svg><b>"));
@@ -99,11 +99,11 @@ fn the_json_has_the_keys_that_were_promised() {
     assert_eq!(json["events"], 1_234_567);
     assert_eq!(json["sim_time_ns"], 86_400_000_000_000_u64);
     assert_eq!(json["wall_s"], 1.5);
-    assert_eq!(json["expectations"][2]["verdict"], "not-judged");
+    assert_eq!(json["expectations"][2]["verdict"], "inconclusive");
     assert_eq!(json["expectations"][0]["name"], "names resolve again");
-    assert_eq!(json["measures"]["lookup.time"]["p99"], 1512.0);
-    assert_eq!(json["measures"]["lookup.time"]["n"], 48_211);
-    assert!(json["measures"]["never.measured"]["p50"].is_null());
+    assert_eq!(json["metrics"]["lookup.time"]["p99"], 1512.0);
+    assert_eq!(json["metrics"]["lookup.time"]["n"], 48_211);
+    assert!(json["metrics"]["never.measured"]["p50"].is_null());
     let keys: Vec<&str> = json.as_object().expect("an object").keys().map(String::as_str).collect();
     assert_eq!(keys.len(), 11, "{keys:?}");
 }
@@ -202,7 +202,7 @@ fn the_page_is_one_file_with_everything_in_it() {
     let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     for part in [
         "FAIL",
-        "NOT JUDGED",
+        "INCONCLUSIVE",
         "databases agree",
         "wins-b lacks 3 of 812",
         "<svg",
@@ -239,7 +239,7 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
             "charts",
             "expectations.parquet",
             "files.txt",
-            "measures.parquet",
+            "metrics.parquet",
             "report.html",
             "rows.jsonl",
             "runs.parquet",
@@ -349,7 +349,7 @@ fn the_timeline_lists_faults_and_events_in_order() {
     00:00:30      client-1   first name registered
     09:00:00      fault    power cut of wins-a: begins
     09:00:04.500  client-17  gives wins-a up, asks wins-b
-    09:30:00      fault    power cut of wins-a: over, stopped 1,234 packets
+    09:30:00      fault    power cut of wins-a: over, 1,234 packets dropped
     09:30:20      wins-a   database recovered, 800 records
     23:59:00      wins-b   agrees with wins-a
     ");
@@ -362,6 +362,6 @@ fn the_verdict_of_a_run_is_the_worst_of_its_expectations() {
     run.expectations.retain(|e| e.verdict != Verdict::Fail);
     assert!(
         winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN)
-            .starts_with("NOT JUDGED  ")
+            .starts_with("INCONCLUSIVE  ")
     );
 }

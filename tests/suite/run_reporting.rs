@@ -55,7 +55,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     };
     let bites = fault("north", "south");
     let packets = bites.faults[0].packets.expect("counted");
-    assert_eq!(packets.how, "stopped");
+    assert_eq!(packets.how, "dropped");
     assert!(packets.count > 30, "three clients ask for half an hour: {packets:?}");
     // The two clients exchange no packets.
     let idle = fault("client-n1", "client-s1");
@@ -63,7 +63,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     for (place, text) in &shown(&idle)[..3] {
         assert!(text.contains("stopped no packet"), "the {place} does not remark on it:\n{text}");
     }
-    assert!(shown(&idle)[3].1.contains(r#""packets":{"how":"stopped","count":0}"#));
+    assert!(shown(&idle)[3].1.contains(r#""packets":{"how":"dropped","count":0}"#));
 }
 
 /// A scenario with three sites in a star. The clients at two branches reach the servers at the head

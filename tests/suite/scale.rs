@@ -50,7 +50,7 @@ fn the_summary_says_that_servers_are_overloaded() {
             false,
         ))
     };
-    assert!(!warnings("vary.servers=of-today").contains("remarks"));
+    assert!(!warnings("vary.servers=of-today").contains("warnings"));
     // At full size, burst handling keeps the queues short.
     let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).warnings.concat();
     assert!(

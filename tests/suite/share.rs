@@ -296,7 +296,7 @@ fn a_stray_file_is_found_before_any_run_without_advice_to_empty_the_folder() {
 fn a_result_that_was_removed_is_written_again() {
     let fixture = SweepFixture::new();
     fixture.share(0, "1..2");
-    fs::remove_file(fixture.shared.join("measures.parquet")).expect("removed");
+    fs::remove_file(fixture.shared.join("metrics.parquet")).expect("removed");
     assert_eq!(made(&fixture.share(0, "1..2")), 0);
     fixture.assert_is_whole("1..2");
 }

@@ -168,7 +168,7 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
         page.split("<h2").find(|part| part.contains(&format!("{title}</h2>"))).expect(title)
     };
     let medians =
-        summary["measures"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
+        summary["metrics"]["loss.unresolved_time"]["combinations"].as_array().expect("settings");
     let highest = medians.iter().filter_map(|it| it["median"].as_f64()).fold(0.0, f64::max);
     let hottest = format!("0.60)\">{}</td>", winstorm_base::figures::value(highest, "s"));
     let maps = section("Heat maps: swarm.odds and swarm.heal_at");

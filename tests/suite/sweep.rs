@@ -42,7 +42,7 @@ two."host.wins2" = { on = "office", wins = true }
 "#;
 
 /// Limits the charts, because drawing them takes longer than all the runs.
-pub(crate) const FEW_CHARTS: [&str; 2] = ["--measure", "lookup.count"];
+pub(crate) const FEW_CHARTS: [&str; 2] = ["--metric", "lookup.count"];
 
 /// Creates a temporary directory that contains the scenario.
 pub(crate) fn folder() -> (tempfile::TempDir, PathBuf) {
@@ -92,7 +92,7 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let output = expect_code(5, &[&merge, charts].concat());
     assert!(output.stdout.contains("not complete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
-        let next = sized("--out ", "--"); // A debug build may repeat `--measure` first.
+        let next = sized("--out ", "--"); // A debug build may repeat `--metric` first.
         let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} {next}", arg(&path));
         assert!(output.stdout.contains(&command), "{output:?}");
     }
@@ -152,7 +152,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     let failure = &json["failures"][0];
     assert_eq!(failure["expectation"], "the client finds the file server at once");
     assert_eq!(failure["combination"], "one");
-    let again = failure["again"].as_str().expect("a command");
+    let again = failure["rerun"].as_str().expect("a command");
     let seed = failure["first_seed"].as_u64().expect("a seed");
     assert!(again.ends_with(&format!("--seed {seed} --set vary.design=one")), "{again}");
     let words: Vec<&str> = again.split(' ').skip(1).chain(["--format", "json"]).collect();
@@ -240,7 +240,7 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
     let out = folder.path().join("out");
     let sweep = |metric: &str| {
         let seeds = ["sweep", arg(&path), "--seeds", "1..3", "--vary", "design=one"];
-        let output = winstorm(&seeds).args(["--out", arg(&out), "--measure", metric]).finish();
+        let output = winstorm(&seeds).args(["--out", arg(&out), "--metric", metric]).finish();
         assert!(matches!(output.code, Some(0 | 1)), "{output:?}");
         assert!(!output.stderr.contains("warning"), "{output:?}");
         let charts = contents(&out.join("charts")).into_keys();
@@ -270,7 +270,7 @@ fn metrics_can_be_chosen() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let arguments =
-        ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--measure", "net.*"];
+        ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--metric", "net.*"];
     expect_code(1, &arguments);
     let charts = contents(&out.join("charts"));
     assert!(charts.contains_key("net-packets.png"));
@@ -360,20 +360,20 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--vary", vary, "--vary", "design=one"];
     let again = "fault.outage={ label = \"outage\", at = \"3min\", every = \"2min\", \
                  lasts = \"30s\", crash = \"wins\" }";
-    let wanted = "outage: messages spent, median of a run";
-    let more = ["--set", again, "--measure", wanted, "--out", arg(&out)];
+    let wanted = "Packets sent (outage), median per run";
+    let more = ["--set", again, "--metric", wanted, "--out", arg(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).finish();
     let printed = &output.stderr;
-    assert_contains(printed, &["60min` made no difference to `"]);
+    assert_contains(printed, &["` produced identical runs"]);
     assert!(!printed.contains("warning"), "it is measured, and drawn: {printed}");
     let drawn = contents(&out.join("charts"))
         .into_keys()
-        .filter(|name| name.starts_with("outage-messages-spent"));
+        .filter(|name| name.starts_with("packets-sent-outage"));
     assert!(drawn.count() >= 2);
     // An unknown metric is rejected wherever it can be requested.
     for name in ["lookup.tiem", "lookup.tiem*"] {
-        let printed = expect_code(2, &["chart", arg(&out), "--measure", name]).stderr;
-        assert!(printed.contains("nothing is measured under that name"), "{name}: {printed}");
+        let printed = expect_code(2, &["chart", arg(&out), "--metric", name]).stderr;
+        assert!(printed.contains("unknown metric"), "{name}: {printed}");
     }
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
@@ -395,7 +395,7 @@ fn values_that_are_equal_in_all_runs_are_reported_too() {
     let out = folder.path().join("out");
     let one = ["sweep", arg(&path), "--seeds", "1", "--vary", "design=two", "--out", arg(&out)];
     let output = expect_code(0, &one).stdout;
-    assert_contains(&output, &["over the seeds", "lookup count"]);
+    assert_contains(&output, &["metrics over all seeds", "Lookups"]);
 }
 
 #[cfg(unix)]

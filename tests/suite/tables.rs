@@ -116,7 +116,7 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
     sweep.add(0, run.seed, finished(run.clone()));
     sweep.finish();
     let (alone, swept) = (render_all(&run, None, None), sweep_files(&sweep, &[], &[]));
-    for name in ["measures.parquet", "runs.parquet", "expectations.parquet", "series.parquet"] {
+    for name in ["metrics.parquet", "runs.parquet", "expectations.parquet", "series.parquet"] {
         assert!(bytes(&alone, name) == bytes(&swept, name), "{name} differs");
     }
     assert!(table(&alone, "varied.parquet").is_empty());
@@ -130,7 +130,7 @@ fn a_run_has_the_tables_that_a_sweep_of_its_seed_has() {
 #[test]
 fn every_table_names_the_plan() {
     let files = sweep_files(&three_runs().0, &[], &[]);
-    for name in ["measures", "runs", "expectations", "varied", "series"] {
+    for name in ["metrics", "runs", "expectations", "varied", "series"] {
         let rows = table(&files, &format!("{name}.parquet"));
         assert_eq!(shown(&rows[..1], &["plan"]), ["0000000000000001"], "{name}");
     }
@@ -138,9 +138,9 @@ fn every_table_names_the_plan() {
 
 #[test]
 fn histograms_of_runs_add_up_and_a_plain_number_has_none() {
-    let rows = table(&sweep_files(&three_runs().0, &[], &[]), "measures.parquet");
+    let rows = table(&sweep_files(&three_runs().0, &[], &[]), "metrics.parquet");
     assert_eq!(
-        shown(&rows[..3], &["seed", "measure", "n", "mean", "deviation", "max"]),
+        shown(&rows[..3], &["seed", "metric", "n", "mean", "deviation", "max"]),
         [
             "1 lookup.count 1 4.0 0.0 4.0",
             "1 lookup.time 4 2.5 1.5 4.0",

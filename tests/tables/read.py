@@ -62,8 +62,8 @@ def rows_are_what_the_runs_print(runs):
         printed = runs[tuple(run[column] for column in KEY)]
         assert all(run[column] == printed[column] for column in ["verdict", "digest", "events"]), run
     seen = 0
-    for row in read("measures").iter_rows(named=True):
-        printed = runs[tuple(row[column] for column in KEY)]["measures"].get(row["measure"])
+    for row in read("metrics").iter_rows(named=True):
+        printed = runs[tuple(row[column] for column in KEY)]["metrics"].get(row["metric"])
         seen += printed is not None
         assert all(row[figure] == value for figure, value in (printed or {"max": 0}).items()), row
         assert row["min"] <= row["mean"] <= row["max"], row
@@ -71,7 +71,7 @@ def rows_are_what_the_runs_print(runs):
             assert sum(one["count"] for one in bins) == row["n"], row
             assert bins[0]["low"] <= row["min"] < bins[0]["high"], row
             assert bins[-1]["low"] <= row["max"] < bins[-1]["high"], row
-    assert seen == sum(len(run["measures"]) for run in runs.values())
+    assert seen == sum(len(run["metrics"]) for run in runs.values())
 
 
 def questions_have_the_right_answers(runs):
@@ -106,7 +106,7 @@ def questions_have_the_right_answers(runs):
     compared = 0
     for name, low, high in medians:
         # Where no run has more than two values, its ends are all of them.
-        figures = [run["measures"][name] for run in runs.values() if name in run["measures"]]
+        figures = [run["metrics"][name] for run in runs.values() if name in run["metrics"]]
         if all(one["n"] <= 2 for one in figures):
             values = [value for one in figures for value in [one["min"], one["max"]][: one["n"]]]
             assert low <= statistics.median_low(values) < high, name

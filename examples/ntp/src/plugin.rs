@@ -100,7 +100,8 @@ fn is_used(plan: &Plan) -> bool {
 // Defines `METRICS`. Each line has the metric's name, its unit ("1" for a count), which direction is
 // better, its requirement and its description.
 metrics! {
-    UPDATES = "ntp.updates", "1", Neither, has_ntp, "Replies from which clients took the time.";
+    UPDATES = "ntp.updates", "Clock updates", "1", Neither, has_ntp, Headline,
+        "The number of replies from which clients set their clocks.";
 }
 
 fn has_ntp(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {

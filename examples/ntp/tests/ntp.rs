@@ -34,7 +34,7 @@ fn run_passes_and_why_explains_the_injected_bug() {
     assert_prints(&["run", FILE, "--twice"], 0, "clients take only accurate time");
     assert_prints(&["run", FILE, "--set", BUG], 1, "ntp-accurate");
     assert_prints(&["why", FILE, "--set", BUG], 0, "time reply with alarm");
-    assert_prints(&["run", FILE], 0, "again  winstorm-ntp run");
+    assert_prints(&["run", FILE], 0, "rerun  winstorm-ntp run");
     assert_prints(&["schema"], 0, "\"reference_lost\"");
 }
 
@@ -43,7 +43,11 @@ fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     let out = directory("sweep");
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");
     let charts = directory("chart");
-    assert_prints(&["chart", &out, "--out", &charts, "--measure", "ntp.updates"], 1, "ntp updates");
+    assert_prints(
+        &["chart", &out, "--out", &charts, "--metric", "ntp.updates"],
+        1,
+        "Clock updates",
+    );
 }
 
 #[test]
@@ -85,8 +89,8 @@ impl Setup for Contributes {
 #[test]
 fn a_conflict_names_both_sides() {
     metrics! {
-        CORE = "net.packets", "1", Less, always, "";
-        PATTERN = "ntp.HOST?.KIND", "1", Less, always, "";
+        CORE = "net.packets", "Core", "1", Less, always, "";
+        PATTERN = "ntp.HOST?.KIND", "Pattern", "1", Less, always, "";
     }
     const RIVAL: Plugin = Plugin::named("rival");
     const FAULT: Keyword<Fault> = keyword(key("reference_lost", Kind::Text, ""), "", |_, _| None);

@@ -73,54 +73,74 @@ rules! {
 }
 
 metrics! {
-    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "s", Less, always,
-        "Each time the group had been online and was not, until it was again or the run ended.";
-    DOWNTIME = each "cluster.CLUSTER?.downtime", "s", Less, always,
-        "Each time a group had been online and was not, until it was again or the run ended: all \
-         groups together.";
-    DETECT = each "cluster.CLUSTER?.detection_time", "s", Less, always,
-        "From the silence of a member to the first regroup after it.";
-    ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "s", Less, always,
-        "From the beginning of an arbitration for the quorum that was won to its end.";
-    ONLINE = each "cluster.CLUSTER?.online_time", "s", Less, always,
-        "From the moment a node took a group that was to be online until all its resources were, on whichever \
-         node, or the run ended.";
-    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "s", Less, always,
-        "The span of the changes that a restored registry checkpoint had lost.";
-    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "changes", Less, always,
-        "Changes of checkpointed registry keys that no node has any more.";
-    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "1", Neither, always,
-        "Arbitrations for the quorum that a node lost.";
-    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "1", Neither, always,
-        "Arbitrations for the quorum that a node won.";
-    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "1", Neither, always,
-        "Resets of the shared bus, by nodes and by faults.";
-    CHALLENGES = "cluster.CLUSTER?.challenges", "1", Neither, always,
-        "Arbitrations that challenged another node's reservation of the quorum disk.";
-    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "1", Less, always,
-        "Registry checkpoints that could not be restored (event 1024).";
-    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "1", Neither, always,
-        "Registry checkpoints that a new owner restored, or tried to.";
-    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "1", Neither, always,
-        "Registry checkpoints written to the quorum resource.";
-    FORMED = "cluster.CLUSTER?.formed", "1", Neither, always,
-        "How often a node formed the cluster anew.";
-    JOINED = "cluster.CLUSTER?.joined", "1", Neither, always,
-        "How often a node joined the cluster.";
-    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "1", Neither, always,
-        "How often a node that formed the cluster replayed the quorum log.";
-    REGROUPS = "cluster.CLUSTER?.regroups", "1", Neither, always,
-        "Regroups that nodes began.";
-    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "1", Neither, always,
-        "Changes of the cluster database that came from the quorum log.";
-    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "1", Less, always,
-        "How often a resource failed.";
-    VIOLATIONS = "cluster.CLUSTER?.violations", "1", Less, always,
-        "How often a rule of the cluster was broken; the first thousand of a run are counted.";
-    BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "1", Less, always,
-        "How often this rule was broken, whatever explains it.";
-    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "1", Less, always,
-        "How many of the breaches this documented fault explains.";
+    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group {GROUP}",
+        "s", Less, always, Cost,
+        "The length of each outage of the group, from when it ceased to be online until it was \
+         online again or the run ended.";
+    DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
+        "The length of each outage of any group of the cluster, from when the group ceased to be \
+         online until it was online again or the run ended.";
+    DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
+        "s", Less, always, Cost,
+        "The time from when a cluster member fell silent until the next regroup.";
+    ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
+        "s", Less, always,
+        "The duration of each successful arbitration for the quorum resource.";
+    ONLINE = each "cluster.CLUSTER?.online_time", "Time to bring a group online", "s", Less, always,
+        "The time from when a node took ownership of a group that should be online until all \
+         resources of the group were online on any node, or until the run ended.";
+    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "Span of lost registry changes",
+        "s", Less, always, Cost,
+        "The time span of the registry changes that were missing from a restored checkpoint (the \
+         recovery point).";
+    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "Lost registry changes",
+        "changes", Less, always, Cost,
+        "The number of changes to checkpointed registry keys that no longer exist on any node.";
+    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "Quorum arbitrations lost",
+        "1", Neither, always,
+        "The number of arbitrations for the quorum resource that a node lost.";
+    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "Quorum arbitrations won",
+        "1", Neither, always,
+        "The number of arbitrations for the quorum resource that a node won.";
+    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "Shared bus resets", "1", Neither, always,
+        "The number of resets of the shared bus, whether caused by nodes or by faults.";
+    CHALLENGES = "cluster.CLUSTER?.challenges", "Quorum disk challenges", "1", Neither, always,
+        "The number of arbitrations that challenged another node's reservation of the quorum \
+         disk.";
+    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "Failed checkpoint restores",
+        "1", Less, always, Cost,
+        "The number of registry checkpoints that could not be restored (event 1024).";
+    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "Checkpoint restores",
+        "1", Neither, always,
+        "The number of registry checkpoints that a new owner restored or tried to restore.";
+    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "Checkpoints saved",
+        "1", Neither, always,
+        "The number of registry checkpoints that were written to the quorum resource.";
+    FORMED = "cluster.CLUSTER?.formed", "Times the cluster was formed", "1", Neither, always,
+        "The number of times that a node formed the cluster instead of joining it.";
+    JOINED = "cluster.CLUSTER?.joined", "Cluster joins", "1", Neither, always,
+        "The number of times that a node joined the cluster.";
+    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "Quorum log replays", "1", Neither, always,
+        "The number of times that a node replayed the quorum log while forming the cluster.";
+    REGROUPS = "cluster.CLUSTER?.regroups", "Cluster regroups", "1", Neither, always,
+        "The number of regroups that nodes started.";
+    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "Changes replayed from the quorum log",
+        "1", Neither, always,
+        "The number of changes to the cluster database that were recovered from the quorum log.";
+    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "Resource failures",
+        "1", Less, always, Cost,
+        "The number of times that a cluster resource failed.";
+    VIOLATIONS = "cluster.CLUSTER?.violations", "Cluster invariant violations",
+        "1", Less, always, Cost,
+        "The number of times that a cluster invariant was violated. Only the first 1,000 \
+         violations of a run are counted.";
+    BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "Violations of invariant {INVARIANT}",
+        "1", Less, always, Cost,
+        "The number of times that this invariant was violated, including violations that a \
+         documented defect explains.";
+    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "Violations explained by {ARTICLE}",
+        "1", Less, always, Cost,
+        "The number of invariant violations that the defect documented in this article explains.";
 }
 
 /// A fact that the cluster oracle derives from a node's events and passes to the metrics collector.

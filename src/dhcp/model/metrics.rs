@@ -13,23 +13,29 @@ use winstorm_scenario::{Plan, Setup};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
 
 metrics! {
-    ADDRESS_TIME = each "dhcp.address_time", "s", Less, always,
-        "From the start of a host, or the loss of its address, until it had one that a server gave; if it never \
-         got one, until it went down or the run ended.";
-    WITHOUT = latest "dhcp.hosts_without_address", "hosts", Less, always,
-        "Hosts that were on at the end of the run and had no address from a server.";
-    LEASES = "dhcp.leases", "1", Neither, always,
-        "Leases that servers gave to clients that had none.";
-    RENEWALS = "dhcp.renewals", "1", Neither, always,
-        "Leases that servers renewed.";
-    LOST = "dhcp.addresses_lost", "1", Less, always,
-        "Addresses that hosts lost while they were on: expired, refused, or found in use.";
-    REFUSED = "dhcp.requests_refused", "1", Less, always,
-        "Requests that servers refused (DHCPNAK).";
-    EXHAUSTED = "dhcp.requests_without_free_address", "1", Less, always,
-        "Requests that a server left unanswered because its scope had no free address.";
-    CONFLICTS = "dhcp.conflicts", "1", Less, always,
-        "Addresses that somebody was found to use whom no server had given them.";
+    ADDRESS_TIME = each "dhcp.address_time", "Time to get an address", "s", Less, always, Headline,
+        "The time from when a host started or lost its address until a DHCP server gave it one. \
+         If the host never got an address, the time until it went down or the run ended.";
+    WITHOUT = latest "dhcp.hosts_without_address", "Hosts without an address at the end",
+        "hosts", Less, always, Cost,
+        "The number of hosts that were running at the end of the run and had no address from a \
+         DHCP server.";
+    LEASES = "dhcp.leases", "New DHCP leases", "1", Neither, always,
+        "The number of leases that servers granted to clients that had no lease.";
+    RENEWALS = "dhcp.renewals", "DHCP lease renewals", "1", Neither, always,
+        "The number of leases that servers renewed.";
+    LOST = "dhcp.addresses_lost", "Addresses lost by running hosts", "1", Less, always, Cost,
+        "The number of addresses that running hosts lost because the lease expired, a server \
+         refused it, or the address was found to be in use.";
+    REFUSED = "dhcp.requests_refused", "DHCP requests refused", "1", Less, always,
+        "The number of requests that servers refused with a DHCPNAK.";
+    EXHAUSTED = "dhcp.requests_without_free_address", "DHCP requests to a full scope",
+        "1", Less, always, Cost,
+        "The number of requests that a server did not answer because its scope had no free \
+         address.";
+    CONFLICTS = "dhcp.conflicts", "Address conflicts", "1", Less, always, Cost,
+        "The number of addresses that were found to be in use by a host to which no server had \
+         leased them.";
 }
 
 impl ProtocolEvent for ClientProtocolEvent {}

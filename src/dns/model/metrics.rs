@@ -11,13 +11,21 @@ use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::HostEvent;
 
 metrics! {
-    YES = "dns.positive_responses", "1", Neither, has_zones, "Queries that DNS servers answered with an address.";
-    NO = "dns.negative_responses", "1", Neither, has_zones, "Queries that they answered without one.";
-    FROM_WINS = "dns.found_in_wins", "1", Neither, has_zones,
-        "Addresses that DNS servers got from WINS, by the WINS record of a zone: a hidden dependence.";
-    WINS_SILENT = "dns.wins_silent", "1", Less, has_zones, "How often they asked WINS so and no server answered.";
-    UPDATES = "dns.updates", "1", Neither, has_zones, "Dynamic updates of hosts that they took.";
-    REFUSED = "dns.updates_refused", "1", Less, has_zones, "Those that they refused.";
+    YES = "dns.positive_responses", "Positive DNS responses", "1", Neither, has_zones,
+        "The number of queries that DNS servers answered with an address.";
+    NO = "dns.negative_responses", "Negative DNS responses", "1", Neither, has_zones,
+        "The number of queries that DNS servers answered without an address.";
+    FROM_WINS = "dns.found_in_wins", "DNS answers obtained from WINS",
+        "1", Neither, has_zones, Cost,
+        "The number of addresses that DNS servers obtained from WINS through the WINS record of a \
+         zone. Each one is a hidden dependency on WINS.";
+    WINS_SILENT = "dns.wins_silent", "Unanswered WINS queries from DNS", "1", Less, has_zones, Cost,
+        "The number of times that a DNS server queried WINS through the WINS record of a zone and \
+         no WINS server answered.";
+    UPDATES = "dns.updates", "DNS updates accepted", "1", Neither, has_zones,
+        "The number of dynamic updates from hosts that DNS servers accepted.";
+    REFUSED = "dns.updates_refused", "DNS updates refused", "1", Less, has_zones, Cost,
+        "The number of dynamic updates from hosts that DNS servers refused.";
 }
 
 fn has_zones(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {

@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::sweep::Sweep;
 pub(super) fn missing(sweep: &Sweep) -> Option<String> {
     let (missing, planned) = (sweep.missing(), pluralize(sweep.planned(), "run"));
     let are = if missing == 1 { "is" } else { "are" };
-    (missing > 0).then(|| format!("not complete: {} of {planned} {are} missing", grouped(missing)))
+    (missing > 0).then(|| format!("incomplete: {} of {planned} {are} missing", grouped(missing)))
 }
 
 /// Returns the command that replays one run of a sweep.

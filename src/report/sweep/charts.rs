@@ -57,7 +57,7 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     all.iter().filter(wanted).take(most).map(|s| strip(sweep, s)).collect()
 }
 
-/// Returns whether any run has data for the `--measure` argument `wanted`.
+/// Returns whether any run has data for the `--metric` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
     compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
 }
@@ -81,7 +81,7 @@ fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
 
 /// Strips the suffix that names the statistic from a metric's display name.
 pub fn printed_name(text: &str) -> &str {
-    let figures = ["median", "worst", "highest"].map(|which| format!(", {which} of a run"));
+    let figures = ["median", "worst", "highest"].map(|which| format!(", {which} per run"));
     figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
 }
 

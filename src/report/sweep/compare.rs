@@ -11,8 +11,8 @@ const FOLDER: &str = "folder";
 
 /// Combines several sweeps, each given with the name of its folder, into one.
 ///
-/// Parts of the same sweep are merged. Different sweeps are placed side by side, each labelled with
-/// its folder name. If an input is itself a comparison, each sweep in it is labelled with the
+/// Parts of the same sweep are merged. Different sweeps are placed side by side, each labeled with
+/// its folder name. If an input is itself a comparison, each sweep in it is labeled with the
 /// input's folder name followed by its existing label. Runs missing from an input remain missing.
 ///
 /// # Errors
@@ -43,6 +43,8 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
     title.truncate(3);
     let catalogue = sweeps[0].1.catalogue.clone();
     let mut whole = Sweep::new(catalogue, title.join(" / "), seeds, axes, Vec::new(), expectations);
+    let tested = sweeps.iter().flat_map(|(_, sweep)| sweep.expected_metrics.iter().cloned());
+    whole.expected_metrics = unique_in_order(tested);
     let mut runs = 0u64;
     for (name, (_, mut sweep)) in names.into_iter().zip(sweeps) {
         sweep.shard = None;

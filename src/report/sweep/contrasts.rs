@@ -47,15 +47,17 @@ pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
     let chart = |metric: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
         let (name, what) =
-            (format!("difference {}", metric.name), format!("less or more than with {first}"));
+            (format!("difference {}", metric.name), format!("difference from {first}"));
         let title = format!("{}: difference on the same seed", capitalize(&metric.name));
         let mut chart = Chart::strips(&name, title, what, &metric.unit);
-        chart.subtitle =
-            format!("{} · against {first} · a dot: a seed; line: the median", sweep.title);
+        chart.subtitle = format!(
+            "{} · compared with {first} · each dot is one seed; the line is the median",
+            sweep.title
+        );
         for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
             let differences = metric.differences(sweep, c);
             let note = match differences.is_empty() {
-                true => "no seed has it with both".into(),
+                true => "no seed has a value under both settings".into(),
                 false => format!("median {}", signed(quantile(&differences, 500), &metric.unit)),
             };
             chart.add_strip(combination.label(&sweep.axes), &differences, note);
@@ -108,16 +110,19 @@ pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
     let pairs = (0..axes.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
     for pair in pairs.map(|pair| pair.map(|place| axes[place])).take(PAIRS_MAX) {
         page.heading(&format!("Heat maps: {} and {}", sweep.axes[pair[0]], sweep.axes[pair[1]]));
-        let others =
-            if axes.len() > 2 { " A cell has the runs of all other settings." } else { "" };
-        page.paragraph("soft", &format!("The stronger the colour, the higher the figure.{others}"));
-        heat_map(page, sweep, pair, ("Runs that fail", "%"), |cell| {
+        let others = if axes.len() > 2 {
+            " Each cell combines the runs of all other varied settings."
+        } else {
+            ""
+        };
+        page.paragraph("soft", &format!("A stronger color means a higher value.{others}"));
+        heat_map(page, sweep, pair, ("Failed runs", "%"), |cell| {
             let failed: u64 = cell.iter().map(|&c| tally(sweep, c)[1]).sum();
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
             (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
         });
         for metric in most_sensitive(sweep).iter().take(METRICS_MAX) {
-            let title = format!("{}: median of the runs", capitalize(&metric.name));
+            let title = format!("{}: median over the runs", capitalize(&metric.name));
             heat_map(page, sweep, pair, (&title, &metric.unit), |cell| {
                 let values = ascending(cell.iter().flat_map(|&c| metric.values(sweep, c)));
                 (!values.is_empty()).then(|| quantile(&values, 500))
@@ -131,7 +136,7 @@ fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
 }
 
 /// Appends one heat map, as a table that includes the values, so that it is readable without
-/// colour.
+/// color.
 fn heat_map(
     page: &mut Html,
     sweep: &Sweep,

@@ -26,15 +26,15 @@ struct SweepSummary<'a> {
     failures: Vec<FailureJson>,
     /// The expectations that were inconclusive in every run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    never_judged: Vec<InconclusiveJson<'a>>,
+    always_inconclusive: Vec<InconclusiveJson<'a>>,
     /// The coverage of the sweep. Each item gives the number of runs in which a counter was nonzero
     /// or an expectation held.
-    reached: Vec<CoverageItem>,
+    coverage: Vec<CoverageItem>,
     /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
     /// The statistics of each metric by name, as a list with one item per combination.
-    measures: OrderedObject<MetricJson>,
+    metrics: OrderedObject<MetricJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
@@ -50,6 +50,8 @@ pub(crate) struct SweepHeader {
     pub vary: Vec<String>,
     pub combinations: Vec<CombinationJson>,
     pub expectations: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    expected_metrics: Vec<String>,
     pub units: Vec<(String, String)>,
     /// See [`Sweep::compared`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -98,7 +100,7 @@ struct TallyJson {
     runs: u64,
     passed: u64,
     failed: u64,
-    not_judged: u64,
+    inconclusive: u64,
 }
 
 #[derive(Serialize)]
@@ -111,7 +113,7 @@ struct FailureJson {
     of: u64,
     first_seed: u64,
     share_percent: f64,
-    again: String,
+    rerun: String,
 }
 
 #[derive(Serialize)]
@@ -157,14 +159,14 @@ pub(crate) fn pretty(sweep: &Sweep) -> String {
 fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
     let label = |c: usize| super::stats::label(sweep, c);
     let outcome = |c: usize| {
-        let [passed, failed, not_judged] = tally(sweep, c);
-        let runs = passed + failed + not_judged;
-        TallyJson { combination: label(c), runs, passed, failed, not_judged }
+        let [passed, failed, inconclusive] = tally(sweep, c);
+        let runs = passed + failed + inconclusive;
+        TallyJson { combination: label(c), runs, passed, failed, inconclusive }
     };
     let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
         share_percent: g.share(),
         combination: label(g.combination as usize),
-        again: replay_command(sweep, g.combination as usize, g.first_seed),
+        rerun: replay_command(sweep, g.combination as usize, g.first_seed),
         expectation: g.expectation,
         what: g.signature,
         detail: g.detail,
@@ -184,9 +186,9 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         events: sweep.rows.iter().map(|row| row.events).sum(),
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
-        never_judged: open.collect(),
-        reached: reached(sweep),
-        measures: OrderedObject(metrics.collect()),
+        always_inconclusive: open.collect(),
+        coverage: reached(sweep),
+        metrics: OrderedObject(metrics.collect()),
         impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
         wall_s,
     }
@@ -203,9 +205,15 @@ impl SweepHeader {
             vary: sweep.axes.clone(),
             combinations: sweep.combinations.iter().map(CombinationJson::of).collect(),
             expectations: sweep.expectations.clone(),
+            expected_metrics: sweep.expected_metrics.clone(),
             units: sweep.metrics.clone(),
             compared: sweep.compared,
         }
+    }
+
+    /// Returns the versions of winstorm that ran the combinations.
+    pub(super) fn versions(&self) -> impl Iterator<Item = &str> {
+        self.combinations.iter().map(|combination| combination.version.as_str())
     }
 
     /// Creates a sweep with this definition and no runs.
@@ -216,6 +224,7 @@ impl SweepHeader {
         let mut sweep =
             Sweep::new(catalogue, self.title, seeds, self.vary, combinations, self.expectations);
         (sweep.shard, sweep.options, sweep.compared) = (self.shard, self.options, self.compared);
+        sweep.expected_metrics = self.expected_metrics;
         sweep
     }
 }

@@ -7,7 +7,7 @@
 use super::tables::{describe_failures, verdict_of};
 use crate::parquet::Cell::{Bins, Double, Float, Integer, Null, Text};
 use crate::parquet::{Cell, ParquetTable};
-use crate::summary::verdict_key;
+use crate::summary::verdict_name;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
@@ -36,9 +36,9 @@ struct LongTable {
 
 const TABLES: [LongTable; 5] = [
     LongTable {
-        file: "measures.parquet",
+        file: "metrics.parquet",
         columns: "
-            required binary measure (STRING);
+            required binary metric (STRING);
             required binary unit (STRING);
             required int64 n;
             optional double mean;
@@ -154,7 +154,11 @@ fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
         let open = row.inconclusive.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
         let detail = Vec::from_iter(failed.chain(open)).join("; ");
-        add(&[Text(sweep.expectation_name(id)), Text(verdict_key(verdict)), text_or_null(&detail)]);
+        add(&[
+            Text(sweep.expectation_name(id)),
+            Text(verdict_name(verdict)),
+            text_or_null(&detail),
+        ]);
     }
 }
 

@@ -5,16 +5,16 @@
 use super::stats::{ComparedMetric, Statistic};
 use crate::Chart;
 use crate::chart::{ChartLine, Panel};
-use crate::format::{capitalize, value};
+use crate::format::{metric_label, value};
 use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// The loss metrics, as (name, display name, chart subtitle).
-const LOSSES: [(&str, &str, &str); 3] = [
-    ("loss.unresolved_time", "unresolved time", "of all clients together"),
-    ("loss.stale_answers", "stale answers", "with an address that led to no live holder"),
-    ("loss.lost_registrations", "lost registrations", "of live hosts, known to no server"),
+/// The loss metrics, as (name, chart subtitle).
+const LOSSES: [(&str, &str); 3] = [
+    ("loss.unresolved_time", "summed over all clients"),
+    ("loss.stale_answers", "addresses that led to no running owner"),
+    ("loss.lost_registrations", "names of running hosts on no server"),
 ];
 
 /// Returns whether `name` is one of the loss metrics.
@@ -28,10 +28,11 @@ fn loss_metrics(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
     }
-    let measured = LOSSES.iter().filter_map(|(name, called, what)| {
+    let measured = LOSSES.iter().filter_map(|(name, what)| {
         let id = sweep.metrics.iter().position(|(own, _)| own == name)?;
         let unit = sweep.metrics[id].1.clone();
-        let (key, name, metrics) = (name.to_string(), called.to_string(), vec![id as u32]);
+        let (key, name, metrics) =
+            (name.to_string(), metric_label(&sweep.catalogue, name), vec![id as u32]);
         let (statistic, better) = (Statistic::Value, Better::Less);
         Some((ComparedMetric { metrics, key, statistic, name, unit, better }, *what))
     });
@@ -57,9 +58,7 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
         let cells = metrics.iter().map(|(metric, _)| match metric.spread(sweep, c) {
             None => "-".to_string(),
             Some(s) => {
-                // The column heading already names what is counted.
-                let unit = if metric.unit == "s" { "s" } else { "1" };
-                let [low, middle, high] = [s.p10, s.median, s.p90].map(|v| value(v, unit));
+                let [low, middle, high] = [s.p10, s.median, s.p90].map(|v| value(v, &metric.unit));
                 format!("{middle} ({low} to {high})")
             }
         });
@@ -82,7 +81,7 @@ pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
             ChartLine::of_values(super::stats::label(sweep, c), &values)
         };
         Panel {
-            title: capitalize(&metric.name),
+            title: metric.name.clone(),
             subtitle: what.to_string(),
             unit: metric.unit.clone(),
             lines: (0..count).map(line).collect(),
@@ -90,6 +89,6 @@ pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     };
     let panels = metrics.into_iter().map(panel).collect();
     let mut chart = Chart::panels("losses", "What the failure costs".into(), panels);
-    chart.subtitle = subtitle + " · bar and figure: the median · a dot: a run";
+    chart.subtitle = subtitle + " · bars and labels show the median; each dot is one run";
     Some(chart)
 }

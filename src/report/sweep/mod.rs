@@ -96,6 +96,7 @@ fn whole_run(result: &RunResult) -> Sweep {
     let seeds = result.seed..=result.seed;
     let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
+    sweep.expected_metrics.clone_from(&result.expected_metrics);
     let lines = sample(&result.series, &result.faults, result.sim_time);
     sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
     sweep.finish();

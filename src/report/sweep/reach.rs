@@ -3,8 +3,8 @@
 
 use crate::format::{grouped, metric_label, sorted_by_key};
 use serde::Serialize;
-use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::Sweep;
+use winstorm_scenario::metrics::{Verdict, faults};
 
 /// The coverage of one counter or expectation.
 #[derive(Serialize)]
@@ -41,6 +41,16 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
         counted.map(|((name, _), it)| (if name.starts_with("swarm.") { 0 } else { 2 }, it));
     let all = counted.chain(held.into_iter().map(|it| (1, it)));
     sorted_by_key(all, |(group, it)| (*group, it.runs)).into_iter().map(|(_, it)| it).collect()
+}
+
+/// Returns the fault families of a swarm that no run injected.
+pub(super) fn families_never_injected(sweep: &Sweep) -> Vec<&str> {
+    let families = (0u32..).zip(&sweep.metrics).filter_map(|(id, (name, _))| {
+        let family = *faults::FAMILY.parts(name)?.first()?;
+        let mut figures = sweep.rows.iter().flat_map(|row| &row.figures);
+        figures.all(|(own, values)| *own != id || values.max == 0.0).then_some(family)
+    });
+    families.collect()
 }
 
 /// Describes the sweep's coverage as two lists. The first has the coverage items that some run

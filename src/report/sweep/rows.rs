@@ -14,16 +14,27 @@ use std::path::Path;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
-use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
+use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep, VERSION};
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
+/// The prefixes of the versions whose rows cannot be read.
+const OUTDATED: [&str; 2] = ["0.1.", "0.2."];
 
 /// The error returned when a folder does not contain a readable sweep.
 #[derive(Debug, thiserror::Error)]
-#[error("{ROWS}: {0}")]
-pub struct ReadError(String);
+pub enum ReadError {
+    /// The rows file is missing or malformed.
+    #[error("{ROWS}: {0}")]
+    Invalid(String),
+    /// The folder was written by this version of winstorm, whose metrics have other names.
+    #[error(
+        "it was written by winstorm {0}, and this is winstorm {VERSION}, which names its metrics \
+         differently; repeat the run or sweep with this version, or chart it with winstorm {0}"
+    )]
+    Outdated(String),
+}
 
 /// A stored distribution: metric index, sample count, `[min, median, p90, p99, max]` and
 /// dispersion.
@@ -38,11 +49,11 @@ struct RowJson {
     events: u64,
     /// The name and unit of each metric that appears in this row but in no earlier row.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    measures: Vec<(String, String)>,
-    judged: Vec<(u32, Verdict)>,
+    metrics: Vec<(String, String)>,
+    verdicts: Vec<(u32, Verdict)>,
     failures: Vec<(Option<u32>, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    open: Vec<(u32, String)>,
+    inconclusive: Vec<(u32, String)>,
     /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
     distributions: Vec<StoredDistribution>,
@@ -94,22 +105,30 @@ pub(super) fn all_rows(sweep: &Sweep) -> String {
 ///
 /// # Errors
 ///
-/// Returns an error if the rows file is missing or malformed.
+/// Returns an error if the rows file is missing, malformed or outdated.
 pub fn read_sweep(
     catalogue: &Catalogue,
     read: &dyn Fn(&'static str) -> Result<String, String>,
 ) -> Result<Sweep, ReadError> {
-    let text = read(ROWS).map_err(ReadError)?;
+    let text = read(ROWS).map_err(ReadError::Invalid)?;
     let mut lines = text.lines();
     let header: SweepHeader = serde_json::from_str(lines.next().unwrap_or_default())
-        .map_err(|e| ReadError(format!("it does not say what was run: {e}")))?;
+        .map_err(|e| ReadError::Invalid(format!("the first line is not a valid header: {e}")))?;
+    if let Some(version) =
+        header.versions().find(|it| OUTDATED.iter().any(|old| it.starts_with(old)))
+    {
+        return Err(ReadError::Outdated(version.to_string()));
+    }
     let (metrics, mut sweep) = (header.units.clone(), header.sweep(catalogue.clone()));
     if sweep.combinations.iter().any(|c| c.values.len() != sweep.axes.len()) {
-        return Err(ReadError("not one value an axis".to_string()));
+        return Err(ReadError::Invalid(
+            "a setting does not have one value for each varied key".to_string(),
+        ));
     }
     let row = |(number, line): (u64, &str)| {
         let read = read_row(line, &sweep, metrics.len()).filter(|it| it.new_metrics.is_empty());
-        read.map(|it| it.row).ok_or_else(|| ReadError(format!("line {number} is no run")))
+        read.map(|it| it.row)
+            .ok_or_else(|| ReadError::Invalid(format!("line {number} is not a valid run")))
     };
     let rows = (2..).zip(lines).map(row).collect::<Result<_, _>>()?;
     sweep.append(metrics, rows, 0);
@@ -147,13 +166,21 @@ pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> 
 /// `first` is the header line of that sweep.
 pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
+        Ok(header) if header.versions().any(|version| version != VERSION) => {
+            let version = header.versions().find(|it| *it != VERSION).unwrap_or_default();
+            format!(
+                "winstorm {version} started it, and this is winstorm {VERSION}; finish it with {version}, choose another folder"
+            )
+        }
         Ok(header) => {
             let (shard, sweep) = (header.shard, header.sweep(Catalogue::default()));
             format!("finish it with `{}`", sweep_command(&sweep, shard, &[], folder))
         }
-        Err(_) => "another version of winstorm began it".to_string(),
+        Err(_) => {
+            "its first line is damaged or from another version; choose another folder".to_string()
+        }
     };
-    format!("it holds a sweep that is not finished; {how}, or remove the folder")
+    format!("it contains an unfinished sweep; {how}, or remove the folder")
 }
 
 fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
@@ -175,10 +202,10 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         verdict: row.verdict,
         digest: format!("{:016x}", row.digest),
         events: row.events,
-        measures: metrics,
-        judged: row.verdicts.clone(),
+        metrics,
+        verdicts: row.verdicts.clone(),
         failures: row.failures.clone(),
-        open: row.inconclusive.clone(),
+        inconclusive: row.inconclusive.clone(),
         impact: row.impact.clone(),
         numbers,
         distributions,
@@ -201,8 +228,9 @@ struct ReadRow {
 fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
-    let open = line.open.iter().map(|(id, _)| *id);
-    let all = line.judged.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
+    let open = line.inconclusive.iter().map(|(id, _)| *id);
+    let all =
+        line.verdicts.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
     let known = (line.combination as usize) < sweep.combinations.len();
     if !known || !all.chain(open).all(expected) {
         return None;
@@ -214,7 +242,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let figures = Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
     let is_sound = |(id, figures): &(u32, MetricValues)| {
         let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
-        (*id as usize) < named + line.measures.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)
+        (*id as usize) < named + line.metrics.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)
     };
     if !figures.iter().all(is_sound) {
         return None;
@@ -228,15 +256,15 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         verdict: line.verdict,
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
-        verdicts: line.judged,
+        verdicts: line.verdicts,
         failures: line.failures,
-        inconclusive: line.open,
+        inconclusive: line.inconclusive,
         impact: line.impact,
         figures,
         lines: series.collect::<Option<_>>()?,
     };
     let faults = line.faults.into_iter().map(StoredFault::span).collect();
-    Some(ReadRow { row, new_metrics: line.measures, faults })
+    Some(ReadRow { row, new_metrics: line.metrics, faults })
 }
 
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and

@@ -17,7 +17,7 @@ pub(super) struct ComparedMetric {
     pub key: String,
     /// The statistic that is taken from the metric in each run.
     pub statistic: Statistic,
-    /// The display name, such as `lookup time, worst of a run`.
+    /// The display name, such as `Lookup time, worst per run`.
     pub name: String,
     pub unit: String,
     /// Whether higher or lower values are better. This determines the worst value: the minimum if
@@ -80,9 +80,9 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         if single[i] && metrics.len() == 1 {
             add(Statistic::Value, name);
         } else {
-            add(Statistic::Median, format!("{name}, median of a run"));
+            add(Statistic::Median, format!("{name}, median per run"));
             let end = if better[i] == Better::Neither { "highest" } else { "worst" };
-            add(Statistic::Worst, format!("{name}, {end} of a run"));
+            add(Statistic::Worst, format!("{name}, {end} per run"));
         }
     }
     all
@@ -99,7 +99,7 @@ pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
 /// `fault.outage.recovery_time`.
 ///
 /// A comparison of settings is about a fault's overall effect, not that of one occurrence.
-fn without_occurrence(name: &str) -> String {
+pub(super) fn without_occurrence(name: &str) -> String {
     let parts = name.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
     let numbered = parts.and_then(|(label, rest)| Some((label, rest.split_once('.')?)));
     match numbered {
@@ -243,7 +243,7 @@ mod tests {
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1)).collect();
         let (median, worst) =
-            ("outage: recover time, median of a run", "outage: recover time, worst of a run");
+            ("Recovery time (outage), median per run", "Recovery time (outage), worst per run");
         assert_eq!(seen, [(median, 5.0), (worst, 9.0)]);
         assert_eq!(all[0].partial_coverage(&sweep, 0).as_deref(), Some("1 of 2 runs"));
     }

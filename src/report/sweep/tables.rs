@@ -6,7 +6,7 @@
 //! each expectation that failed in a run.
 
 use super::advice::replay_command;
-use crate::summary::verdict_key;
+use crate::summary::verdict_name;
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::failures::failure_signature;
@@ -51,7 +51,7 @@ fn metric_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
 
 /// Returns the verdict of a run as a single word, or `panic` if the run panicked.
 pub(crate) fn verdict_of(row: &Row) -> &'static str {
-    if row.panicked() { "panic" } else { verdict_key(row.verdict) }
+    if row.panicked() { "panic" } else { verdict_name(row.verdict) }
 }
 
 /// Describes the failures of a run: each failed expectation and what was observed.
@@ -85,7 +85,7 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
         ]);
         let mut verdicts = vec![String::new(); sweep.expectations.len()];
         for (id, verdict) in &row.verdicts {
-            verdicts[*id as usize] = verdict_key(*verdict).to_string();
+            verdicts[*id as usize] = verdict_name(*verdict).to_string();
         }
         cells.extend(verdicts);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
@@ -98,7 +98,7 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
 /// Returns the contents of `failures.csv`.
 pub(crate) fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
-    let head = ["combination", "seed", "expectation", "what", "detail", "again", "verdict"];
+    let head = ["combination", "seed", "expectation", "what", "detail", "rerun", "verdict"];
     csv_row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
@@ -107,7 +107,7 @@ pub(crate) fn failures_csv(sweep: &Sweep) -> String {
             let (c, seed) = (row.combination as usize, row.seed);
             let (name, what) = (sweep.expectation_name(expectation), failure_signature(detail));
             let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
-            let verdict = verdict_key(verdict);
+            let verdict = verdict_name(verdict);
             csv_row(&mut out, [&number, &seed.to_string(), name, &what, detail, &again, verdict]);
         }
     }

@@ -4,27 +4,32 @@
 use super::advice::{missing, replay_command, why_command};
 use super::json::tally;
 use super::page::facts;
-use super::stats::{ComparedMetric, compared_metrics, is_detail};
+use super::stats::{ComparedMetric, Statistic, compared_metrics, is_detail, without_occurrence};
 use super::{losses, reach};
-use crate::format::{duration, grouped, pluralize, seconds_per, value};
+use crate::format::{duration, grouped, pluralize, sorted_by_key, value};
+use crate::impact::table as wrapped_table;
+use crate::limits::{Limits, fit, select};
 use crate::summary::{
-    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, more, table_line, verdict_paint,
-    verdict_word,
+    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, table_line,
+    verdict_paint, verdict_word,
 };
+use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
+use winstorm_scenario::metrics::definition::Prominence;
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
-/// Maximum number of entries printed under "reached" and under "never reached".
+/// Maximum number of entries printed in each of the two coverage lists.
 const REACHED_MAX: usize = 16;
 /// The maximum number of lines of metrics to print. The limit is exceeded if necessary to show at
 /// least `METRICS_MIN` metrics.
 const LINES_MAX: usize = 42;
 const METRICS_MIN: usize = 4;
-/// Maximum number of settings compared on the terminal. Larger sweeps are compared only in the
-/// output files.
-const SETTINGS_MAX: usize = 24;
+/// The width that the short summary allows for each metric when it compares settings, and for the
+/// columns before them.
+const METRIC_COLUMN: usize = 16;
+const LEADING_COLUMNS: usize = 36;
 /// Minimum width of the name column, in terminal columns.
 const NAME_COLUMN_MIN: usize = 16;
 /// Width at which the name of a setting is truncated, in terminal columns.
@@ -33,6 +38,18 @@ const NAME_MAX: usize = 40;
 /// Renders the terminal summary of a sweep. The text ends with a newline.
 pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
+    let key = if extras.verbose { Vec::new() } else { key_metrics(sweep) };
+    fit(extras.verbose, |limits| render(sweep, extras, &key, limits, style))
+}
+
+/// Renders the summary within `limits`. `key` holds the metrics of the short summary.
+fn render(
+    sweep: &Sweep,
+    extras: &SummaryExtras,
+    key: &[ComparedMetric],
+    limits: Limits,
+    style: Style,
+) -> String {
     let mut out = String::new();
     let verdict = sweep.outcome();
     let word = match sweep.is_impact_only() {
@@ -50,24 +67,126 @@ pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String
     for line in &extras.resume_commands {
         out.push_str(&format!("      {line}\n"));
     }
-    if !sweep.is_impact_only() {
-        settings(&mut out, sweep, style);
-    }
-    failures(&mut out, sweep, style);
-    always_inconclusive(&mut out, sweep, style);
     let impacts = sweep.impacts();
-    // An impact analysis shows its metrics on the report page only.
-    if impacts.is_empty() {
-        loss_comparison(&mut out, sweep, style);
-        metric_table(&mut out, sweep, style);
-        reached(&mut out, sweep, style);
+    let is_compared = sweep.combinations.len() > 1;
+    if !sweep.is_impact_only() {
+        match (limits.verbose, is_compared) {
+            (true, _) => settings(&mut out, sweep, limits, style),
+            (false, true) => comparison(&mut out, sweep, key, limits, style),
+            (false, false) => {
+                let [passed, failed, inconclusive] = tally(sweep, 0).map(grouped);
+                let counts =
+                    format!("{passed} passed, {failed} failed, {inconclusive} inconclusive");
+                out.push_str(&format!("      {}\n", hanging(&counts, 6, style.width)));
+            }
+        }
+        if sweep.expectations.is_empty() && !sweep.rows.is_empty() {
+            let text = "The scenario has no expectations, so a pass means only that it ran.";
+            heading(&mut out, &hanging(text, 0, style.width), style);
+        }
     }
-    crate::impact::text(&mut out, &impacts, style);
-    if !extras.files.is_empty() {
+    failures(&mut out, sweep, limits, style);
+    always_inconclusive(&mut out, sweep, limits, style);
+    if limits.verbose {
+        // An impact analysis shows its metrics on the report page only.
+        if impacts.is_empty() {
+            loss_comparison(&mut out, sweep, limits, style);
+            all_metrics(&mut out, sweep, limits, style);
+            coverage(&mut out, sweep, style);
+        }
+    } else {
+        if !is_compared {
+            metric_table(&mut out, sweep, key, limits.metrics, "", style);
+        }
+        let unused = reach::families_never_injected(sweep);
+        if !unused.is_empty() {
+            let text = format!("Warning: no run injected these faults: {}", unused.join(", "));
+            out += &format!("\n{}\n", style.paint(Paint::Open, &hanging(&text, 2, style.width)));
+        }
+    }
+    crate::impact::text(&mut out, &impacts, limits, style);
+    if !extras.files.is_empty() || !limits.verbose {
         out.push('\n');
     }
-    files(&mut out, &extras.files, style);
+    files(&mut out, &extras.files, limits, style);
+    if !limits.verbose {
+        labelled(&mut out, "more ", "add --verbose for the full summary", style);
+    }
     out
+}
+
+/// Returns the metrics of the short summary, most important first. A distribution is represented by
+/// its worst value in each run.
+fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+    if sweep.rows.iter().any(|row| row.impact.is_some()) {
+        return Vec::new();
+    }
+    let settings = || 0..sweep.combinations.len();
+    let is_expected = |metric: &ComparedMetric| {
+        sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
+    };
+    let is_nonzero = |metric: &ComparedMetric| {
+        settings().flat_map(|c| metric.values(sweep, c)).any(|v| v != 0.0)
+    };
+    let mut all = compared_metrics(sweep);
+    all.retain(|metric| {
+        metric.statistic != Statistic::Median
+            && match sweep.catalogue.prominence(&metric.key) {
+                Prominence::Headline => true,
+                Prominence::Cost if is_nonzero(metric) => true,
+                _ => is_expected(metric),
+            }
+    });
+    sorted_by_key(all, |metric| {
+        // Settings are best compared by metrics whose medians differ by more than a tenth.
+        let medians = || settings().filter_map(|c| Some(metric.spread(sweep, c)?.median));
+        let differs = medians().fold(f64::INFINITY, f64::min) < 0.9 * medians().fold(0.0, f64::max);
+        // The metrics of the whole run include what its faults cost.
+        (!differs, !is_expected(metric), metric.key.starts_with("fault."))
+    })
+}
+
+/// Appends the table of the short summary that compares settings by their verdicts and by the
+/// medians of the first few `metrics`. If there are too many settings, those with the most failures
+/// are kept.
+fn comparison(
+    out: &mut String,
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    limits: Limits,
+    style: Style,
+) {
+    let all = Vec::from_iter(0..sweep.combinations.len());
+    let room = (style.width - LEADING_COLUMNS) / METRIC_COLUMN;
+    let metrics = &metrics[..metrics.len().min(room).min(limits.metrics / 2)];
+    let shown = select(&all, limits.settings, |c| Reverse(tally(sweep, c)[1..].to_vec()));
+    let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
+    let verdicts = &["passed", "failed", "inconclusive"][..2 + usize::from(has_inconclusive)];
+    let titles = Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str()));
+    let row = |&c: &usize| {
+        let counts = tally(sweep, c).into_iter().take(verdicts.len()).map(grouped);
+        let medians = metrics.iter().map(|metric| {
+            let median =
+                value(metric.spread(sweep, c).map_or(f64::NAN, |it| it.median), &metric.unit);
+            median
+                + &metric
+                    .partial_coverage(sweep, c)
+                    .map(|runs| format!(" ({runs})"))
+                    .unwrap_or_default()
+        });
+        [setting_label(sweep, c)].into_iter().chain(counts).chain(medians).collect()
+    };
+    let title =
+        if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
+    heading(out, title, style);
+    wrapped_table(
+        out,
+        &[&["setting"], verdicts, &titles].concat(),
+        shown.iter().map(row).collect(),
+        style,
+    );
+    let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
+    more(out, all.len(), shown.len(), &format!(", of which {failing} had failures"));
 }
 
 fn setting_label(sweep: &Sweep, combination: usize) -> String {
@@ -109,25 +228,27 @@ fn table(out: &mut String, rows: Vec<Vec<String>>, style: Style) {
     }
 }
 
-fn settings(out: &mut String, sweep: &Sweep, style: Style) {
-    let head = ["settings", "runs", "passed", "failed", "not judged"];
+fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
+    let head = ["setting", "runs", "passed", "failed", "inconclusive"];
     let mut rows = vec![head.map(String::from).to_vec()];
-    for c in 0..sweep.combinations.len().min(SETTINGS_MAX) {
-        let [passed, failed, not_judged] = tally(sweep, c);
-        let counts = [passed + failed + not_judged, passed, failed, not_judged].map(grouped);
+    for c in 0..sweep.combinations.len().min(limits.settings) {
+        let [passed, failed, inconclusive] = tally(sweep, c);
+        let counts = [passed + failed + inconclusive, passed, failed, inconclusive].map(grouped);
         rows.push([setting_label(sweep, c)].into_iter().chain(counts).collect());
     }
     table(out, rows, style);
-    more(out, sweep.combinations.len(), SETTINGS_MAX, "");
+    more(out, sweep.combinations.len(), limits.settings, "");
 }
 
-fn failures(out: &mut String, sweep: &Sweep, style: Style) {
-    let groups = sweep.failure_groups();
+fn failures(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
+    // Internal errors come first, so that they are never omitted.
+    let groups = sorted_by_key(sweep.failure_groups(), |g| g.expectation != INTERNAL_EXPECTATION);
+    let most = limits.failures.min(FAILURES_MAX);
     if groups.is_empty() {
         return;
     }
     heading(out, "failures", style);
-    for g in groups.iter().take(FAILURES_MAX) {
+    for g in groups.iter().take(most) {
         let label = setting_label(sweep, g.combination as usize);
         let of = if sweep.axes.is_empty() { String::new() } else { format!("{label}: ") };
         let what = format!(
@@ -143,11 +264,11 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
         out.push_str(&format!("        {command}\n"));
     }
     if let Some(first) = groups.iter().find(|group| group.expectation != INTERNAL_EXPECTATION) {
-        out.push_str(&format!("  why?  {}\n", why_command(sweep, first)));
+        out.push_str(&format!("  cause {}\n", why_command(sweep, first)));
     }
-    if groups.len() > FAILURES_MAX {
-        let more = pluralize((groups.len() - FAILURES_MAX) as u64, "more kind");
-        out.push_str(&format!("  and {more}\n"));
+    if groups.len() > most {
+        let more = pluralize((groups.len() - most) as u64, "more kind");
+        out.push_str(&format!("  and {more} of failure\n"));
     }
 }
 
@@ -160,20 +281,26 @@ fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], 
 }
 
 /// Lists the expectations that were inconclusive in every run, with the reasons.
-fn always_inconclusive(out: &mut String, sweep: &Sweep, style: Style) {
+fn always_inconclusive(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     let open = sweep.always_inconclusive();
     if open.is_empty() {
         return;
     }
-    heading(out, "judged in no run", style);
-    for (id, why) in open.iter().take(FAILURES_MAX) {
-        finding(out, (Paint::Open, "not judged"), [&sweep.expectations[*id as usize], why], style);
+    let most = limits.failures.min(FAILURES_MAX);
+    heading(out, "inconclusive in every run", style);
+    for (id, why) in open.iter().take(most) {
+        finding(
+            out,
+            (Paint::Open, "inconclusive"),
+            [&sweep.expectations[*id as usize], why],
+            style,
+        );
     }
-    more(out, open.len(), FAILURES_MAX, "");
+    more(out, open.len(), most, "");
 }
 
-fn reached(out: &mut String, sweep: &Sweep, style: Style) {
-    let titles = ["reached, in so many runs", "never reached"];
+fn coverage(out: &mut String, sweep: &Sweep, style: Style) {
+    let titles = ["coverage (number of runs)", "not covered by any run"];
     for (title, all) in titles.into_iter().zip(reach::describe_coverage(sweep)) {
         if !all.is_empty() && !sweep.rows.is_empty() {
             heading(out, title, style);
@@ -181,33 +308,30 @@ fn reached(out: &mut String, sweep: &Sweep, style: Style) {
             for line in wrap(items, " · ", style.width - 2) {
                 out.push_str(&format!("  {}\n", hanging(&line, 2, style.width)));
             }
-            more(out, all.len(), REACHED_MAX, " in the files");
+            more(out, all.len(), REACHED_MAX, " in the output files");
         }
     }
 }
 
 /// Appends a table that compares the losses under each setting.
-fn loss_comparison(out: &mut String, sweep: &Sweep, style: Style) {
+fn loss_comparison(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     let Some((head, mut rows)) = losses::table(sweep) else { return };
-    if rows.len() > SETTINGS_MAX {
+    if rows.len() > limits.settings {
         return;
     }
-    rows.insert(0, head);
-    let mut what = "median of the runs (10 % to 90 % of them); time: of all clients together";
-    if !has_room(&rows, style) {
-        let cells = rows[1..].iter_mut().flat_map(|row| &mut row[1..]);
+    let mut title = "losses: median over the runs (10th to 90th percentile)";
+    let figures: usize = column_widths(&rows)[1..].iter().map(|width| width + 2).sum();
+    if NAME_COLUMN_MIN + figures > style.width {
+        let cells = rows.iter_mut().flat_map(|row| &mut row[1..]);
         cells.for_each(|cell| cell.truncate(cell.find(" (").unwrap_or(cell.len())));
-        what = "median of the runs; time: of all clients together";
+        title = "losses: median over the runs";
     }
-    if !has_room(&rows, style) {
-        // Shorten the headings to `unresolved`, `stale` and `lost`.
-        rows[0][1..].iter_mut().for_each(|it| it.truncate(it.find(' ').unwrap_or(it.len())));
-    }
-    table(out, rows, style);
-    out.push_str(&format!("  {what}\n"));
+    heading(out, title, style);
+    wrapped_table(out, &Vec::from_iter(head.iter().map(String::as_str)), rows, style);
 }
 
-fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
+/// Appends the metrics of the full summary.
+fn all_metrics(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     let compared = sweep.combinations.len() > 1;
     let shown_above = |s: &ComparedMetric| compared && losses::is_loss(&s.key);
     let matters = |s: &ComparedMetric| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
@@ -216,11 +340,27 @@ fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
     // If no metric differs between runs, show the constant ones instead.
     let all = if differing.is_empty() { constant } else { differing };
     let each = if compared { sweep.combinations.len() + 1 } else { 1 };
-    let most = (LINES_MAX / each).max(METRICS_MIN).min(all.len());
-    if sweep.combinations.len() > SETTINGS_MAX || all.is_empty() {
+    if sweep.combinations.len() <= limits.settings {
+        let most = (LINES_MAX / each).max(METRICS_MIN);
+        metric_table(out, sweep, &all, most, " in the output files", style);
+    }
+}
+
+/// Appends the spread over the seeds of the first `most` of `all` metrics. `rest` says where the
+/// other metrics are.
+fn metric_table(
+    out: &mut String,
+    sweep: &Sweep,
+    all: &[ComparedMetric],
+    most: usize,
+    rest: &str,
+    style: Style,
+) {
+    if all.is_empty() {
         return;
     }
-    let head = ["over the seeds", "median", "10 %", "90 %", "worst"];
+    let compared = sweep.combinations.len() > 1;
+    let head = ["metrics over all seeds", "median", "p10", "p90", "worst"];
     let mut rows = vec![head.map(String::from).to_vec()];
     for metric in all.iter().take(most) {
         if compared {
@@ -229,14 +369,8 @@ fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
         for c in 0..sweep.combinations.len() {
             let figures = match metric.spread(sweep, c) {
                 None => ["-"; 4].map(String::from),
-                Some(s) => {
-                    // Print a unit that is a word only once, with the median.
-                    let bare = seconds_per(&metric.unit).is_none() && metric.unit != "%";
-                    let unit = if bare { "1" } else { &metric.unit };
-                    let rest = [Some(s.p10), Some(s.p90), s.worst];
-                    let [low, high, worst] = rest.map(|v| v.map_or("-".into(), |v| value(v, unit)));
-                    [value(s.median, &metric.unit), low, high, worst]
-                }
+                Some(s) => [Some(s.median), Some(s.p10), Some(s.p90), s.worst]
+                    .map(|v| value(v.unwrap_or(f64::NAN), &metric.unit)),
             };
             let mut label = match compared {
                 true => format!("  {}", setting_label(sweep, c)),
@@ -250,5 +384,5 @@ fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
         rows.iter_mut().for_each(|row| drop(row.drain(2..4)));
     }
     table(out, rows, style);
-    more(out, all.len(), most, " in the files");
+    more(out, all.len(), most, rest);
 }

@@ -1,7 +1,6 @@
 //! The catalogue of all metrics, combined from the built-in collectors and the plugins.
 
-use super::definition::MetricDefinition;
-use super::values::slug;
+use super::definition::{MetricDefinition, Prominence};
 use super::{Caption, Heading, Rank};
 use std::sync::Arc;
 use winstorm_base::sort_by_key;
@@ -41,11 +40,14 @@ impl Catalogue {
     ) -> Catalogue {
         let mut lists = Vec::from_iter(LISTS.iter().chain(metrics));
         sort_by_key(&mut lists, |(heading, _)| *heading);
-        let others = &[Caption {
-            id: "resolve-time",
-            title: "Time a lookup takes",
-            axis: "from question to answer",
-        }];
+        let others = &[
+            Caption { id: "resolve-time", title: "Lookup time", axis: "time from query to answer" },
+            Caption {
+                id: "unresolved-time",
+                title: "Time a client could not resolve a name",
+                axis: "time until the next correct answer",
+            },
+        ];
         Catalogue {
             metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
             ranks: RANKS.iter().chain(ranks).copied().collect(),
@@ -93,22 +95,17 @@ impl Catalogue {
         })
     }
 
-    /// Returns the definitions of the metrics that a report might display as `text`.
-    ///
-    /// A displayed name separates words with spaces instead of dots. Any host name or other name
-    /// from the scenario is moved to the front.
+    /// Returns the definitions of the metrics that a report might show under the title `text`.
     pub fn find_by_printed_name(
         &self,
         text: &str,
     ) -> impl Iterator<Item = &'static MetricDefinition> {
-        let text = slug(text);
-        self.metrics().filter(move |definition| match definition.placeholders().next() {
-            None => slug(definition.name) == text,
-            Some(_) => {
-                let last = slug(definition.name.rsplit('.').next().unwrap_or_default());
-                text.strip_suffix(&last).is_some_and(|rest| rest.len() > 1 && rest.ends_with('-'))
-            }
-        })
+        self.metrics().filter(move |definition| definition.matches_title(text))
+    }
+
+    /// Returns when the short summary shows the metric `name`.
+    pub fn prominence(&self, name: &str) -> Prominence {
+        self.find(name).map_or(Prominence::Verbose, |definition| definition.prominence)
     }
 }
 
@@ -158,12 +155,16 @@ static RANKS: [(&str, Rank); 10] = [
 
 /// The captions of the charts that are shown first, in display order.
 pub static FIRST_CHARTS: [Caption; 3] = [
-    Caption { id: "resolution", title: "Lookups over time", axis: "of lookups" },
-    Caption { id: "names-known", title: "Name records known", axis: "records in the database" },
+    Caption { id: "resolution", title: "Lookups answered correctly", axis: "share of lookups" },
+    Caption {
+        id: "names-known",
+        title: "Name records on each server",
+        axis: "records in the database",
+    },
     Caption {
         id: "replication-lag",
         title: "Replication lag",
-        axis: "from a change to its replica",
+        axis: "time from a change until it is replicated",
     },
 ];
 
@@ -182,8 +183,8 @@ pub fn describe_event(id: u32, among: &[LogEntry]) -> String {
 pub const YES_OR_NO: &str = "yes or no";
 
 /// The suffix that marks a boolean series as meaning "none of the above". Such a series is true
-/// whenever all other boolean series of its chart are false. Its bars are drawn in grey.
-pub const NONE_SERIES_SUFFIX: &str = "nobody";
+/// whenever all other boolean series of its chart are false. Its bars are drawn in gray.
+pub const NONE_SERIES_SUFFIX: &str = "(none)";
 
 /// Returns `true` if values in `unit` can be summed and averaged, so that the median of several
 /// runs is meaningful.

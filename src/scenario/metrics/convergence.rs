@@ -15,15 +15,20 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
-    LAG = each "replication.lag", "s", Less, has_two_servers,
-        "From the moment a server gave a record a new version until another server had stored it, or until \
-         the run ended before it reached one that replicates with it; versions replaced meanwhile are left out.";
-    DISAGREE_TOTAL = "databases.total_divergence_time", "s", Less, has_two_servers,
-        "How long the databases of the servers that were up did not agree, all in all.";
-    DISAGREE_TIME = each "databases.divergence_time", "s", Less, has_two_servers,
-        "How long they did not agree, each time.";
-    AGREE_SINCE = latest "databases.agree_since", "s", Less, has_two_servers,
-        "When the agreement began that still lasted at the end, counted from the start of the run.";
+    LAG = each "replication.lag", "Replication lag", "s", Less, has_two_servers, Headline,
+        "The time from when a server gave a record a new version until another server stored that \
+         version. If the version never reached a server that replicates with the first, the time \
+         until the run ended. Versions that were replaced in the meantime are excluded.";
+    DISAGREE_TOTAL = "databases.total_divergence_time", "Total database divergence time",
+        "s", Less, has_two_servers, Cost,
+        "The total time during which the databases of the running servers differed.";
+    DISAGREE_TIME = each "databases.divergence_time", "Database divergence time",
+        "s", Less, has_two_servers,
+        "The length of each period in which the databases of the running servers differed.";
+    AGREE_SINCE = latest "databases.agree_since", "Databases in agreement since",
+        "s", Less, has_two_servers,
+        "The time from the start of the run until the databases reached the agreement that lasted \
+         to the end of the run.";
 }
 
 /// The number of consecutive version IDs whose times of assignment share one allocation.

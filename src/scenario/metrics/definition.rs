@@ -1,4 +1,4 @@
-//! Metric definitions: name, description, unit and preferred direction.
+//! Metric definitions: name, title, description, unit and preferred direction.
 //!
 //! A [`Metric`] can only be created from its [`MetricDefinition`], so the code that records a metric
 //! also documents it. Each module declares its metrics in one `metrics!` list, and
@@ -26,6 +26,18 @@ pub enum Better {
     Neither,
 }
 
+/// When the short summary of a run or sweep shows a metric. A metric that an expectation names is
+/// always shown.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Prominence {
+    /// The metric is shown if it is not zero, because it counts harm.
+    Cost,
+    /// The metric is shown whenever it was recorded.
+    Headline,
+    /// The metric appears only in the full summary and in the output files.
+    Verbose,
+}
+
 /// Returns the reason why a plan can never record a metric, or `None` if it can. The second
 /// argument holds the faults that the metric's name refers to.
 pub type MetricRequirement = fn(&Plan, &[&FaultPlan]) -> Option<&'static str>;
@@ -35,6 +47,9 @@ pub type MetricRequirement = fn(&Plan, &[&FaultPlan]) -> Option<&'static str>;
 pub struct MetricDefinition {
     /// The name pattern, which may contain uppercase placeholders.
     pub name: &'static str,
+    /// The title in reports, such as `Downtime of group {GROUP}`. The title of a count names what
+    /// is counted, because reports print a count without a unit. See [`Self::title_for`].
+    pub title: &'static str,
     /// Whether the metric is a distribution with one value per occurrence, rather than a single
     /// number.
     pub each: bool,
@@ -47,7 +62,9 @@ pub struct MetricDefinition {
     pub better: Better,
     /// The precondition for the metric to be recorded.
     pub needs: MetricRequirement,
-    /// A one-sentence description for users.
+    /// When the short summary shows the metric.
+    pub prominence: Prominence,
+    /// A description for users, in complete sentences.
     pub what: &'static str,
 }
 
@@ -70,8 +87,10 @@ impl std::fmt::Debug for MetricDefinition {
 /// Declares metrics. Generates a static for each definition, and the list `METRICS` of all
 /// definitions.
 ///
-/// An entry has the form `ID = "name", "unit", Better, requirement, "Description.";`. Write `each`
-/// before the name if the metric is a distribution, or `latest` if its value may decrease.
+/// An entry has the form `ID = "name", "Title", "unit", Better, requirement, "Description.";`.
+/// Write `each` before the name if the metric is a distribution, or `latest` if its value may
+/// decrease. Write `Headline,` or `Cost,` before the description to show the metric in the short
+/// summary (see [`Prominence`]).
 ///
 /// `requirement` names a [`MetricRequirement`] function: `always`, `has_lookups`, or any such
 /// function that is in scope.
@@ -82,9 +101,11 @@ macro_rules! __metrics {
     (@is latest latest) => { true };
     (@is each $(latest)?) => { false };
     (@is latest $(each)?) => { false };
+    (@prominence) => { $crate::metrics::definition::Prominence::Verbose };
+    (@prominence $variant:ident) => { $crate::metrics::definition::Prominence::$variant };
     ($(
-        $id:ident = $($kind:ident)? $name:literal, $unit:literal, $better:ident, $needs:ident,
-            $what:literal;
+        $id:ident = $($kind:ident)? $name:literal, $title:literal, $unit:literal, $better:ident,
+            $needs:ident, $($prominence:ident,)? $what:literal;
     )*) => {
         $(
             #[doc = $what]
@@ -92,6 +113,8 @@ macro_rules! __metrics {
             pub static $id: $crate::metrics::definition::MetricDefinition =
                 $crate::metrics::definition::MetricDefinition {
                     name: $name,
+                    title: $title,
+                    prominence: $crate::metrics::definition::metrics!(@prominence $($prominence)?),
                     each: $crate::metrics::definition::metrics!(@is each $($kind)?),
                     may_fall: $crate::metrics::definition::metrics!(@is latest $($kind)?),
                     unit: $unit,
@@ -151,6 +174,41 @@ impl MetricDefinition {
         filled.join(".")
     }
 
+    /// Returns the title of the metric whose placeholders have the values `parts`.
+    ///
+    /// A value replaces its placeholder in braces. Values that the title does not mention follow in
+    /// parentheses, as in `Convergence time (outage)`. Empty values are omitted.
+    pub fn title_for(&self, parts: &[&str]) -> String {
+        let (mut title, mut others) = (self.title.to_string(), Vec::new());
+        for (placeholder, &part) in self.placeholders().zip(parts) {
+            let placeholder = format!("{{{placeholder}}}");
+            if self.title.contains(&placeholder) {
+                title = title.replace(&placeholder, part);
+            } else if !part.is_empty() {
+                others.push(part);
+            }
+        }
+        if others.is_empty() { title } else { format!("{title} ({})", others.join(", ")) }
+    }
+
+    /// Returns the title with the names of its required placeholders, such as
+    /// `Convergence time (LABEL)`.
+    pub fn display_title(&self) -> String {
+        let placeholders = self.name.split('.').filter(|word| is_placeholder(word));
+        let required = placeholders.map(|word| if word.ends_with('?') { "" } else { word });
+        self.title_for(&Vec::from_iter(required))
+    }
+
+    /// Returns `true` if `text` could be the title of a metric with this definition. Case and
+    /// punctuation are ignored.
+    pub(super) fn matches_title(&self, text: &str) -> bool {
+        let text = slug(text);
+        let (start, rest) = self.title.split_once('{').unwrap_or((self.title, ""));
+        let (start, end) = (slug(start), slug(rest.split_once('}').map_or("", |it| it.1)));
+        let is_open = self.placeholders().next().is_some();
+        text == start || is_open && text.starts_with(&(start + "-")) && text.contains(&end)
+    }
+
     /// Matches `name` against the pattern and returns the placeholder values, or `None` if it does
     /// not match. An omitted placeholder yields an empty string. Values may contain dots.
     pub fn parts<'a>(&self, name: &'a str) -> Option<Vec<&'a str>> {
@@ -172,8 +230,7 @@ impl MetricDefinition {
     }
 
     /// Returns `true` if the name of this metric could begin with the text `start`. Case and
-    /// punctuation are ignored, so both the dotted name and the displayed name match. A placeholder
-    /// matches any text.
+    /// punctuation are ignored. A placeholder matches any text.
     pub fn may_begin(&self, start: &str) -> bool {
         let start = slug(start);
         let known: Vec<&str> =
@@ -308,7 +365,19 @@ mod tests {
 
     const fn of(name: &'static str) -> MetricDefinition {
         let (better, needs) = (Better::Less, crate::metrics::requirements::always);
-        MetricDefinition { name, each: false, may_fall: false, unit: "1", better, needs, what: "" }
+        let (title, unit, what, prominence) = ("", "1", "", Prominence::Verbose);
+        let (each, may_fall) = (false, false);
+        MetricDefinition { name, title, each, may_fall, unit, better, needs, prominence, what }
+    }
+
+    #[test]
+    fn titles_show_the_values_of_placeholders() {
+        let title = "Downtime of {GROUP}";
+        let down = MetricDefinition { title, ..of("cluster.CLUSTER?.GROUP.downtime") };
+        assert_eq!(down.title_for(&["", "web-1"]), "Downtime of web-1");
+        assert_eq!(down.title_for(&["mars", "web-1"]), "Downtime of web-1 (mars)");
+        assert_eq!(down.display_title(), "Downtime of GROUP");
+        assert!(down.matches_title("downtime of web-1") && !down.matches_title("Downtime"));
     }
 
     #[test]

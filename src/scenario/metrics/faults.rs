@@ -7,28 +7,42 @@
 use super::definition::metrics;
 
 metrics! {
-    DETECTION_TIME = each "fault.LABEL.detection_time", "s", Less, hits_server,
-        "From the beginning of the fault until a client turned from the server that it hit to another one.";
-    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "s", Less, has_lookups,
-        "For how long a client could not resolve a name (see `name.unresolved_time`), each time that began \
-         during the fault, whatever else was wrong then.";
-    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "s", Less, has_lookups,
-        "From the beginning of the fault until the last client resolved again what it had lost during it, which \
-         shows when it asks, or until the run ended.";
-    NOT_RECOVERED = latest "fault.LABEL.not_recovered", "pairs", Less, has_lookups,
-        "Clients and names that began to fail together during the fault, and still did when the run ended.";
-    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "lookups", Less, has_lookups,
-        "Lookups that failed during the fault, or within an hour after it and before it came again, whatever \
-         else was wrong then.";
-    STALE_ANSWERS = "fault.LABEL.stale_answers", "answers", Less, has_lookups,
-        "Answers with an address that led to no live holder, counted like `fault.LABEL.failed_lookups`.";
-    CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "s", Less, heals_with_two_servers,
-        "From the end of the fault until all WINS databases agreed.";
-    PACKETS_SENT = "fault.LABEL.packets_sent", "packets", Neither, always,
-        "Packets that subnets and links carried while the fault lasted.";
-    FAMILY = "swarm.FAMILY.faults", "1", Neither, always,
-        "How often a fault of this family has struck in the seed of a swarm.";
-    WITHHELD = "swarm.withheld", "1", Neither, withholds_faults, "Faults that a budget of the swarm has withheld.";
-    BEYOND = "swarm.beyond_budget", "1", Neither, may_exceed_budget,
-        "1 if faults went beyond a budget of the swarm, so that only safety was judged.";
+    DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
+        "The time from the start of the fault until a client switched from the affected server to \
+         another server.";
+    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Time a name was unresolved",
+        "s", Less, has_lookups, Cost,
+        "The length of each period in which a client could not resolve a name (see \
+         `name.unresolved_time`) and that began during the fault, even if something else caused \
+         it.";
+    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Recovery time",
+        "s", Less, has_lookups, Cost,
+        "The time from the start of the fault until the last client again resolved the names that \
+         it had lost during the fault, or until the run ended. A client's recovery is seen only \
+         when it next looks up the name.";
+    NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
+        "pairs", Less, has_lookups, Cost,
+        "The number of pairs of a client and a name whose lookups began to fail during the fault \
+         and still failed when the run ended.";
+    FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "Failed lookups",
+        "lookups", Less, has_lookups, Headline,
+        "The number of lookups that failed during the fault or in the hour after it (but before \
+         its next occurrence), even if something else caused the failure.";
+    STALE_ANSWERS = "fault.LABEL.stale_answers", "Stale or wrong answers",
+        "answers", Less, has_lookups, Cost,
+        "The number of answers whose address did not lead to a running owner of the name, counted \
+         over the same period as `fault.LABEL.failed_lookups`.";
+    CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
+        "s", Less, heals_with_two_servers, Cost,
+        "The time from the end of the fault until all WINS databases agreed.";
+    PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
+        "The number of packets that subnets and links carried while the fault lasted.";
+    FAMILY = "swarm.FAMILY.faults", "Injected {FAMILY} faults", "1", Neither, always,
+        "The number of faults of this family that the swarm injected in the run.";
+    WITHHELD = "swarm.withheld", "Faults withheld by the budget", "1", Neither, withholds_faults,
+        "The number of faults that were not injected because they would have exceeded a fault \
+         budget of the swarm.";
+    BEYOND = "swarm.beyond_budget", "Fault budget exceeded", "1", Neither, may_exceed_budget, Cost,
+        "1 if the faults exceeded a fault budget of the swarm, so that only safety properties \
+         were checked; otherwise 0.";
 }

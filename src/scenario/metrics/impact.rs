@@ -2,7 +2,7 @@
 //! long lookups take.
 //!
 //! Lookups that began after the change are compared with those before it, for each host entry of
-//! the scenario and each name. Lookups of a name whose holder was down are inconclusive and are
+//! the scenario and each name. Lookups of a name whose owner was down are inconclusive and are
 //! excluded.
 
 use super::definition::metrics;
@@ -11,10 +11,12 @@ use std::cmp::Reverse;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 metrics! {
-    CUT_OFF = latest "impact.cut_off", "hosts", Less, has_impact,
-        "Hosts that in the end do not find a name, or are sent elsewhere, unless that was so before the change too.";
-    SLOWED = latest "impact.slowed", "hosts", Less, has_impact,
-        "Other hosts that have waited a second longer for a name than was usual before it, or missed it for a while.";
+    CUT_OFF = latest "impact.cut_off", "Hosts that lose a name", "hosts", Less, has_impact,
+        "The number of hosts that, by the end of the run, cannot resolve a name or resolve it to \
+         a different address, unless they had the same problem before the change.";
+    SLOWED = latest "impact.slowed", "Hosts slowed or interrupted", "hosts", Less, has_impact,
+        "The number of hosts, other than those in `impact.cut_off`, whose lookups of a name took \
+         at least 1 s longer than before the change or failed temporarily.";
 }
 
 /// The smallest increase in lookup time that users are assumed to notice, in nanoseconds.
@@ -54,7 +56,7 @@ pub struct NameNeed {
     pub before: LookupPeriod,
     /// The lookups since the change.
     pub after: LookupPeriod,
-    /// Whether there is enough evidence to judge how the change affected this name.
+    /// Whether there is enough evidence to determine how the change affected this name.
     ///
     /// Two things must hold. Since the last change, a lookup was answered by something other than a
     /// cache. At the time of the last lookup, the name's owner was up.

@@ -8,31 +8,44 @@ use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
-    SUCCESS = latest "lookup.success", "%", More, has_lookups,
-        "Right answers, late ones included, among all lookups that could have succeeded.";
-    PROMPT = latest "lookup.within_1s", "%", More, has_lookups,
-        "Right answers within a second among all lookups that could have succeeded.";
-    COUNT = "lookup.count", "lookups", Neither, has_lookups,
-        "Lookups that ended, however they came out.";
-    FAILED = "lookup.failed", "lookups", Less, has_lookups,
-        "Lookups without an answer, or refused, of names that a live host holds or somebody has to provide.";
-    STALE = "lookup.stale", "lookups", Less, has_lookups,
-        "Lookups answered with an address that the holder had before, or that a holder now down has.";
-    WRONG = "lookup.wrong", "lookups", Less, has_lookups,
-        "Lookups answered with an address that no holder ever had.";
-    GHOST = "lookup.host_down", "lookups", Less, has_lookups,
-        "Of the stale ones those whose holder is down: nobody could have succeeded, and `lookup.success` leaves them out.";
-    SLOW = "lookup.slow", "lookups", Less, has_lookups,
-        "Right answers that took more than a second.";
-    STILL_UNRESOLVED = latest "name.still_unresolved", "pairs", Less, has_lookups,
-        "Clients and names that had failed together last when the run ended.";
-    TIME = each "lookup.time", "s", Less, has_lookups,
-        "From the question to the answer or the failure.";
-    UNRESOLVED_TIME = each "name.unresolved_time", "s", Less, has_lookups,
-        "For how long a client could not resolve a name: from the beginning of a lookup that failed, was \
-         answered falsely or took over a second to the end of the client's next one with a right answer, \
-         however much later it asked. If it never asked again: to its next right answer of any name, unless \
-         the name had failed again after such a one, or to the end of the run.";
+    SUCCESS = latest "lookup.success", "Lookups answered correctly",
+        "%", More, has_lookups, Headline,
+        "The percentage of lookups that got a correct answer, however late, among all lookups \
+         that could have succeeded.";
+    PROMPT = latest "lookup.within_1s", "Lookups answered within 1 s",
+        "%", More, has_lookups, Headline,
+        "The percentage of lookups that got a correct answer within 1 s, among all lookups that \
+         could have succeeded.";
+    COUNT = "lookup.count", "Lookups", "lookups", Neither, has_lookups, Headline,
+        "The number of completed lookups, whatever their outcome.";
+    FAILED = "lookup.failed", "Failed lookups", "lookups", Less, has_lookups, Cost,
+        "The number of lookups that got no response or a negative response, although a running \
+         host owned the name or the name was required to exist.";
+    STALE = "lookup.stale", "Lookups with a stale answer", "lookups", Less, has_lookups, Cost,
+        "The number of lookups that returned a former address of the name's owner, or the address \
+         of an owner that was down.";
+    WRONG = "lookup.wrong", "Lookups with a wrong answer", "lookups", Less, has_lookups, Cost,
+        "The number of lookups that returned an address that no owner of the name ever had.";
+    GHOST = "lookup.host_down", "Stale answers for a host that was down",
+        "lookups", Less, has_lookups, Cost,
+        "The number of lookups in `lookup.stale` for which the name's owner was down. These \
+         lookups could not have succeeded, so `lookup.success` excludes them.";
+    SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups,
+        "The number of lookups that got a correct answer after more than 1 s.";
+    STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
+        "pairs", Less, has_lookups, Cost,
+        "The number of pairs of a client and a name whose most recent lookup had failed when the \
+         run ended.";
+    TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
+        "The time from the start of a lookup until it was answered or failed.";
+    UNRESOLVED_TIME = each "name.unresolved_time", "Time a client could not resolve a name",
+        "s", Less, has_lookups,
+        "The length of each period in which a client could not resolve a name. A period starts \
+         with a lookup that failed, got an incorrect answer or took more than 1 s. It ends when \
+         the client next gets a correct answer for the name, however much later it asks. If the \
+         client never asks for the name again, the period ends at its next correct answer for any \
+         name (unless the name has already failed again after such an answer), or at the end of \
+         the run.";
 }
 
 /// The outcome of a lookup, compared with the ground truth at that time.
@@ -248,9 +261,9 @@ impl Lookups {
     pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
         let sites = self.sites.iter().enumerate();
         series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));
-        series.extend(self.line("all sites, prompt", 0..self.sites.len(), false));
+        series.extend(self.line("all sites, within 1 s", 0..self.sites.len(), false));
         histograms.extend(self.time.histogram("resolve-time", "all lookups"));
-        histograms.extend(self.outages.histogram("unresolved-time", "client and name"));
+        histograms.extend(self.outages.histogram("unresolved-time", "all clients and names"));
     }
 
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {

@@ -20,14 +20,19 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    UNRESOLVED_TIME = "loss.unresolved_time", "s", Less, has_lookups,
-        "Client-seconds without names, of all clients together: from the beginning of a lookup that failed to \
-         the end of the client's next one with an answer, whatever the name and however much later it asked, \
-         and all of a lookup that was answered after more than a second.";
-    STALE_ANSWERS = "loss.stale_answers", "answers", Less, has_lookups,
-        "Answers with an address that led to no live holder: stale and wrong ones.";
-    LOST_REGISTRATIONS = "loss.lost_registrations", "names", Less, has_server,
-        "Server names of live hosts that no server that runs knew for over a minute.";
+    UNRESOLVED_TIME = "loss.unresolved_time", "Total client time without names",
+        "s", Less, has_lookups, Cost,
+        "The time that clients spent without name resolution, summed over all clients. A period \
+         lasts from the start of a failed lookup until the client's next answered lookup of any \
+         name, however much later the client asks. A lookup that was answered after more than 1 s \
+         counts in full.";
+    STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
+        "The number of answers whose address did not lead to a running owner of the name. This is \
+         the sum of stale and wrong answers.";
+    LOST_REGISTRATIONS = "loss.lost_registrations", "Lost registrations",
+        "names", Less, has_server, Cost,
+        "The number of server names of running hosts that were missing from every running WINS \
+         server for more than a minute.";
 }
 
 /// The time for which a name may be missing from all name servers before its registration counts as

@@ -8,22 +8,24 @@ use std::ops::RangeInclusive;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum MergeError {
     /// No part was given.
-    #[error("there is nothing to put together")]
+    #[error("there are no results to merge")]
     Nothing,
     /// The parts have different seed ranges.
-    #[error("one has the seeds {} to {}, another {} to {}", .0.start(), .0.end(), .1.start(), .1.end())]
+    #[error("one part has seeds {} to {}, but another has seeds {} to {}", .0.start(), .0.end(), .1.start(), .1.end())]
     Seeds(RangeInclusive<u64>, RangeInclusive<u64>),
     /// The parts were produced by different versions of winstorm.
-    #[error("one was made by winstorm {0}, another by {1}: run one of them again")]
+    #[error(
+        "one part was written by winstorm {0} and another by {1}; run them with the same version"
+    )]
     Versions(String, String),
     /// The parts simulated different scenarios or settings.
     #[error(
-        "what they simulated is not the same: they are of different scenarios or settings, or the \
-         file was changed between them"
+        "the parts come from different scenarios or settings, or the scenario file was changed \
+         between them"
     )]
     Plans,
     /// Two runs of the same seed produced different digests.
-    #[error("seed {seed} gave two histories, with the digests {:016x} and {:016x}", .digests[0], .digests[1])]
+    #[error("seed {seed} produced two different runs, with digests {:016x} and {:016x}", .digests[0], .digests[1])]
     Differs {
         /// The seed that was run twice.
         seed: u64,

@@ -3,6 +3,7 @@
 use super::picture::Excerpt;
 use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
+use winstorm_base::figures::pluralize;
 
 /// A non-fatal warning about a scenario or a file that it refers to.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -29,7 +30,6 @@ pub enum Verdict {
     /// The expectation held.
     Pass,
     /// Inconclusive: the run never reached a state in which the expectation could be evaluated.
-    #[serde(rename = "not-judged")]
     Inconclusive,
     /// The expectation was violated.
     Fail,
@@ -143,14 +143,15 @@ impl SwarmResult {
     /// budget affected the run.
     pub fn describe(&self) -> String {
         let list = |word, names: &[String]| {
-            (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))
+            (!names.is_empty()).then(|| format!("{word}: {}", names.join(", ")))
         };
-        let withheld =
-            (self.withheld > 0).then(|| format!("{} withheld by the budget", self.withheld));
-        let exceeded = |when| format!("beyond the budget {when}: only safety is judged");
+        let withheld = (self.withheld > 0)
+            .then(|| format!("{} withheld by the budget", pluralize(self.withheld, "fault")));
+        let exceeded =
+            |when| format!("the fault budget was exceeded {when}, so only safety was checked");
         let beyond = self.beyond.as_ref().map(exceeded);
-        let parts = [list("with", &self.on), list("without", &self.off), withheld, beyond];
-        format!("swarm {}", parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
+        let parts = [list("enabled", &self.on), list("disabled", &self.off), withheld, beyond];
+        format!("random faults {}", parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
     }
 }
 
@@ -163,7 +164,7 @@ pub struct FaultSpan {
     pub from: SimTimeSecs,
     /// The end time of the fault, or the end of the run if the fault never ended.
     pub until: SimTimeSecs,
-    /// The hosts actually affected, as text such as `node-2` or `nobody`. Empty for faults that do
+    /// The hosts actually affected, as text such as `node-2`. Empty for faults that do
     /// not target hosts.
     pub hit: String,
     /// Whether the fault had no effect; `hit` then gives the reason.
@@ -176,7 +177,7 @@ pub struct FaultSpan {
 /// The effect of a fault on packets.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct PacketsHit {
-    /// The kind of effect: `stopped`, `delayed` or `duplicated`.
+    /// The kind of effect: `dropped`, `delayed` or `duplicated`.
     pub how: &'static str,
     /// The number of affected packets.
     pub count: u64,
@@ -246,7 +247,7 @@ impl ExpectationResult {
             name: name.into(),
             kind: ExpectationKind::Always,
             verdict: Verdict::Fail,
-            detail: format!("broken at {at}: {what}"),
+            detail: format!("violated at {at}: {what}"),
             violation: Some(Violation { at, invariant: Some(rule.into()), description: what }),
         }
     }

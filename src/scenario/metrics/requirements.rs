@@ -15,11 +15,11 @@ pub fn always(_: &Plan, _: &[&FaultPlan]) -> Unmet {
 /// The requirement of a metric that needs name lookups. Returns the reason why the metric is
 /// unavailable if no host in `plan` performs lookups.
 pub fn has_lookups(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
-    (!plan.has_lookups()).then_some("nobody looks a name up")
+    (!plan.has_lookups()).then_some("no host looks up a name")
 }
 
 pub(super) fn has_impact(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
-    plan.impact_since.is_none().then_some("it has no `impact`")
+    plan.impact_since.is_none().then_some("the scenario has no `impact` table")
 }
 
 pub(super) fn withholds_faults(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
@@ -31,7 +31,7 @@ pub(super) fn may_exceed_budget(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
 }
 
 pub(super) fn has_two_servers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
-    (name_servers(plan) < 2).then_some("it takes two WINS servers")
+    (name_servers(plan) < 2).then_some("this metric needs at least two WINS servers")
 }
 
 /// Checks that `plan` has a WINS server, for metrics that need one. If it has none, returns the
@@ -44,17 +44,19 @@ pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     // Any candidate of a dynamic target may turn out to be the host that is hit.
     let mut hosts = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
     let is_hit = hosts.any(|&host| plan.plugins().setups().any(|it| it.serves_names(plan, host)));
-    (!is_hit).then_some("that fault hits no WINS server")
+    (!is_hit).then_some("the fault does not affect a WINS server")
 }
 
 pub(super) fn heals_with_two_servers(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     let heals = faults.iter().any(|fault| fault.length().is_some());
-    has_two_servers(plan, faults).or((!heals).then_some("that fault never ends: give it `lasts`"))
+    has_two_servers(plan, faults).or((!heals).then_some("the fault never ends; add `lasts` to it"))
 }
 
 fn has_budget(plan: &Plan, withholds: bool) -> Unmet {
     let swarm = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
-    swarm.is_none_or(|it| it.withholds != withholds).then_some("it has no swarm with such a budget")
+    swarm
+        .is_none_or(|it| it.withholds != withholds)
+        .then_some("the scenario has no swarm with this kind of fault budget")
 }
 
 fn name_servers(plan: &Plan) -> usize {

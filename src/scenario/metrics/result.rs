@@ -40,6 +40,8 @@ pub struct RunResult {
     pub expectations: Vec<ExpectationResult>,
     /// Distributions and counts, in a fixed order.
     pub metrics: Vec<Metric>,
+    /// The names of the metrics that the expectations test.
+    pub expected_metrics: Vec<String>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -20,7 +20,7 @@ pub const LINES_SEEDS_MAX: u64 = 100;
 /// same scenario differently.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The expectation name under which a failed assertion in winstorm itself is reported.
-pub const INTERNAL_EXPECTATION: &str = "the program keeps its own invariants";
+pub const INTERNAL_EXPECTATION: &str = "winstorm has no internal error";
 
 /// The results of running a scenario with many seeds and settings.
 #[derive(Clone, PartialEq, Debug)]
@@ -41,6 +41,8 @@ pub struct Sweep {
     pub combinations: Vec<Combination>,
     /// The titles of the expectations of all combinations, in file order.
     pub expectations: Vec<String>,
+    /// The names of the metrics that the expectations test.
+    pub expected_metrics: Vec<String>,
     /// The `(name, unit)` of every metric, sorted by name after [`Sweep::finish`].
     pub metrics: Vec<(String, String)>,
     /// The result of each run.
@@ -185,6 +187,7 @@ impl Sweep {
             axes,
             combinations,
             expectations,
+            expected_metrics: Vec::new(),
             metrics: Vec::new(),
             rows: Vec::new(),
             compared: None,
@@ -421,7 +424,7 @@ impl Combination {
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
             return match self.overrides.is_empty() {
-                true => "as the file stands".to_string(),
+                true => "as written".to_string(),
                 false => self.overrides.join(", "),
             };
         }
@@ -534,7 +537,7 @@ pub(super) mod tests {
     }
 
     crate::metrics::definition::metrics! {
-        BROKEN = "cluster.violated.INVARIANT", "1", Less, always, "Violations of one invariant.";
+        BROKEN = "cluster.violated.INVARIANT", "Violations", "1", Less, always, "Violations of one invariant.";
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(super) fn failover() -> RunResult {
             until: HALF_PAST,
             hit: "wins-a".into(),
             had_no_effect: false,
-            packets: Some(PacketsHit { how: "stopped", count: 1234 }),
+            packets: Some(PacketsHit { how: "dropped", count: 1234 }),
         }],
         notable: notable(),
 

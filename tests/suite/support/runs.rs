@@ -61,7 +61,8 @@ pub(crate) fn time_at(text: &str) -> SimTime {
     winstorm_scenario::parse_moment(text).expect("a valid time")
 }
 
-/// Returns the summary that the terminal shows for a run, without colors.
+/// Returns the full summary of a run, without colors.
 pub(crate) fn summary_of(result: &RunResult, width: usize) -> String {
-    winstorm_report::text(result, &SummaryExtras::default(), Style { colour: false, width })
+    let extras = SummaryExtras { verbose: true, ..SummaryExtras::default() };
+    winstorm_report::text(result, &extras, Style { colour: false, width })
 }

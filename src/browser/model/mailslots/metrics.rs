@@ -8,12 +8,15 @@ use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    RECEIVED = "datagrams.received", "1", Neither, always,
-        "Messages of `send_datagram` that reached a mailslot: one for each receiver and copy.";
-    NOT_SENT = "datagrams.not_sent", "1", Less, always,
-        "Messages of `send_datagram` that never left: the name was not found, or too many waited.";
-    DISCARDED = "datagrams.discarded", "1", Less, always,
-        "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
+    RECEIVED = "datagrams.received", "Datagrams received", "1", Neither, always, Headline,
+        "The number of `send_datagram` messages that reached a mailslot, counted once for each \
+         receiver and copy.";
+    NOT_SENT = "datagrams.not_sent", "Datagrams not sent", "1", Less, always, Cost,
+        "The number of `send_datagram` messages that were never sent because the name was not \
+         found or too many messages were waiting.";
+    DISCARDED = "datagrams.discarded", "Datagrams discarded", "1", Less, always, Cost,
+        "The number of datagrams that a receiver discarded because they were damaged or a \
+         fragment was missing.";
 }
 
 /// A datagram event on a host.

@@ -30,38 +30,56 @@ use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    COMPLETENESS = latest "browser.list_completeness", "%", More, has_lists,
-        "How many of the running servers of their domain (of a workgroup: of their subnet) masters and backups \
-         listed, as a mean over time and subnets. A subnet with hosts and without a list counts 0.";
-    STALENESS = latest "browser.list_staleness", "%", Less, has_lists,
-        "Entries of browse lists whose servers were gone, as a mean over time and subnets.";
-    STALE_TIME = each "browser.stale_time", "s", Less, has_lists,
-        "From the end of a server until no browser of a subnet listed it, it was back, or the run ended.";
-    VACANT = each "browser.time_without_master", "s", Less, has_lists,
-        "Each stretch in which a domain had hosts on a subnet and no master browser there, the first after the \
-         start included. A master that stands still is none.";
-    CONTESTED = each "browser.time_with_several_masters", "s", Less, has_lists,
-        "Each stretch in which a domain had more than one master browser on a subnet.";
-    ELECTIONS = "browser.elections", "1", Less, has_lists,
-        "Browser elections. A call for one within five seconds of the last frame of another is part of that.";
-    BY_CAUSE = "browser.elections.CAUSE", "1", Less, has_lists,
-        "Browser elections that began for this reason.";
-    FAILED_FETCHES = "browser.failed_fetches", "1", Less, has_lists,
-        "How often a browser could not fetch the lists of another.";
-    VIOLATIONS = "browser.violations", "1", Less, has_lists,
-        "How often a rule of browsers was broken: two masters stayed so, say, or an election found no end.";
-    FRAMES = "browser.frames.FRAME", "1", Neither, has_lists,
-        "Browser frames of this kind that were sent.";
-    BYTES = "browser.bytes.FRAME", "bytes", Less, has_lists,
-        "Bytes of the NetBIOS datagrams with these frames, without the headers of UDP and IP.";
-    FETCH_BYTES = "browser.fetch_bytes", "bytes", Less, has_lists,
-        "Bytes of the sessions in which browse lists were fetched, both ways, without the headers of TCP and IP.";
-    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "%", More, has_lists,
-        "The completeness of the browse lists of one subnet, as a mean over time.";
-    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "%", Less, has_lists,
-        "The staleness of the browse lists of one subnet, as a mean over time.";
-    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "s", Less, has_lists,
-        "Each stretch in which a domain had hosts on this subnet and no master browser there.";
+    COMPLETENESS = latest "browser.list_completeness", "Browse list completeness",
+        "%", More, has_lists, Headline,
+        "The percentage of the running servers of a domain that its master and backup browsers \
+         listed, averaged over time and subnets. For a workgroup, only the servers of the same \
+         subnet count. A subnet that has hosts but no list counts as 0 %.";
+    STALENESS = latest "browser.list_staleness", "Stale browse list entries",
+        "%", Less, has_lists, Cost,
+        "The percentage of browse list entries whose servers were gone, averaged over time and \
+         subnets.";
+    STALE_TIME = each "browser.stale_time", "Time a departed server stayed listed",
+        "s", Less, has_lists, Cost,
+        "The time from when a server went down until no browser of a subnet listed it, the server \
+         came back, or the run ended.";
+    VACANT = each "browser.time_without_master", "Time without a master browser",
+        "s", Less, has_lists, Cost,
+        "The length of each period in which a domain had hosts on a subnet but no master browser \
+         there, including the period after the start of the run. A paused master browser counts \
+         as absent.";
+    CONTESTED = each "browser.time_with_several_masters", "Time with several master browsers",
+        "s", Less, has_lists, Cost,
+        "The length of each period in which a domain had more than one master browser on a \
+         subnet.";
+    ELECTIONS = "browser.elections", "Browser elections", "1", Less, has_lists, Cost,
+        "The number of browser elections. An election request within 5 s of the last frame of an \
+         election counts as part of that election.";
+    BY_CAUSE = "browser.elections.CAUSE", "Browser elections by cause", "1", Less, has_lists,
+        "The number of browser elections that were started for this reason.";
+    FAILED_FETCHES = "browser.failed_fetches", "Failed browse list fetches", "1", Less, has_lists,
+        "The number of times that a browser could not fetch the lists of another browser.";
+    VIOLATIONS = "browser.violations", "Browser invariant violations", "1", Less, has_lists, Cost,
+        "The number of times that a browser invariant was violated, for example because two \
+         master browsers persisted or an election never ended.";
+    FRAMES = "browser.frames.FRAME", "Browser frames sent", "1", Neither, has_lists,
+        "The number of browser frames of this type that were sent.";
+    BYTES = "browser.bytes.FRAME", "Browser datagram traffic", "bytes", Less, has_lists,
+        "The size of the NetBIOS datagrams that carried frames of this type, excluding UDP and IP \
+         headers.";
+    FETCH_BYTES = "browser.fetch_bytes", "Browse list fetch traffic", "bytes", Less, has_lists,
+        "The traffic in both directions of the sessions that fetched browse lists, excluding TCP \
+         and IP headers.";
+    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "Browse list completeness on {SUBNET}",
+        "%", More, has_lists,
+        "The value of `browser.list_completeness` for one subnet, averaged over time.";
+    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "Stale browse list entries on {SUBNET}",
+        "%", Less, has_lists,
+        "The value of `browser.list_staleness` for one subnet, averaged over time.";
+    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "Time without a master browser on {SUBNET}",
+        "s", Less, has_lists,
+        "The length of each period in which a domain had hosts on this subnet but no master \
+         browser there.";
 }
 
 fn has_lists(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
@@ -138,7 +156,7 @@ impl Collector for BrowserCollector {
         self.draw(&all, out);
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
-            let label = format!("browser elections, why: {}", cause.replace('-', " "));
+            let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
             out.labels.insert(BY_CAUSE.named(&[cause]), label);
         }
         self.traffic(out.under(Heading::NETWORK));

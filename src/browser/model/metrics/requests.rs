@@ -12,12 +12,14 @@ use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    SUCCESS = latest "browse.success", "%", More, has_requests,
-        "Requests for a browse list that ended with one, however old or short.";
-    TIME = each "browse.time", "s", Less, has_requests,
-        "From a request for a browse list until it was shown, or the error.";
-    REQUESTS = "browse.requests", "1", Neither, has_requests,
-        "Requests for a browse list that came to an end.";
+    SUCCESS = latest "browse.success", "Browse requests that got a list",
+        "%", More, has_requests, Headline,
+        "The percentage of requests for a browse list that returned a list, even an outdated or \
+         incomplete one.";
+    TIME = each "browse.time", "Time to get a browse list", "s", Less, has_requests,
+        "The time from a request for a browse list until the list or an error was shown.";
+    REQUESTS = "browse.requests", "Browse requests", "1", Neither, has_requests,
+        "The number of completed requests for a browse list.";
 }
 
 fn has_requests(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {

@@ -12,15 +12,17 @@ use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 metrics! {
-    REGISTER_TIME = each "client.register_time", "s", Less, has_nbt,
-        "From the start of a host's services until all its names were registered, or, if they never were, until \
-         the host went down or the run ended.";
-    NAMES_REGISTERED = "client.names_registered", "1", Neither, has_nbt,
-        "Names that hosts registered, each time.";
-    NAMES_IN_CONFLICT = "client.names_in_conflict", "1", Less, has_nbt,
-        "Names that hosts lost, or did not get, because somebody else had them.";
-    SERVER_SWITCHES = "client.server_switches", "1", Neither, has_nbt,
-        "How often a host turned to another of its WINS servers.";
+    REGISTER_TIME = each "client.register_time", "Name registration time", "s", Less, has_nbt,
+        "The time from the start of a host's services until all of its names were registered. If \
+         they never were, the time until the host went down or the run ended.";
+    NAMES_REGISTERED = "client.names_registered", "Name registrations", "1", Neither, has_nbt,
+        "The number of times that a host registered a name.";
+    NAMES_IN_CONFLICT = "client.names_in_conflict", "Names in conflict", "1", Less, has_nbt, Cost,
+        "The number of names that hosts lost or could not register because another host owned \
+         them.";
+    SERVER_SWITCHES = "client.server_switches", "Switches to another WINS server",
+        "1", Neither, has_nbt,
+        "The number of times that a host switched to another of its WINS servers.";
 }
 
 fn has_nbt(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {

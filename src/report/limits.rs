@@ -1,0 +1,79 @@
+//! Limits on how much a terminal summary lists.
+//!
+//! The short summary uses the most generous limits with which it fits in [`LINES_MAX`] lines.
+//! Warnings are never cut, and every list that is cut says how many items it omits.
+
+/// The number of lines that the short summary aims not to exceed.
+const LINES_MAX: usize = 30;
+
+/// The maximum number of items in each section of a summary.
+#[derive(Copy, Clone)]
+pub(super) struct Limits {
+    /// Whether this is the full summary.
+    pub verbose: bool,
+    /// Passing expectations. If there are more, they are only counted.
+    pub passed: usize,
+    /// Failed or inconclusive expectations of a run, or kinds of failure in a sweep.
+    pub failures: usize,
+    pub faults: usize,
+    pub steps: usize,
+    pub metrics: usize,
+    /// The settings of a sweep.
+    pub settings: usize,
+    /// The findings of an impact analysis, for each setting.
+    pub findings: usize,
+}
+
+const VERBOSE: Limits = Limits {
+    verbose: true,
+    passed: usize::MAX,
+    failures: usize::MAX,
+    faults: 12,
+    steps: 16,
+    metrics: 24,
+    settings: 24,
+    findings: 10,
+};
+
+/// The limits of the short summary, from the most to the least generous.
+const SHORT: [Limits; 8] = [
+    // passed, failures, faults, steps, metrics, settings, findings
+    short([5, 12, 6, 8, 12, 16, 8]),
+    short([3, 12, 4, 6, 10, 16, 5]),
+    short([0, 12, 4, 4, 9, 16, 3]),
+    short([0, 6, 3, 2, 6, 16, 1]),
+    short([0, 3, 2, 1, 6, 12, 0]),
+    short([0, 2, 2, 0, 3, 12, 0]),
+    short([0, 1, 1, 0, 3, 9, 0]),
+    short([0, 1, 1, 0, 1, 5, 0]),
+];
+
+const fn short(limits: [usize; 7]) -> Limits {
+    let [passed, failures, faults, steps, metrics, settings, findings] = limits;
+    Limits { verbose: false, passed, failures, faults, steps, metrics, settings, findings }
+}
+
+/// Returns the full summary if `verbose` is set. Otherwise, returns the first short summary that
+/// fits, or the shortest if none does.
+pub(super) fn fit(verbose: bool, render: impl Fn(Limits) -> String) -> String {
+    let mut text = String::new();
+    for &limits in if verbose { &[VERBOSE][..] } else { &SHORT } {
+        text = render(limits);
+        if text.lines().count() <= LINES_MAX {
+            break;
+        }
+    }
+    text
+}
+
+/// Returns the `limit` items with the lowest `priority`, in their original order.
+pub(super) fn select<T: Copy, K: Ord>(
+    items: &[T],
+    limit: usize,
+    priority: impl Fn(T) -> K,
+) -> Vec<T> {
+    let mut kept = winstorm_base::sorted_by_key(0..items.len(), |&index| priority(items[index]));
+    kept.truncate(limit);
+    kept.sort_unstable();
+    kept.into_iter().map(|index| items[index]).collect()
+}
