@@ -306,7 +306,7 @@ pub(super) fn print_identical_settings(sweep: &Sweep) {
         let histories: Vec<_> = runs.map(|run| (run.seed, run.digest, run.verdict)).collect();
         let name = combination.label(&sweep.axes);
         if let Some(twin) = known.get(&histories).filter(|_| !histories.is_empty()) {
-            noteln!("note: the settings `{name}` and `{twin}` produced identical runs");
+            noteln!("note: the settings `{name}` and `{twin}` produced the same events");
         } else {
             known.insert(histories, name);
         }

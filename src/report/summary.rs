@@ -117,7 +117,7 @@ fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Sty
         let report =
             if extras.files.is_empty() { ", or --out DIR for a report with charts" } else { "" };
         let hint = format!("add --verbose for the full summary{report}");
-        labelled(&mut out, "more ", &hanging(&hint, 7, style.width), style);
+        labelled(&mut out, "hint ", &hanging(&hint, 7, style.width), style);
     }
     if let Some(why) = &result.why {
         labelled(&mut out, "cause", &failure_command("why", result, &why.failure), style);

@@ -110,7 +110,7 @@ fn render(
     }
     files(&mut out, &extras.files, limits, style);
     if !limits.verbose {
-        labelled(&mut out, "more ", "add --verbose for the full summary", style);
+        labelled(&mut out, "hint ", "add --verbose for the full summary", style);
     }
     out
 }
