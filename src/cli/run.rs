@@ -70,7 +70,7 @@ pub(super) struct RunArguments {
 pub(super) enum SummaryFormat {
     /// A human-readable summary.
     Text,
-    /// One JSON object.
+    /// A single JSON object.
     Json,
 }
 

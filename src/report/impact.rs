@@ -294,7 +294,7 @@ fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         Reverse((it.cut_off, it.names_lost(), it.slowed, it.lookups == 0))
     });
     shown.truncate(limits.settings);
-    let label = |plan: &str| if all.len() > 1 { one_line(plan) + "  " } else { String::new() };
+    let label = |plan: &str| if plan.is_empty() { String::new() } else { one_line(plan) + "  " };
     let column =
         shown.iter().map(|(plan, _)| columns(&label(plan))).max().unwrap_or(0).min(style.width / 4);
     for (plan, impact) in &shown {

@@ -96,13 +96,13 @@ fn a_partial_sweep_is_not_charted_as_complete() {
     expect_code(0, &sweep);
     let output = expect_code(5, &["chart", arg(&part), "--out", arg(&drawn)]);
     let printed = &output.stdout;
-    assert_contains(printed, &["not complete: 1 of 2 runs is missing", "--seeds 1..2 --shard 2/2"]);
+    assert_contains(printed, &["incomplete: 1 of 2 runs is missing", "--seeds 1..2 --shard 2/2"]);
     // A partial sweep also counts as incomplete when charted with other results.
     let run = folder.path().join("run");
     expect_code(0, &["run", arg(&path), "--out", arg(&run)]);
     let output = expect_code(5, &["chart", arg(&part), arg(&run), "--out", arg(&drawn)]);
     let printed = &output.stdout;
-    assert_contains(printed, &["not complete: 1 of 3 runs is missing", "--seeds 1..2 --out"]);
+    assert_contains(printed, &["incomplete: 1 of 3 runs is missing", "--seeds 1..2 --out"]);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_scenario_that_expects_nothing_is_0() {
         let end = text.find("[[expect]]").expect("an expectation");
         text[..end].to_string()
     });
-    assert!(expect_code(0, &["run", arg(&path)]).stdout.contains("none in this scenario"));
+    assert!(expect_code(0, &["run", arg(&path)]).stdout.contains("has no expectations"));
     let out = folder.path().join("out");
     expect_code(0, &["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&out)]);
 }
@@ -121,10 +121,10 @@ fn every_metric_is_explained_and_an_unknown_one_is_2() {
     let all = expect_code(0, &["metrics"]).stdout;
     assert_contains(
         &all,
-        &["lookup.time  seconds, each time", "less is better", "fault.LABEL.detection_time"],
+        &["lookup.time · seconds (distribution)", "lower is better", "fault.LABEL.detection_time"],
     );
     let one = expect_code(0, &["metrics", "fault.power-cut.recovery_time"]).stdout;
-    assert!(one.starts_with("fault.LABEL.recovery_time") && one.lines().count() < 5, "{one}");
+    assert!(one.starts_with("Recovery time (LABEL)") && one.lines().count() < 7, "{one}");
     let listed = expect_code(0, &["metrics", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));
@@ -393,8 +393,8 @@ fn observing_changes_nothing() {
 #[test]
 fn twice_compares_two_runs() {
     let output = expect_code(0, &["run", TWO_HOSTS, "--twice"]);
-    assert_contains(&output.stderr, &["twice: the same"]);
-    assert!(!expect_code(0, &["run", TWO_HOSTS]).stderr.contains("twice"));
+    assert_contains(&output.stderr, &["deterministic: both runs"]);
+    assert!(!expect_code(0, &["run", TWO_HOSTS]).stderr.contains("deterministic"));
 }
 
 #[test]
@@ -456,7 +456,7 @@ fn ctrl_c_keeps_the_partial_results() {
     let planned = 40 * 86_400 * 1_000_000_000;
     assert_eq!(done.expect("a time") + missing.expect("what is missing"), planned);
     let page = read_file(out.join("report.html"));
-    assert!(page.contains("were not simulated"), "the page says that it is not all");
+    assert!(page.contains("the results do not cover"), "the page says that it is not all");
     assert!(out.join("summary.json").is_file());
     assert!(contents(&out).keys().all(|name| !name.contains(".part")), "nothing half-written");
 }

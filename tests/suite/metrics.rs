@@ -116,7 +116,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("name = 'lookup.failed', at_most = '5s'", "without a unit"),
     ("name = 'lookup.failed', at_most = 5, figure = 'p90'", "`lookup.failed` is one number"),
     ("name = 'lookup.time', at_most = '5s', figure = 'count'", "without a unit"),
-    ("name = 'replication.lag', at_most = '5s'", "it takes two WINS servers"),
+    ("name = 'replication.lag', at_most = '5s'", "needs at least two WINS servers"),
     ("name = 'fault.outage.detection_time', at_most = '5s'", "the scenario has none"),
     ("name = 'server.wisn.queue_peak', at_most = 5", "did you mean `server.wins.queue_peak`?"),
     ("name = 'cluster.formed', at_most = 5", "unknown measure `cluster.formed`"),
@@ -128,7 +128,7 @@ fn an_unknown_or_unrecorded_metric_is_an_error() {
     let text = DOMAIN.replace("{name}", "wins");
     for (metric, expected) in REFUSED {
         let reported =
-            errors_of(&format!("{text}[[expect]]\nalways = 'it'\nmeasure = {{ {metric} }}\n"));
+            errors_of(&format!("{text}[[expect]]\nalways = 'it'\nmetric = {{ {metric} }}\n"));
         assert!(
             reported.contains(expected) && reported.contains("1 mistake in"),
             "{metric}:\n{reported}"

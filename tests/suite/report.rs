@@ -22,31 +22,25 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     insta::assert_snapshot!(text, @r"
     FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s · digest 001a2b3c4d5e6f70
 
-    expectations
-      pass        names resolve again               within 4.5 s of the power cut; allowed: 1 min
-      FAIL        databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,
-                                                    first CLIENT-17<00> version 0x2a1, registered at
-                                                    09:12:44.020 with wins-a
-      not judged  no stale answer after a release   no name was released
+    expectations: 1 failed, 1 inconclusive, 1 passed
+      FAIL          databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,
+                                                      first CLIENT-17<00> version 0x2a1, registered at
+                                                      09:12:44.020 with wins-a
+      inconclusive  no stale answer after a release   no name was released
+      pass          names resolve again               within 4.5 s of the power cut; allowed: 1 min
 
     faults
       09:00:00 to 09:30:00  power cut of wins-a
-                            detect time 4.5 s · recover time 31 min · messages spent 2,140
-                            stopped 1,234 packets
+                            Recovery time: 31 min · 1,234 packets dropped
 
-    numbers
-      lookup success            99.98 %
-      lookup stale answers           12
-      databases agree after  31 min 1 s
-      never measured                  -
+    metrics
+      Lookups answered correctly  99.98 %
+      Lookup time                 median 900 µs, max 4.5 s
+      Replication lag             median 15 min 12 s, max 1 h
 
-    distributions                 median          p90          p99           max      of
-      lookup time                 900 µs        21 ms       1.51 s         4.5 s  48,211
-      replication lag        15 min 12 s  28 min 31 s  29 min 59 s           1 h   2,310
-      queue wins a            0 requests    1 request  12 requests  118 requests  86,400
-
-    files  out/  report.html
-    again  winstorm run scenarios/wins/primary-failover.toml --seed 1
+    files  out/report.html
+    hint   add --verbose for the full summary
+    rerun  winstorm run scenarios/wins/primary-failover.toml --seed 1
     ");
 }
 
@@ -206,7 +200,7 @@ fn the_page_is_one_file_with_everything_in_it() {
         "databases agree",
         "wins-b lacks 3 of 812",
         "<svg",
-        "lookup time",
+        "Lookup time",
         "database recovered, 800 records",
         "power cut of wins-a",
         "winstorm run scenarios",
@@ -347,11 +341,11 @@ fn a_pending_file_appears_only_when_committed() {
 fn the_timeline_lists_faults_and_events_in_order() {
     insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
     00:00:30      client-1   first name registered
-    09:00:00      fault    power cut of wins-a: begins
+    09:00:00      fault      power cut of wins-a: begins
     09:00:04.500  client-17  gives wins-a up, asks wins-b
-    09:30:00      fault    power cut of wins-a: over, 1,234 packets dropped
-    09:30:20      wins-a   database recovered, 800 records
-    23:59:00      wins-b   agrees with wins-a
+    09:30:00      fault      power cut of wins-a: over, 1,234 packets dropped
+    09:30:20      wins-a     database recovered, 800 records
+    23:59:00      wins-b     agrees with wins-a
     ");
 }
 

@@ -66,9 +66,10 @@ fn shipped_scenarios_have_short_summaries() {
 fn the_short_summary_keeps_failures_the_costliest_fault_and_tested_metrics() {
     let mut text = OFFICE.to_string();
     for n in 10..30 {
-        text += &format!("fault.f{n} = {{ at = '{n}min', lasts = '5s', crash = 'spare' }}\n");
+        text +=
+            &format!("[[fault]]\nlabel = 'f{n}'\nat = '{n}min'\nlasts = '5s'\ncrash = 'spare'\n");
     }
-    text += "fault.outage = { at = '100min', lasts = '10min', crash = 'wins' }\n";
+    text += "[[fault]]\nlabel = 'outage'\nat = '100min'\nlasts = '10min'\ncrash = 'wins'\n";
     for n in 0..20 {
         text += &format!(
             "[[expect]]\nalways = 'fine {n}'\nmetric = {{ name = 'net.bytes', at_least = 1 }}\n"

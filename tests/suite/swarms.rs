@@ -93,7 +93,7 @@ fn a_budget_withholds_or_leaves_only_safety() {
     let text = cuts(&format!("{ONE_AT_A_TIME}beyond = \"safety-only\""));
     let beyond = run_seed(&text, seed);
     assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::Inconclusive));
-    assert!(beyond.swarm.expect("a swarm").describe().contains("only safety is judged"));
+    assert!(beyond.swarm.expect("a swarm").describe().contains("only safety was checked"));
     let safety = text
         .replace("goal = \"agreed\"", "never = \"agreed\"")
         .replace("after = \"heal\", within = \"9min\"", "from = \"heal\"");
@@ -142,12 +142,15 @@ fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
 fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached() {
     let text = pair("odds = \"1/1000000\"\nalways = [\"naps\"]");
     let (output, summary, _) =
-        sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min"]);
+        sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min", "-v"]);
     let seeds = summary["seeds"][1].as_u64().expect("the last seed");
     assert!(summary["runs"] == 3 * seeds && summary["planned"] == 3 * seeds, "{output}");
-    let (reached, never) = output.split_once("never reached").expect("that");
-    assert!(reached.contains("naps: faults (") && never.contains("power cut: faults"), "{output}");
-    assert_contains(&output, &[&format!("the budget is spent after seed {seeds}")]);
+    let (reached, never) = output.split_once("not covered by any run").expect("the heading");
+    assert!(
+        reached.contains("Injected naps faults (") && never.contains("Injected power-cut faults"),
+        "{output}"
+    );
+    assert_contains(&output, &[&format!("the time budget ran out after seed {seeds}")]);
     let first = (1..).find(|&seed| run_seed(&pair(""), seed).verdict() == Verdict::Fail);
     let (output, summary, _) = sweep(&pair(""), &["--seeds", "1..1000", "--until-failure"]);
     assert!(summary["runs"].as_u64() == first && output.contains("winstorm why"), "{output}");

@@ -90,7 +90,7 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     // produce them.
     let merge = ["chart", arg(&parts[0]), arg(&parts[0]), "--out", arg(&merged)];
     let output = expect_code(5, &[&merge, charts].concat());
-    assert!(output.stdout.contains("not complete: 12 of 18 runs are missing"), "{output:?}");
+    assert!(output.stdout.contains("incomplete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
         let next = sized("--out ", "--"); // A debug build may repeat `--metric` first.
         let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} {next}", arg(&path));
@@ -122,7 +122,7 @@ fn parts_are_identified_by_what_they_simulated_not_by_file_name() {
     let edited = read_file(&copy).replace("\"20s\"", "\"21s\"");
     fs::write(&copy, edited).expect("written");
     let refused = merge(&part(&copy, "2/2", "three")).expect_code(2);
-    assert!(refused.stderr.contains("what they simulated is not the same"), "{refused:?}");
+    assert!(refused.stderr.contains("different scenarios or settings"), "{refused:?}");
 }
 
 #[test]
@@ -193,10 +193,10 @@ fn the_folder_holds_tables_a_page_and_charts() {
         "runs.parquet",
         "failures.csv",
         "series.parquet",
-        "charts/resolution-all-sites-prompt.svg",
-        "charts/resolution-all-sites-prompt.png",
-        "charts/lookup-count.svg",
-        "charts/lookup-time-worst-of-a-run.png",
+        "charts/resolution-all-sites-within-1-s.svg",
+        "charts/resolution-all-sites-within-1-s.png",
+        "charts/lookups.svg",
+        "charts/lookup-time-worst-per-run.png",
     ] {
         assert!(files.contains_key(name), "no {name} in {:?}", Vec::from_iter(files.keys()));
     }
@@ -244,13 +244,13 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
         assert!(matches!(output.code, Some(0 | 1)), "{output:?}");
         assert!(!output.stderr.contains("warning"), "{output:?}");
         let charts = contents(&out.join("charts")).into_keys();
-        charts.filter(|name| name.starts_with("the-machine") && name.ends_with(".svg")).count()
+        charts.filter(|name| name.contains("-the-machine") && name.ends_with(".svg")).count()
     };
     let all = sweep("fault.*");
     assert!(all > 2, "{all}");
-    assert_eq!(sweep(&format!("{long}: messages spent")), 1);
-    assert_eq!(sweep("loss unresolved time"), 0);
-    assert!(out.join("charts/loss-unresolved-time.png").exists());
+    assert_eq!(sweep(&format!("Packets sent ({long})")), 1);
+    assert_eq!(sweep("total client time without names"), 0);
+    assert!(out.join("charts/total-client-time-without-names.png").exists());
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn what_is_set_is_named_and_does_not_vary() {
         .expect("written");
     let all = ["sweep", arg(&path), "--seeds", "1", "--set", "duration=7min", "--out", arg(&out)];
     let output = winstorm(&all).finish().stdout;
-    assert_contains(&output, &["\n  duration=7min  ", "seed 1 · 1 run of 7 min"]);
+    assert_contains(&output, &[" duration=7min: ", "seed 1 · 1 run of 7 min"]);
 }
 
 #[test]
@@ -273,7 +273,7 @@ fn metrics_can_be_chosen() {
         ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--metric", "net.*"];
     expect_code(1, &arguments);
     let charts = contents(&out.join("charts"));
-    assert!(charts.contains_key("net-packets.png"));
+    assert!(charts.contains_key("packets-sent.png"));
     assert!(!charts.keys().any(|name| name.starts_with("lookup-")));
 }
 
@@ -294,8 +294,8 @@ fn folders_of_sweeps_and_runs_are_compared() {
     let output =
         expect_code(0, &["chart", arg(&slow), arg(&fast), arg(&run), "--out", arg(&both)]).stdout;
     assert_contains(&output, &["slow, two", "fast, two", "run"]);
-    let svg = fs::read_to_string(both.join("charts/lookup-time-median-of-a-run.svg"))
-        .or_else(|_| fs::read_to_string(both.join("charts/lookup-time-worst-of-a-run.svg")))
+    let svg = fs::read_to_string(both.join("charts/lookup-time-median-per-run.svg"))
+        .or_else(|_| fs::read_to_string(both.join("charts/lookup-time-worst-per-run.svg")))
         .expect("a chart of what differs");
     assert_contains(&svg, &["\nslow, two\n", "\nrun\n"]);
     let summary: Value = serde_json::from_str(&read_file(both.join("summary.json"))).expect("JSON");
@@ -314,11 +314,11 @@ fn usage_errors_are_reported_and_nothing_runs() {
     let file = arg(&path);
     // Each case begins with the value of `--seeds`.
     for (arguments, expected) in [
-        ("9..1", "the range runs backwards; did you mean 1..9?"),
-        ("one", "`one` is no seed"),
+        ("9..1", "the range ends before it starts; did you mean 1..9?"),
+        ("one", "`one` is not a seed"),
         ("1..18446744073709551615", "more than 10000000 runs"),
-        ("1..2 --shard 3/2", "the parts are 1/2 to 2/2"),
-        ("1..2 --shard half", "write 2/5 for the second of five parts"),
+        ("1..2 --shard 3/2", "must be from 1/2 to 2/2"),
+        ("1..2 --shard half", "such as 2/5 for the second of five parts"),
         ("1..2 --jobs 0", "invalid value '0' for '--jobs"),
         ("1..2 --vary host.desc.on=office", "did you mean `client`?"),
         ("1..2 --vary host.client.on=office,offize", "--vary:1:21"),
@@ -333,7 +333,7 @@ fn usage_errors_are_reported_and_nothing_runs() {
             "1..2 --set host.client.on=office --vary host.client={on='office'}",
             "every value of `host.client` replaces `host.client.on`, which is set",
         ),
-        ("1..2 --set seed=3", "the seeds of a sweep are those of --seeds"),
+        ("1..2 --set seed=3", "use --seeds to choose the seeds"),
         ("1..2 --vary seed=3,4", "every setting is run with the same seeds"),
         ("1..2 --vary design=one,too", "did you mean `two`?"),
         ("1..2 --set vary.design=tow", "did you mean `two`?"),
@@ -443,11 +443,11 @@ fn the_same_command_resumes_a_killed_sweep() {
     fs::write(&rows, &text_of[..text_of.trim_end().len() - 40]).expect("written");
     let other = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&cut)];
     let output = expect_code(2, &other).stderr;
-    assert_contains(&output, &["a sweep that is not finished", "--seeds 1..200"]);
+    assert_contains(&output, &["an unfinished sweep", "--seeds 1..200"]);
     expect_code(2, &["run", arg(&path), "--out", arg(&cut)]);
     let stopped = interrupt(&mut sweep(&cut), "TERM", &cut.join("unfinished-2.jsonl"));
-    assert_contains(&stopped.expect_code(143).stderr, &["goes on after"]);
-    assert_contains(&sweep(&cut).finish().expect_code(1).stderr, &["goes on after"]);
+    assert_contains(&stopped.expect_code(143).stderr, &["resuming after"]);
+    assert_contains(&sweep(&cut).finish().expect_code(1).stderr, &["resuming after"]);
     sweep(&whole).finish().expect_code(1);
     assert_same_files(&contents(&whole), &contents(&cut));
 }

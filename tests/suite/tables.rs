@@ -229,9 +229,9 @@ fn rows_keep_everything_and_damaged_ones_are_refused() {
             .map_err(|e| e.to_string())
     };
     assert_eq!(read(text), Ok(sweep));
-    assert_eq!(read(&text[..text.len() - 9]), Err("rows.jsonl: line 4 is no run".into()));
+    assert_eq!(read(&text[..text.len() - 9]), Err("rows.jsonl: line 4 is not a valid run".into()));
     for list in ["\"bins\":[", "\"numbers\":["] {
         let unknown = text.replace(list, &format!("{list}[9999,1],"));
-        assert_eq!(read(&unknown), Err("rows.jsonl: line 2 is no run".into()), "{list}");
+        assert_eq!(read(&unknown), Err("rows.jsonl: line 2 is not a valid run".into()), "{list}");
     }
 }

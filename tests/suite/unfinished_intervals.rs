@@ -17,7 +17,7 @@ fn fault(label: &str, at: &str, what: &str) -> String {
 
 fn at_most(metric: &str, limit: &str) -> String {
     let metric = format!("{{ name = \"{metric}\", at_most = \"{limit}\" }}");
-    format!("[[expect]]\nalways = \"it\"\nmeasure = {metric}\n")
+    format!("[[expect]]\nalways = \"it\"\nmetric = {metric}\n")
 }
 
 fn apart(more: &[String]) -> RunResult {

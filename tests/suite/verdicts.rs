@@ -67,7 +67,7 @@ fn periods_without_lookups_do_not_pass() {
 fn what_a_stopped_run_did_not_finish_is_inconclusive() {
     let text = format!(
         "{OFFICE}[[expect]]\nalways = 'share'\nlookup_success = {{ at_least = '100%' }}\n\
-         [[expect]]\nalways = 'few'\nmeasure = {{ name = 'net.packets', at_most = 9999 }}\n"
+         [[expect]]\nalways = 'few'\nmetric = {{ name = 'net.packets', at_most = 9999 }}\n"
     );
     let stopped = stop_at(time_at("1h"));
     let result = run_plan(&lab::plan(&text), stopped);
@@ -258,12 +258,12 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
     let shown = terminal(&result);
-    let lines: Vec<&str> = shown.lines().filter(|line| line.contains("stale answers ")).collect();
+    let lines: Vec<&str> = shown.lines().filter(|line| line.contains("wrong answers: ")).collect();
     assert!(lines.len() >= 3, "{shown}");
     for (nth, line) in (1..=3).zip(&lines) {
         let stale = figure(&result, &format!("fault.again.{nth}.stale_answers"));
-        assert_contains(line, &[&format!("stale answers {stale} answers")]);
-        assert!(!line.contains(&format!("{nth} stale answers")), "{line}");
+        assert_contains(line, &[&format!("wrong answers: {stale}")]);
+        assert!(!line.contains(&format!("{nth} Stale or wrong")), "{line}");
     }
 }
 
@@ -281,11 +281,11 @@ fn a_broken_condition_says_what_was_found() {
         detail(&format!("current_server = {{ hosts = 'client', server = 'other' }}\n{other}"));
     assert_contains(&uses, &[": client uses wins"]);
     let metric =
-        "[[expect]]\nalways = 'it'\nmeasure = { name = 'wins.positive_responses', at_most = 3 }\n";
+        "[[expect]]\nalways = 'it'\nmetric = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(metric.starts_with("wins.answered_yes: ") && metric.ends_with(", wanted at most 3"));
     let metric =
-        "[[expect]]\nnever = 'it'\nmeasure = { name = 'wins.positive_responses', at_least = 3 }\n";
+        "[[expect]]\nnever = 'it'\nmetric = { name = 'wins.positive_responses', at_least = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(metric.ends_with(", must never be at least 3"), "{metric}");
 }

@@ -75,8 +75,10 @@ fn render(
             (false, true) => comparison(&mut out, sweep, key, limits, style),
             (false, false) => {
                 let [passed, failed, inconclusive] = tally(sweep, 0).map(grouped);
-                let counts =
-                    format!("{passed} passed, {failed} failed, {inconclusive} inconclusive");
+                let setting = one_line(&super::stats::label(sweep, 0));
+                let counts = format!(
+                    "{setting}: {passed} passed, {failed} failed, {inconclusive} inconclusive"
+                );
                 out.push_str(&format!("      {}\n", hanging(&counts, 6, style.width)));
             }
         }
