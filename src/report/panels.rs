@@ -127,6 +127,6 @@ mod tests {
             }
         }
         assert_eq!((bars, dots), (6, 18), "a setting without values has none");
-        assert!(texts.contains(&"1 h 7 min") && texts.contains(&"10 answers"), "{texts:?}");
+        assert!(texts.contains(&"1 h 7 min") && texts.contains(&"10"), "{texts:?}");
     }
 }

@@ -227,7 +227,7 @@ mod tests {
         c.record_changed(1, 1, 0, at(50));
         c.set_server_state(1, None, at(60)); // a dead server does not count as a disagreement...
         assert_eq!((c.disagree, c.since), (false, at(60)));
-        assert!(!c.agree(&[])); // ...but nobody agrees with it either
+        assert!(!c.agree(&[])); // ...but no server agrees with it either
         assert_eq!(c.first_agreement(at(20)), Some(at(40)));
         assert_eq!(c.first_agreement(at(45)), Some(at(45)));
         assert_eq!(c.first_agreement(at(55)), None);
