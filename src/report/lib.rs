@@ -19,6 +19,7 @@ mod impact;
 mod json;
 mod layout;
 mod network;
+mod limits;
 mod output;
 mod overview;
 mod page;

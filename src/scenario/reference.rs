@@ -228,11 +228,13 @@ impl ReferencePage<'_> {
     fn write_metrics(&mut self) {
         self.text += "\n## Metrics\n\nA run reports the metrics that apply to its scenario. The \
                       condition `metric` turns any of them into an expectation. Words in capitals \
-                      stand for names from the scenario.\n\n| Metric | Unit | Meaning |\n|---|---|---|\n";
+                      stand for names from the scenario.\n\n\
+                      | Metric | Title | Unit | Meaning |\n|---|---|---|---|\n";
         for metric in self.plugins.catalogue().metrics() {
             let unit = if metric.unit == "1" { "" } else { metric.unit };
             let meaning = escape(metric.what).replace('|', "\\|");
-            self.text += &format!("| `{}` | {unit} | {meaning} |\n", metric.display_pattern());
+            let (name, title) = (metric.display_pattern(), metric.display_title());
+            self.text += &format!("| `{name}` | {title} | {unit} | {meaning} |\n");
         }
     }
 

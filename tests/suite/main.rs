@@ -62,6 +62,7 @@ mod scenarios;
 mod share;
 mod shrink;
 mod starter;
+mod summaries;
 mod support;
 mod swarms;
 mod sweep;

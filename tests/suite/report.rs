@@ -22,31 +22,25 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
     insta::assert_snapshot!(text, @r"
     FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s · digest 001a2b3c4d5e6f70
 
-    expectations
-      pass        names resolve again               within 4.5 s of the power cut; allowed: 1 min
-      FAIL        databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,
-                                                    first CLIENT-17<00> version 0x2a1, registered at
-                                                    09:12:44.020 with wins-a
-      not judged  no stale answer after a release   no name was released
+    expectations: 1 failed, 1 inconclusive, 1 passed
+      FAIL          databases agree after the return  not by 10:00:00: wins-b lacks 3 of 812 records,
+                                                      first CLIENT-17<00> version 0x2a1, registered at
+                                                      09:12:44.020 with wins-a
+      inconclusive  no stale answer after a release   no name was released
+      pass          names resolve again               within 4.5 s of the power cut; allowed: 1 min
 
     faults
       09:00:00 to 09:30:00  power cut of wins-a
-                            detect time 4.5 s · recover time 31 min · messages spent 2,140
-                            stopped 1,234 packets
+                            Recovery time: 31 min · 1,234 packets dropped
 
-    numbers
-      lookup success            99.98 %
-      lookup stale answers           12
-      databases agree after  31 min 1 s
-      never measured                  -
+    metrics
+      Lookups answered correctly  99.98 %
+      Lookup time                 median 900 µs, max 4.5 s
+      Replication lag             median 15 min 12 s, max 1 h
 
-    distributions                 median          p90          p99           max      of
-      lookup time                 900 µs        21 ms       1.51 s         4.5 s  48,211
-      replication lag        15 min 12 s  28 min 31 s  29 min 59 s           1 h   2,310
-      queue wins a            0 requests    1 request  12 requests  118 requests  86,400
-
-    files  out/  report.html
-    again  winstorm run scenarios/wins/primary-failover.toml --seed 1
+    files  out/report.html
+    hint   add --verbose for the full summary
+    rerun  winstorm run scenarios/wins/primary-failover.toml --seed 1
     ");
 }
 
@@ -55,7 +49,7 @@ fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_char
     for width in [60, 80, 100] {
         let text = summary_of(&sample::failover(), width);
         // Commands are exempt, because a wrapped command cannot be pasted.
-        for line in text.lines().filter(|line| !line.starts_with("again")) {
+        for line in text.lines().filter(|line| !line.starts_with("rerun")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
             assert!(!line.chars().any(char::is_control), "{line:?}");
         }
@@ -77,7 +71,7 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
     run.faults[0].name = "</svg><b>&".into();
     let text = winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN);
     assert!(!text.contains('\u{1b}'));
-    let again = r"again  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
+    let again = r"rerun  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
     assert!(text.contains(again), "{text}");
     let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     assert!(!page.contains("<script") && !page.contains("</svg><b>"));
@@ -99,11 +93,11 @@ fn the_json_has_the_keys_that_were_promised() {
     assert_eq!(json["events"], 1_234_567);
     assert_eq!(json["sim_time_ns"], 86_400_000_000_000_u64);
     assert_eq!(json["wall_s"], 1.5);
-    assert_eq!(json["expectations"][2]["verdict"], "not-judged");
+    assert_eq!(json["expectations"][2]["verdict"], "inconclusive");
     assert_eq!(json["expectations"][0]["name"], "names resolve again");
-    assert_eq!(json["measures"]["lookup.time"]["p99"], 1512.0);
-    assert_eq!(json["measures"]["lookup.time"]["n"], 48_211);
-    assert!(json["measures"]["never.measured"]["p50"].is_null());
+    assert_eq!(json["metrics"]["lookup.time"]["p99"], 1512.0);
+    assert_eq!(json["metrics"]["lookup.time"]["n"], 48_211);
+    assert!(json["metrics"]["never.measured"]["p50"].is_null());
     let keys: Vec<&str> = json.as_object().expect("an object").keys().map(String::as_str).collect();
     assert_eq!(keys.len(), 11, "{keys:?}");
 }
@@ -202,11 +196,11 @@ fn the_page_is_one_file_with_everything_in_it() {
     let page = winstorm_report::page(&run, None, &winstorm_report::charts(&run));
     for part in [
         "FAIL",
-        "NOT JUDGED",
+        "INCONCLUSIVE",
         "databases agree",
         "wins-b lacks 3 of 812",
         "<svg",
-        "lookup time",
+        "Lookup time",
         "database recovered, 800 records",
         "power cut of wins-a",
         "winstorm run scenarios",
@@ -239,7 +233,7 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
             "charts",
             "expectations.parquet",
             "files.txt",
-            "measures.parquet",
+            "metrics.parquet",
             "report.html",
             "rows.jsonl",
             "runs.parquet",
@@ -347,11 +341,11 @@ fn a_pending_file_appears_only_when_committed() {
 fn the_timeline_lists_faults_and_events_in_order() {
     insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
     00:00:30      client-1   first name registered
-    09:00:00      fault    power cut of wins-a: begins
+    09:00:00      fault      power cut of wins-a: begins
     09:00:04.500  client-17  gives wins-a up, asks wins-b
-    09:30:00      fault    power cut of wins-a: over, stopped 1,234 packets
-    09:30:20      wins-a   database recovered, 800 records
-    23:59:00      wins-b   agrees with wins-a
+    09:30:00      fault      power cut of wins-a: over, 1,234 packets dropped
+    09:30:20      wins-a     database recovered, 800 records
+    23:59:00      wins-b     agrees with wins-a
     ");
 }
 
@@ -362,6 +356,6 @@ fn the_verdict_of_a_run_is_the_worst_of_its_expectations() {
     run.expectations.retain(|e| e.verdict != Verdict::Fail);
     assert!(
         winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN)
-            .starts_with("NOT JUDGED  ")
+            .starts_with("INCONCLUSIVE  ")
     );
 }

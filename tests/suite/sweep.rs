@@ -42,7 +42,7 @@ two."host.wins2" = { on = "office", wins = true }
 "#;
 
 /// Limits the charts, because drawing them takes longer than all the runs.
-pub(crate) const FEW_CHARTS: [&str; 2] = ["--measure", "lookup.count"];
+pub(crate) const FEW_CHARTS: [&str; 2] = ["--metric", "lookup.count"];
 
 /// Creates a temporary directory that contains the scenario.
 pub(crate) fn folder() -> (tempfile::TempDir, PathBuf) {
@@ -90,9 +90,9 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     // produce them.
     let merge = ["chart", arg(&parts[0]), arg(&parts[0]), "--out", arg(&merged)];
     let output = expect_code(5, &[&merge, charts].concat());
-    assert!(output.stdout.contains("not complete: 12 of 18 runs are missing"), "{output:?}");
+    assert!(output.stdout.contains("incomplete: 12 of 18 runs are missing"), "{output:?}");
     for part in ["1/3", "3/3"] {
-        let next = sized("--out ", "--"); // A debug build may repeat `--measure` first.
+        let next = sized("--out ", "--"); // A debug build may repeat `--metric` first.
         let command = format!("winstorm sweep {} --seeds 1..9 --shard {part} {next}", arg(&path));
         assert!(output.stdout.contains(&command), "{output:?}");
     }
@@ -122,7 +122,7 @@ fn parts_are_identified_by_what_they_simulated_not_by_file_name() {
     let edited = read_file(&copy).replace("\"20s\"", "\"21s\"");
     fs::write(&copy, edited).expect("written");
     let refused = merge(&part(&copy, "2/2", "three")).expect_code(2);
-    assert!(refused.stderr.contains("what they simulated is not the same"), "{refused:?}");
+    assert!(refused.stderr.contains("different scenarios or settings"), "{refused:?}");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     let failure = &json["failures"][0];
     assert_eq!(failure["expectation"], "the client finds the file server at once");
     assert_eq!(failure["combination"], "one");
-    let again = failure["again"].as_str().expect("a command");
+    let again = failure["rerun"].as_str().expect("a command");
     let seed = failure["first_seed"].as_u64().expect("a seed");
     assert!(again.ends_with(&format!("--seed {seed} --set vary.design=one")), "{again}");
     let words: Vec<&str> = again.split(' ').skip(1).chain(["--format", "json"]).collect();
@@ -193,10 +193,10 @@ fn the_folder_holds_tables_a_page_and_charts() {
         "runs.parquet",
         "failures.csv",
         "series.parquet",
-        "charts/resolution-all-sites-prompt.svg",
-        "charts/resolution-all-sites-prompt.png",
-        "charts/lookup-count.svg",
-        "charts/lookup-time-worst-of-a-run.png",
+        "charts/resolution-all-sites-within-1-s.svg",
+        "charts/resolution-all-sites-within-1-s.png",
+        "charts/lookups.svg",
+        "charts/lookup-time-worst-per-run.png",
     ] {
         assert!(files.contains_key(name), "no {name} in {:?}", Vec::from_iter(files.keys()));
     }
@@ -245,17 +245,17 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
     let out = folder.path().join("out");
     let sweep = |metric: &str| {
         let seeds = ["sweep", arg(&path), "--seeds", "1..3", "--vary", "design=one"];
-        let output = winstorm(&seeds).args(["--out", arg(&out), "--measure", metric]).finish();
+        let output = winstorm(&seeds).args(["--out", arg(&out), "--metric", metric]).finish();
         assert!(matches!(output.code, Some(0 | 1)), "{output:?}");
         assert!(!output.stderr.contains("warning"), "{output:?}");
         let charts = contents(&out.join("charts")).into_keys();
-        charts.filter(|name| name.starts_with("the-machine") && name.ends_with(".svg")).count()
+        charts.filter(|name| name.contains("-the-machine") && name.ends_with(".svg")).count()
     };
     let all = sweep("fault.*");
     assert!(all > 2, "{all}");
-    assert_eq!(sweep(&format!("{long}: messages spent")), 1);
-    assert_eq!(sweep("loss unresolved time"), 0);
-    assert!(out.join("charts/loss-unresolved-time.png").exists());
+    assert_eq!(sweep(&format!("Packets sent ({long})")), 1);
+    assert_eq!(sweep("total client time without names"), 0);
+    assert!(out.join("charts/total-client-time-without-names.png").exists());
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn what_is_set_is_named_and_does_not_vary() {
         .expect("written");
     let all = ["sweep", arg(&path), "--seeds", "1", "--set", "duration=7min", "--out", arg(&out)];
     let output = winstorm(&all).finish().stdout;
-    assert_contains(&output, &["\n  duration=7min  ", "seed 1 · 1 run of 7 min"]);
+    assert_contains(&output, &[" duration=7min: ", "seed 1 · 1 run of 7 min"]);
 }
 
 #[test]
@@ -275,10 +275,10 @@ fn metrics_can_be_chosen() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let arguments =
-        ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--measure", "net.*"];
+        ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--metric", "net.*"];
     expect_code(1, &arguments);
     let charts = contents(&out.join("charts"));
-    assert!(charts.contains_key("net-packets.png"));
+    assert!(charts.contains_key("packets-sent.png"));
     assert!(!charts.keys().any(|name| name.starts_with("lookup-")));
 }
 
@@ -299,8 +299,8 @@ fn folders_of_sweeps_and_runs_are_compared() {
     let output =
         expect_code(0, &["chart", arg(&slow), arg(&fast), arg(&run), "--out", arg(&both)]).stdout;
     assert_contains(&output, &["slow, two", "fast, two", "run"]);
-    let svg = fs::read_to_string(both.join("charts/lookup-time-median-of-a-run.svg"))
-        .or_else(|_| fs::read_to_string(both.join("charts/lookup-time-worst-of-a-run.svg")))
+    let svg = fs::read_to_string(both.join("charts/lookup-time-median-per-run.svg"))
+        .or_else(|_| fs::read_to_string(both.join("charts/lookup-time-worst-per-run.svg")))
         .expect("a chart of what differs");
     assert_contains(&svg, &["\nslow, two\n", "\nrun\n"]);
     let summary: Value = serde_json::from_str(&read_file(both.join("summary.json"))).expect("JSON");
@@ -319,11 +319,11 @@ fn usage_errors_are_reported_and_nothing_runs() {
     let file = arg(&path);
     // Each case begins with the value of `--seeds`.
     for (arguments, expected) in [
-        ("9..1", "the range runs backwards; did you mean 1..9?"),
-        ("one", "`one` is no seed"),
+        ("9..1", "the range ends before it starts; did you mean 1..9?"),
+        ("one", "`one` is not a seed"),
         ("1..18446744073709551615", "more than 10000000 runs"),
-        ("1..2 --shard 3/2", "the parts are 1/2 to 2/2"),
-        ("1..2 --shard half", "write 2/5 for the second of five parts"),
+        ("1..2 --shard 3/2", "must be from 1/2 to 2/2"),
+        ("1..2 --shard half", "such as 2/5 for the second of five parts"),
         ("1..2 --jobs 0", "invalid value '0' for '--jobs"),
         ("1..2 --vary host.desc.on=office", "did you mean `client`?"),
         ("1..2 --vary host.client.on=office,offize", "--vary:1:21"),
@@ -338,7 +338,7 @@ fn usage_errors_are_reported_and_nothing_runs() {
             "1..2 --set host.client.on=office --vary host.client={on='office'}",
             "every value of `host.client` replaces `host.client.on`, which is set",
         ),
-        ("1..2 --set seed=3", "the seeds of a sweep are those of --seeds"),
+        ("1..2 --set seed=3", "use --seeds to choose the seeds"),
         ("1..2 --vary seed=3,4", "every setting is run with the same seeds"),
         ("1..2 --vary design=one,too", "did you mean `two`?"),
         ("1..2 --set vary.design=tow", "did you mean `two`?"),
@@ -365,20 +365,20 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--vary", vary, "--vary", "design=one"];
     let again = "fault.outage={ label = \"outage\", at = \"3min\", every = \"2min\", \
                  lasts = \"30s\", crash = \"wins\" }";
-    let wanted = "outage: messages spent, median of a run";
-    let more = ["--set", again, "--measure", wanted, "--out", arg(&out)];
+    let wanted = "Packets sent (outage), median per run";
+    let more = ["--set", again, "--metric", wanted, "--out", arg(&out)];
     let output = winstorm(&[&sweep[..], &more].concat()).finish();
     let printed = &output.stderr;
-    assert_contains(printed, &["60min` made no difference to `"]);
+    assert_contains(printed, &["` produced the same events"]);
     assert!(!printed.contains("warning"), "it is measured, and drawn: {printed}");
     let drawn = contents(&out.join("charts"))
         .into_keys()
-        .filter(|name| name.starts_with("outage-messages-spent"));
+        .filter(|name| name.starts_with("packets-sent-outage"));
     assert!(drawn.count() >= 2);
     // An unknown metric is rejected wherever it can be requested.
     for name in ["lookup.tiem", "lookup.tiem*"] {
-        let printed = expect_code(2, &["chart", arg(&out), "--measure", name]).stderr;
-        assert!(printed.contains("nothing is measured under that name"), "{name}: {printed}");
+        let printed = expect_code(2, &["chart", arg(&out), "--metric", name]).stderr;
+        assert!(printed.contains("unknown metric"), "{name}: {printed}");
     }
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
@@ -400,7 +400,7 @@ fn values_that_are_equal_in_all_runs_are_reported_too() {
     let out = folder.path().join("out");
     let one = ["sweep", arg(&path), "--seeds", "1", "--vary", "design=two", "--out", arg(&out)];
     let output = expect_code(0, &one).stdout;
-    assert_contains(&output, &["over the seeds", "lookup count"]);
+    assert_contains(&output, &["metrics over all seeds", "Lookups"]);
 }
 
 #[cfg(unix)]
@@ -448,11 +448,11 @@ fn the_same_command_resumes_a_killed_sweep() {
     fs::write(&rows, &text_of[..text_of.trim_end().len() - 40]).expect("written");
     let other = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&cut)];
     let output = expect_code(2, &other).stderr;
-    assert_contains(&output, &["a sweep that is not finished", "--seeds 1..200"]);
+    assert_contains(&output, &["an unfinished sweep", "--seeds 1..200"]);
     expect_code(2, &["run", arg(&path), "--out", arg(&cut)]);
     let stopped = interrupt(&mut sweep(&cut), "TERM", &cut.join("unfinished-2.jsonl"));
-    assert_contains(&stopped.expect_code(143).stderr, &["goes on after"]);
-    assert_contains(&sweep(&cut).finish().expect_code(1).stderr, &["goes on after"]);
+    assert_contains(&stopped.expect_code(143).stderr, &["resuming after"]);
+    assert_contains(&sweep(&cut).finish().expect_code(1).stderr, &["resuming after"]);
     sweep(&whole).finish().expect_code(1);
     assert_same_files(&contents(&whole), &contents(&cut));
 }
