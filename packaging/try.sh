@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Tries the Debian package and the last stage of the Containerfile, each in a fresh Debian made by mmdebstrap.
+# Tests the Debian package and the last stage of the Containerfile, each in a fresh Debian made by mmdebstrap.
 #
-#     sudo WINSTORM=target/dist/winstorm packaging/try.sh
+#     cargo xtask release && sudo packaging/try.sh target/release-files
 #
-# Needs cargo-deb, mmdebstrap and a Debian mirror, so it is no part of .ci/run. WINSTORM stands for what the first
-# stage builds. Ends at the first step that fails.
+# The script needs mmdebstrap and a Debian mirror, so it is not part of .ci/run. The release's Linux binary replaces
+# the one that the container's first stage would build. The script stops at the first step that fails.
 
 set -euo pipefail
-winstorm=$(realpath "${WINSTORM:?the program to be packed}")
+release=$(realpath "${1:?the folder with the release files}")
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 
-# $1 is a root, $2 a command that serves 127.0.0.1 in it; the rest is run while it does, after a restart.
+# Runs the server command $2 on 127.0.0.1 in the root $1, restarts it, and then runs the remaining arguments.
 serves() {
     unshare --net --pid --fork --kill-child --mount-proc="$1/proc" bash -eus "$@" <<'TRY'
 root=$1 command=$2
@@ -35,8 +35,7 @@ mmdebstrap --quiet --variant=apt bookworm "$root"
 cp -a "$root" "$work/container"
 
 echo "== the package"
-install -D "$winstorm" "$work/target/dist/winstorm"
-CARGO_TARGET_DIR=$work/target cargo deb --profile dist --no-build --fast --output "$root/winstorm.deb"
+cp "$release"/winstorm_*.deb "$root/winstorm.deb"
 chroot "$root" sh -c 'apt-get update && apt-get install -y --no-install-recommends \
     systemd curl python3-prometheus-client /winstorm.deb' > /dev/null
 complaints=$(chroot "$root" systemd-analyze verify winstorm-wins.service 2>&1)
@@ -60,10 +59,10 @@ echo "== the container"
 root=$work/container
 while read -r -u 3 step rest; do
     case $step in
-        COPY) install "$winstorm" "$root/${rest##* }" ;;
+        COPY) install "$release/winstorm" "$root/${rest##* }" ;;
         RUN) chroot "$root" sh -c "$rest" > /dev/null ;;
         USER) user="setpriv --reuid ${rest%:*} --regid ${rest#*:} --clear-groups" ;;
         ENTRYPOINT) serves "$root" "$user $(tr -d '[],' <<< "$rest") --listen 127.0.0.1" true ;;
     esac
 done 3< <(sed '1,/^FROM .*debian/d' packaging/Containerfile)
-echo "== both serve, and keep their records"
+echo "== both serve names and keep their records"

@@ -1,8 +1,7 @@
 //! `winstorm audit`: reports which clients still depend on WINS.
 
-use super::exit::{Exit, print_styled, style};
+use super::exit::{Exit, print, print_data, print_json_text, style};
 use std::path::PathBuf;
-use winstorm_base::{escape_controls, escape_json_controls};
 use winstorm_import::audit::WinsAudit;
 use winstorm_wire::CodePage;
 
@@ -40,11 +39,15 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     let (seen, code_page) = super::traffic::read(&arguments.captures, arguments.code_page)?;
     let audit = WinsAudit::new(&seen, arguments.persons, code_page);
     let (mut buffer, mut written) = (String::new(), Ok(()));
-    let escape = if arguments.json { escape_json_controls } else { escape_controls };
+    let flush = match (arguments.json, arguments.csv) {
+        (true, _) => print_json_text,
+        (_, true) => print_data,
+        _ => print,
+    };
     let mut out = |piece: &str| {
-        buffer.push_str(&escape(piece));
+        buffer.push_str(piece);
         if buffer.len() >= BUFFER_BYTES {
-            written = written.and_then(|()| print_styled(&buffer));
+            written = written.and_then(|()| flush(&buffer));
             buffer.clear();
         }
     };
@@ -55,6 +58,6 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     } else {
         audit.text(arguments.all, style().width, &mut out);
     }
-    written.and_then(|()| print_styled(&buffer))?;
+    written.and_then(|()| flush(&buffer))?;
     Ok(Exit::success_if(audit.has_evidence()))
 }

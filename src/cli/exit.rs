@@ -1,6 +1,7 @@
 //! Exit codes, and helpers for writing to standard output and standard error.
 
 use indicatif::{ProgressBar, ProgressStyle};
+use std::borrow::Cow;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::path::Path;
@@ -13,7 +14,7 @@ use winstorm_scenario::metrics::{Note, Verdict};
 /// The exit code of the program. For a signal, the code is 128 plus the signal number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Exit {
-    /// Every expectation holds.
+    /// Every expectation passed.
     Success = 0,
     /// An expectation failed.
     Failed = 1,
@@ -25,18 +26,23 @@ pub(super) enum Exit {
     Fault = 4,
     /// An expectation was inconclusive, and none failed.
     Inconclusive = 5,
-    /// Interrupted by Ctrl-C or SIGINT. Completed work is kept.
+    /// Interrupted by Ctrl-C, Ctrl-Break or SIGINT. Completed work is kept.
     Interrupted = 130,
-    /// Terminated by SIGTERM. Completed work is kept.
+    /// Terminated by SIGTERM, or by closing the Windows console. Completed work is kept.
     Terminated = 143,
 }
 
 /// Help text that explains the exit codes.
 pub(super) const CODES: &str = "\
-Exit codes: 0 all expectations hold, 1 one failed, 2 a mistake in usage or scenario, 3 the run was \
-                                not deterministic, 4 a fault of the program or machine, 5 an \
-                                expectation could not be judged, or runs of a sweep are missing, \
-                                and none failed, 130 and 143 interrupted.";
+Exit codes:
+  0    Success: every expectation passed
+  1    An expectation failed
+  2    The command line or an input file is invalid
+  3    The run was not deterministic
+  4    An internal error or an operating system error occurred
+  5    Inconclusive: nothing failed, but an expectation could not be evaluated or runs are missing
+  130  Interrupted by Ctrl-C; completed results are kept
+  143  Terminated by SIGTERM or by closing the console; completed results are kept";
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> ExitCode {
@@ -68,7 +74,9 @@ pub(super) fn sweep_exit_code(sweep: &Sweep) -> Exit {
 
 /// Writes to standard error with control characters made visible. Write errors are ignored.
 pub(super) fn write_stderr(text: &str) {
-    let _ = std::io::stderr().lock().write_all(escape_controls(text).as_bytes());
+    let (mut out, text) = (std::io::stderr().lock(), escape_controls(text));
+    let text = if needs_ascii(&out) { ascii_symbols(&text).into() } else { text };
+    let _ = out.write_all(text.as_bytes());
 }
 
 /// Prints the errors that prevent a command from running and returns the exit code for invalid
@@ -102,14 +110,19 @@ pub(super) fn output_failure(error: OutputError) -> Exit {
     if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
 
-/// Returns the style for standard output: no wider than the terminal, and coloured only if the
-/// terminal supports colour and `NO_COLOR` is unset.
+/// Returns the style for standard output: no wider than the terminal, and colored only if the
+/// terminal supports color and `NO_COLOR` is unset.
 pub(super) fn style() -> Style {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     let plain = set("NO_COLOR").is_some() || set("TERM").is_some_and(|term| term == "dumb");
     let out = std::io::stdout();
     let columns = terminal_size::terminal_size_of(&out).map_or(u16::MAX, |(width, _)| width.0);
-    Style { colour: out.is_terminal() && !plain, width: Style::PLAIN.width.min(columns.into()) }
+    // A Windows console shows color codes as text unless it is switched to interpreting them.
+    let enable = || anstyle_query::windows::enable_ansi_colors().unwrap_or(true);
+    Style {
+        colour: out.is_terminal() && !plain && enable(),
+        width: Style::PLAIN.width.min(columns.into()),
+    }
 }
 
 /// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
@@ -125,12 +138,36 @@ pub(super) fn print(text: &str) -> Result<(), Exit> {
 
 /// Prints one JSON value and a newline to standard output.
 pub(super) fn print_json(json: &dyn Display) -> Result<(), Exit> {
-    print_styled(&escape_json_controls(&format!("{json}\n")))
+    print_json_text(&format!("{json}\n"))
 }
 
-/// Prints text that may contain colour codes to standard output, without escaping it. The caller
+/// Prints JSON text, or a part of it, to standard output.
+pub(super) fn print_json_text(json: &str) -> Result<(), Exit> {
+    let json = escape_json_controls(json);
+    write_stdout(&if needs_ascii(&std::io::stdout()) {
+        Cow::Owned(ascii_json(&json))
+    } else {
+        json
+    })
+}
+
+/// Prints the contents of a file, such as a scenario or a CSV table, to standard output. Unlike
+/// [`print()`], this never replaces symbols.
+pub(super) fn print_data(text: &str) -> Result<(), Exit> {
+    write_stdout(&escape_controls(text))
+}
+
+/// Prints text that may contain color codes to standard output, without escaping it. The caller
 /// must already have escaped the control characters in any untrusted parts.
 pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
+    if needs_ascii(&std::io::stdout()) {
+        write_stdout(&ascii_symbols(text))
+    } else {
+        write_stdout(text)
+    }
+}
+
+fn write_stdout(text: &str) -> Result<(), Exit> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => Ok(()),
@@ -146,4 +183,54 @@ pub(super) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
     }
     ProgressBar::new(steps)
         .with_style(ProgressStyle::with_template(template).expect("a valid template"))
+}
+
+/// Returns whether `stream` is a pipe or file on Windows. PowerShell decodes such output in the OEM
+/// code page, which garbles UTF-8.
+fn needs_ascii(stream: &impl IsTerminal) -> bool {
+    cfg!(windows) && !stream.is_terminal()
+}
+
+/// Replaces typographic symbols with ASCII. Letters, as in host and file names, are kept.
+fn ascii_symbols(text: &str) -> String {
+    const SYMBOLS: [(&str, &str); 11] = [
+        ("·", "|"),
+        ("µs", "us"),
+        ("…", "..."),
+        ("→", "->"),
+        ("↓", "v"),
+        ("×", "x"),
+        ("±", "+/-"),
+        ("≤", "<="),
+        ("≥", ">="),
+        ("–", "-"),
+        ("—", "-"),
+    ];
+    SYMBOLS.iter().fold(text.to_string(), |text, (symbol, ascii)| text.replace(symbol, ascii))
+}
+
+/// Replaces all non-ASCII characters with `\u` escapes, which does not change the JSON's meaning.
+fn ascii_json(json: &str) -> String {
+    let mut ascii = String::with_capacity(json.len());
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte @ ..128) => ascii.push(byte.into()),
+            _ => ascii += &format!("\\u{unit:04x}"),
+        }
+    }
+    ascii
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn redirected_output_on_windows_is_ascii_except_for_names() {
+        assert_eq!(ascii_symbols("büro · 700 µs → …"), "büro | 700 us -> ...");
+        let value = serde_json::json!({ "title": "büro · 700 µs 🌩" });
+        let ascii = ascii_json(&value.to_string());
+        assert!(ascii.is_ascii(), "{ascii}");
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&ascii).unwrap(), value);
+    }
 }

@@ -3,13 +3,10 @@
 
 use super::exit::{Exit, output_failure};
 use std::fs;
-use std::io::Read;
-use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use winstorm_netbios::wins::{identify, is_database};
 use winstorm_report::Folder;
 use winstorm_scenario::Plan;
-use winstorm_serve::{StoreFile, file_number, folder_of, has_recording_magic, journal_path};
+use winstorm_serve::{file_number, folder_of, journal_path};
 
 /// Maximum number of symbolic links followed to a file that does not exist yet. Linux has the same
 /// limit.
@@ -75,7 +72,8 @@ pub(super) fn ensure_output_apart_from(
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
     let (out, file) = (out.display(), file.display());
     Err(usage_error!(
-        "{option} {out} would replace {file}, which the scenario is read from: name another folder"
+        "{option} {out} would replace {file}, which is an input of the scenario; choose another \
+         folder"
     ))
 }
 
@@ -112,72 +110,11 @@ fn file_identity(path: &Path) -> Option<FileIdentity> {
 pub(super) fn ensure_new_database(path: &Path) -> Result<(), Exit> {
     let journal = journal_path(path);
     let why = if fs::symlink_metadata(path).is_ok() {
-        format!("{} exists already", path.display())
+        format!("{} already exists", path.display())
     } else if fs::metadata(&journal).is_ok_and(|found| found.len() > 0) {
-        format!("{} is left of another database", journal.display())
+        format!("{} is left over from another database", journal.display())
     } else {
         return Ok(());
     };
-    Err(usage_error!("{why}: give the name of a new file"))
-}
-
-/// Fails if a recording at `path` would replace anything other than an older recording.
-pub(super) fn ensure_recording_replaceable(path: &Path) -> Result<(), Exit> {
-    ensure_replaceable("--record", path, "recording", has_recording_magic)
-}
-
-/// Fails if writing a backup to `path` would replace anything other than an older backup of the
-/// same server. In particular, a server's live database is never replaced, although its format is
-/// much like that of a backup.
-///
-/// `own` is the server's address, or `None` if the address has changed. `beside` is the temporary
-/// file to which the backup is written first.
-pub(super) fn ensure_backup_replaceable(
-    path: &Path,
-    beside: &Path,
-    own: Option<Ipv4Addr>,
-) -> Result<(), Exit> {
-    let may_be_partial =
-        |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
-    let is_ours = |start: &[u8]| {
-        // A backup that is damaged beyond recognition must not prevent the use of an older one.
-        if may_be_partial(start) && winstorm_serve::backup_generations(path)[1].exists() {
-            return true;
-        }
-        StoreFile::read_only(path).is_ok_and(|file| is_database(&file).unwrap_or(false))
-    };
-    ensure_replaceable("--backup", path, "WINS database", is_ours)?;
-    let found = StoreFile::read_only(path).ok().and_then(|file| identify(&file).ok().flatten());
-    let other =
-        found.and_then(|found| found.address).filter(|&other| own.is_some_and(|own| own != other));
-    let is_used = match found {
-        Some(found) => !found.is_backup,
-        // The file is damaged. Only a live database has a journal.
-        None => journal_path(path).exists(),
-    };
-    let refuse =
-        |why: &str| usage_error!("--backup: {} {why}, and is not replaced", path.display());
-    if is_used {
-        return Err(refuse("is a server's own database and no backup"));
-    } else if let Some(other) = other {
-        return Err(refuse(&format!("is a backup of the WINS server {other}")));
-    }
-    // An interrupted backup may have left an incomplete file.
-    ensure_replaceable("--backup", beside, "WINS database", may_be_partial)
-}
-
-fn ensure_replaceable(
-    option: &str,
-    path: &Path,
-    what: &str,
-    is_ours: impl Fn(&[u8]) -> bool,
-) -> Result<(), Exit> {
-    let mut start = Vec::new();
-    let is_file = fs::metadata(path).is_ok_and(|found| found.is_file() && found.len() > 0);
-    // An unreadable file is not known to be ours, so it is not replaced.
-    let mut read = || fs::File::open(path)?.take(64).read_to_end(&mut start);
-    if !is_file || (read().is_ok() && is_ours(&start)) {
-        return Ok(());
-    }
-    Err(usage_error!("{option}: {} is no {what} of winstorm, and is not replaced", path.display()))
+    Err(usage_error!("{why}; specify a new file name"))
 }

@@ -1,6 +1,6 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::exit::{Exit, cannot_write, print};
+use super::exit::{Exit, cannot_write, print, print_data};
 use super::files::{PathArgument, ensure_distinct};
 use super::pull::PartnerArguments;
 use super::request::report_request_error;
@@ -14,7 +14,7 @@ use std::{fs, io};
 use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
-use winstorm_report::{command_line, path_argument, shell_line};
+use winstorm_report::{command_line, is_desktop_file, path_argument, shell_line};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
@@ -74,7 +74,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     let scenario = ImportedScenario::from_exports(&exports, &notes, arguments.code_page);
     let Some(out) = &arguments.out else {
         note!("{}", scenario.summary);
-        return print(&scenario.toml).map(|()| Exit::Success);
+        return print_data(&scenario.toml).map(|()| Exit::Success);
     };
     let folder = fs::create_dir_all(out.parent().unwrap_or(out));
     folder.and_then(|()| fs::write(out, &scenario.toml)).map_err(cannot_write(out))?;
@@ -92,7 +92,10 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
 fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     let is_source = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        path.is_file() && !name.starts_with('.') && !name.ends_with(".toml")
+        path.is_file()
+            && !name.starts_with('.')
+            && !name.ends_with(".toml")
+            && !is_desktop_file(&name)
     };
     let mut all = Vec::new();
     for path in given {

@@ -39,6 +39,7 @@ mod request;
 mod run;
 mod run_selection;
 mod schema;
+#[cfg_attr(windows, path = "serve_unsupported.rs")]
 mod serve;
 mod share;
 mod show;
@@ -50,6 +51,7 @@ mod trace;
 mod traffic;
 mod when;
 mod why;
+mod wildcards;
 
 use clap::{Parser, Subcommand};
 use exit::{CODES, Exit};
@@ -140,7 +142,11 @@ pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
 
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
-    let arguments = match Arguments::try_parse() {
+    let words = match wildcards::program_arguments::<Arguments>() {
+        Ok(words) => words,
+        Err(exit) => return exit.into(),
+    };
+    let arguments = match Arguments::try_parse_from(words) {
         Ok(arguments) => arguments,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.

@@ -1,21 +1,21 @@
 //! `winstorm serve`: runs a WINS server or a browser for real clients.
 
 use super::exit::{Exit, print, report_fatal};
-use super::files::{
-    PathArgument, ensure_backup_replaceable, ensure_distinct, ensure_new_database,
-    ensure_recording_replaceable,
-};
+use super::files::{PathArgument, ensure_distinct, ensure_new_database};
 use clap::{Args, Subcommand};
 use std::fmt::Display;
+use std::fs;
+use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::Path;
-use winstorm_netbios::wins::{SalvageReport, salvage};
+use winstorm_netbios::wins::{SalvageReport, identify, is_database, salvage};
 use winstorm_serve::{
     BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
-    journal_path, serve, serve_browser, start_log,
+    has_recording_magic, journal_path, serve, serve_browser, start_log,
 };
 
 #[derive(Args, Debug)]
+#[command(after_help = "This command is available on Linux only.")]
 pub(super) struct ServeArguments {
     #[command(subcommand)]
     service: ServedProtocol,
@@ -23,9 +23,9 @@ pub(super) struct ServeArguments {
 
 #[derive(Subcommand, Debug)]
 enum ServedProtocol {
-    /// Serve NetBIOS names over UDP port 137 and replicate over TCP port 42.
+    /// Run a WINS server, with name service on UDP port 137 and replication on TCP port 42.
     Wins(Box<LiveOptions>),
-    /// Stand in browser elections and keep the browse list of a subnet, on ports 137 to 139.
+    /// Run a browser that takes part in elections and maintains a subnet's browse list (ports 137 to 139).
     Browser(BrowserOptions),
 }
 
@@ -67,7 +67,7 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     if let Some(backup) = &arguments.backup {
         let part = backup_temp_path(backup);
         files.extend(backup_generations(backup).map(|it| PathArgument::written("--backup", &it)));
-        files.push(PathArgument::written("a part of --backup", &part));
+        files.push(PathArgument::written("the temporary file of --backup", &part));
     }
     files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));
     files.extend(arguments.salvage.iter().map(|path| PathArgument::written("--salvage", path)));
@@ -95,26 +95,95 @@ fn salvage_database(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> R
     let new = StoreFile::create_new(target).map_err(|error| at(target, &error))?;
     let saved = salvage(&file, &journal, new, address).map_err(|error| {
         // The partial file is useless, and a retry needs the same name.
-        let _ = std::fs::remove_file(target);
+        let _ = fs::remove_file(target);
         let exit = at(store, &error);
         if error.is_foreign() { Exit::InvalidInput } else { exit }
     })?;
     let SalvageReport { recovered, from_old_pages, lost, lost_commits, .. } = saved;
     // The contents of a missing commit are unknown, so the count may only be a lower bound.
     let lost = match lost {
-        Some(lost) if lost_commits == Some(0) => format!("{lost} are lost"),
-        Some(lost @ 1..) => format!("at least {lost} are lost"),
-        _ => "how many are lost cannot be known".to_string(),
+        Some(lost) if lost_commits == Some(0) => format!("{lost} lost"),
+        Some(lost @ 1..) => format!("at least {lost} lost"),
+        _ => "an unknown number lost".to_string(),
     };
     let commits = match lost_commits {
-        Some(commits) => format!("{commits} commits are missing"),
+        Some(commits) => format!("{commits} commits missing"),
         None => "later commits may be missing".to_string(),
     };
     let text = format!(
-        "{recovered} records are in {}; {lost}, {from_old_pages} may be older than what was lost, \
+        "{recovered} records recovered into {}; {lost}, {from_old_pages} possibly out of date, \
          {commits}{}\n",
         target.display(),
-        if saved.counter_jumped { "; the version counter was raised far" } else { "" },
+        if saved.counter_jumped {
+            "; the version counter was advanced to avoid reusing version IDs"
+        } else {
+            ""
+        },
     );
     print(&text).map(|()| Exit::Success)
+}
+
+/// Fails if a recording at `path` would replace anything other than an older recording.
+fn ensure_recording_replaceable(path: &Path) -> Result<(), Exit> {
+    ensure_replaceable("--record", path, "recording", has_recording_magic)
+}
+
+/// Fails if writing a backup to `path` would replace anything other than an older backup of the
+/// same server. In particular, a server's live database is never replaced, although its format is
+/// much like that of a backup.
+///
+/// `own` is the server's address, or `None` if the address has changed. `beside` is the temporary
+/// file to which the backup is written first.
+fn ensure_backup_replaceable(
+    path: &Path,
+    beside: &Path,
+    own: Option<Ipv4Addr>,
+) -> Result<(), Exit> {
+    let may_be_partial =
+        |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
+    let is_ours = |start: &[u8]| {
+        // A backup that is damaged beyond recognition must not prevent the use of an older one.
+        if may_be_partial(start) && backup_generations(path)[1].exists() {
+            return true;
+        }
+        StoreFile::read_only(path).is_ok_and(|file| is_database(&file).unwrap_or(false))
+    };
+    ensure_replaceable("--backup", path, "WINS database", is_ours)?;
+    let found = StoreFile::read_only(path).ok().and_then(|file| identify(&file).ok().flatten());
+    let other =
+        found.and_then(|found| found.address).filter(|&other| own.is_some_and(|own| own != other));
+    let is_used = match found {
+        Some(found) => !found.is_backup,
+        // The file is damaged. Only a live database has a journal.
+        None => journal_path(path).exists(),
+    };
+    let refuse = |why: &str| {
+        usage_error!("--backup: {} {why}, so it will not be overwritten", path.display())
+    };
+    if is_used {
+        return Err(refuse("is a server's live database rather than a backup"));
+    } else if let Some(other) = other {
+        return Err(refuse(&format!("is a backup of the WINS server {other}")));
+    }
+    // An interrupted backup may have left an incomplete file.
+    ensure_replaceable("--backup", beside, "WINS database", may_be_partial)
+}
+
+fn ensure_replaceable(
+    option: &str,
+    path: &Path,
+    what: &str,
+    is_ours: impl Fn(&[u8]) -> bool,
+) -> Result<(), Exit> {
+    let mut start = Vec::new();
+    let is_file = fs::metadata(path).is_ok_and(|found| found.is_file() && found.len() > 0);
+    // An unreadable file is not known to be ours, so it is not replaced.
+    let mut read = || fs::File::open(path)?.take(64).read_to_end(&mut start);
+    if !is_file || (read().is_ok() && is_ours(&start)) {
+        return Ok(());
+    }
+    Err(usage_error!(
+        "{option}: {} is not a winstorm {what}, so it will not be overwritten",
+        path.display()
+    ))
 }

@@ -43,7 +43,8 @@ impl SharedSweepWorker<'_> {
         if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
             let (dir, from, until) = (self.dir.display(), all.start(), all.end());
             return Err(usage_error!(
-                "--seeds: with those in {dir} they are {from}..{until}, more than {RUNS_MAX} runs"
+                "--seeds: together with the seeds already in {dir}, the range is {from}..{until}, \
+                 which exceeds the limit of {RUNS_MAX} runs"
             ));
         }
         share.request_seeds(&self.options.seeds).map_err(report_fatal)?;
@@ -54,14 +55,16 @@ impl SharedSweepWorker<'_> {
             }
         }
         let dir = self.dir.display();
-        Err(report_fatal(format_args!("blocks in `{dir}` do not stay as they were written")))
+        Err(report_fatal(format_args!(
+            "result files in `{dir}` were damaged repeatedly after being written; check the disk"
+        )))
     }
 
     /// Claims and runs blocks, one per thread at a time.
     fn work(&self, share: &SharedSweep) -> Result<(), Exit> {
         let (made, failed, planned) =
             (AtomicU64::new(0), OnceLock::new(), self.empty_sweep.planned());
-        let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} to go");
+        let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} remaining");
         let stopped = || self.signals.received().is_some() || failed.get().is_some();
         let blocks = || {
             while !stopped() {
@@ -78,9 +81,9 @@ impl SharedSweepWorker<'_> {
             }
         });
         bar.finish_and_clear();
-        noteln!("this process made {} of {}", made.into_inner(), pluralize(planned, "run"));
+        noteln!("this process completed {} of {}", made.into_inner(), pluralize(planned, "run"));
         let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };
-        noteln!("what was written is kept: the same command goes on with it");
+        noteln!("completed runs are saved; run the same command again to resume");
         Err(exit)
     }
 
@@ -116,12 +119,14 @@ impl SharedSweepWorker<'_> {
         // print it all.
         if self.format == SummaryFormat::Text && guard.is_merged(&list, self.metrics) {
             let chart = command_line("chart", &[path_argument(self.dir)]);
-            noteln!("no block is left, and the results are written; `{chart}` shows them");
+            noteln!(
+                "all runs are complete and the results are written; to view them, run `{chart}`"
+            );
             return Ok(true);
         }
         let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
         for path in &damaged {
-            noteln!("warning: `{}` is damaged, and is removed", path.display());
+            noteln!("warning: deleting `{}`, which is damaged", path.display());
             remove(path).map_err(report_fatal)?;
         }
         if !damaged.is_empty() {

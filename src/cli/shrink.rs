@@ -1,6 +1,6 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure.
 
-use super::exit::{Exit, cannot_write, print, progress_bar, report_fatal};
+use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
@@ -71,7 +71,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
     shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
     match &arguments.out {
-        None => print(&text)?,
+        None => print_data(&text)?,
         Some(file) => {
             fs::write(file, text).map_err(cannot_write(file))?;
             noteln!("  again   {}", command_line("run", &[path_argument(file)]));

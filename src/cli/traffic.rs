@@ -78,7 +78,8 @@ fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, E
 
 fn read_failure(path: &Path, error: &io::Error) -> Exit {
     let text = format!("cannot read {}: {error}", path.display());
-    if error.kind() == ErrorKind::NotFound || path.is_dir() {
+    let missing = [ErrorKind::NotFound, ErrorKind::NotADirectory, ErrorKind::InvalidFilename];
+    if missing.contains(&error.kind()) || path.is_dir() {
         usage_error!("{text}")
     } else {
         report_fatal(text)

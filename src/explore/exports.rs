@@ -30,8 +30,30 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(Strin
     files
 }
 
-/// Replaces the characters of `name` that some file system would reject.
+/// Replaces the characters of `name` that some file system would reject, and appends `~` to a name
+/// that Windows reserves for a device. The result is the same on every system.
 fn file_name(name: &str) -> String {
     let portable = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
-    name.chars().map(portable).collect()
+    let mut name: String = name.chars().map(portable).collect();
+    // Windows ignores the extension: `prn.reg` is the printer too.
+    let stem = name.split('.').next().unwrap_or_default().to_ascii_lowercase();
+    let is_port = stem.chars().count() == 4
+        && (stem.starts_with("com") || stem.starts_with("lpt"))
+        && stem.ends_with(char::is_numeric);
+    if is_port || ["aux", "con", "nul", "prn"].contains(&stem.as_str()) {
+        name.insert(stem.len(), '~');
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn device_names_are_not_used_as_file_names() {
+        let names = ["PRN", "aux.dns", "com1", "lpt9.a.b", "com10", "console", "a:b"];
+        let expected = ["PRN~", "aux~.dns", "com1~", "lpt9~.a.b", "com10", "console", "a-b"];
+        assert_eq!(names.map(file_name), expected);
+    }
 }

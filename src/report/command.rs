@@ -1,9 +1,10 @@
-//! Formats the commands that winstorm suggests. Each can be pasted into a POSIX shell, whatever
-//! names it contains.
+//! Formats the commands that winstorm suggests. Each can be pasted into the shells of the
+//! system that winstorm runs on.
 
+use super::shell::Shell;
 use std::path::Path;
 use std::sync::OnceLock;
-use winstorm_base::{SimDuration, escape_controls};
+use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
@@ -12,29 +13,18 @@ static PROGRAM: OnceLock<String> = OnceLock::new();
 
 /// Sets the program name with which suggested commands start. Only the first call has an effect.
 pub fn set_program_name(name: &str) {
-    PROGRAM.get_or_init(|| quoted(name));
+    PROGRAM.get_or_init(|| name.to_string());
 }
 
 /// Returns the command line that runs the subcommand `verb` of this program with `arguments`.
 pub fn command_line(verb: &str, arguments: &[String]) -> String {
-    format!("{} {verb} {}", PROGRAM.get().map_or("winstorm", String::as_str), shell_line(arguments))
+    let program = PROGRAM.get().map_or("winstorm", String::as_str);
+    Shell::NATIVE.command_line(program, &[&[verb.to_string()], arguments].concat())
 }
 
-/// Joins `words` into a command line, quoting them as needed.
+/// Joins `words` with spaces, quoting them as needed.
 pub fn shell_line(words: &[String]) -> String {
-    words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
-}
-
-/// Quotes an argument for a POSIX shell if necessary.
-fn quoted(argument: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
-    if !argument.is_empty() && argument.chars().all(plain) {
-        argument.to_string()
-    } else {
-        // Make control characters visible, because the terminal would act on them instead of
-        // showing them.
-        format!("'{}'", escape_controls(argument).replace('\'', "'\\''"))
-    }
+    words.iter().map(|word| Shell::NATIVE.quote(word)).collect::<Vec<_>>().join(" ")
 }
 
 /// Formats a path so that it cannot be taken for an option.
@@ -51,32 +41,29 @@ pub(super) fn replay_command(result: &RunResult) -> String {
 
 /// Returns the command `verb` (such as `why` or `shrink`) for one failure of a run.
 pub fn failure_command(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
-    let which = (result.first_failure() != Some(failure)).then(|| failure_option(&failure.title()));
-    command(verb, &result.scenario, ["--seed", &result.seed.to_string()], &result.overrides)
-        + &which.unwrap_or_default()
-}
-
-/// Returns the `--failure` command-line option that selects the failure named `title`, preceded by
-/// a space.
-pub(super) fn failure_option(title: &str) -> String {
-    format!(" --failure={}", quoted(title))
+    let title = (result.first_failure() != Some(failure)).then(|| failure.title());
+    let seed = ["--seed", &result.seed.to_string()];
+    command(verb, &result.scenario, seed, &result.overrides, title.as_deref())
 }
 
 /// Returns the command that searches for a seed with which the same scenario fails.
 pub fn search_command(result: &RunResult) -> String {
-    command("sweep", &result.scenario, ["--seeds", "1..1000"], &result.overrides)
+    command("sweep", &result.scenario, ["--seeds", "1..1000"], &result.overrides, None)
         + " --until-failure --out out/search"
 }
 
+/// Returns the command `verb` for a scenario. `failure` is the title of the failure to select.
 pub(super) fn command(
     verb: &str,
     scenario: &str,
     [option, seeds]: [&str; 2],
     overrides: &[String],
+    failure: Option<&str>,
 ) -> String {
     let scenario = path_argument(Path::new(scenario));
     let mut words = vec![scenario, option.into(), seeds.into()];
     words.extend(overrides.iter().flat_map(|set| ["--set".to_string(), set.clone()]));
+    words.extend(failure.map(|title| format!("--failure={title}")));
     command_line(verb, &words)
 }
 
@@ -89,7 +76,8 @@ pub(super) fn run_command(
 ) -> String {
     // Remove the spaces, so that the duration needs no quotes.
     let until = until.map(|at| format!(" --until {}", at.to_exact_string().replace(' ', "")));
-    command("run", scenario, ["--seed", &seed.to_string()], overrides) + &until.unwrap_or_default()
+    command("run", scenario, ["--seed", &seed.to_string()], overrides, None)
+        + &until.unwrap_or_default()
 }
 
 /// Returns the command that runs or resumes a sweep, writing into the folder `out`. If `shard` is

@@ -2,7 +2,8 @@
 //!
 //! `files.txt` lists the files that winstorm wrote into a folder. The next command replaces a
 //! folder that contains only those files. A folder that contains anything else belongs to the user,
-//! and is rejected before anything runs.
+//! and is rejected before anything runs. The hidden files that file managers and spreadsheets create
+//! on their own are ignored.
 //!
 //! Several processes may write into one folder at once. Each has a writer number, which it holds
 //! with a lock while it lives and puts in its temporary file names. Process IDs would not work,
@@ -11,7 +12,9 @@
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "locks output folders")]
 
-use super::output::{Batch, OutputError, PendingFile, RealDisk, create_dir, failed, write_batch};
+use super::output::{
+    Batch, OutputError, PendingFile, RealDisk, create_dir, ensure_not_in_use, failed, write_batch,
+};
 use super::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -19,9 +22,8 @@ use std::path::{Path, PathBuf};
 
 /// The name of the manifest, which lists the files that winstorm wrote into a folder.
 pub(super) const MANIFEST: &str = "files.txt";
-/// The first line of the manifest.
-const MANIFEST_HEADER: &str =
-    "Written by winstorm, which replaces this folder whole when it writes into it again:";
+/// The start of the manifest's first line, which is the same in every version.
+const MANIFEST_MARK: &str = "Written by winstorm";
 /// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
 /// The subfolder that holds the rows of a shared sweep.
@@ -58,15 +60,17 @@ impl Folder {
     ///
     /// # Errors
     ///
-    /// Returns an error if the folder is not writable, or if it contains a shared sweep or files
-    /// that winstorm did not write ([`OutputError::is_refusal`]).
+    /// Returns an error if the folder is not writable, or if it contains a shared sweep, files
+    /// that winstorm did not write, or results that another program has open
+    /// ([`OutputError::is_refusal`]).
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
         let folder = Folder::open_beside_blocks(dir)?;
         if is_shared(dir) {
-            let why = "it holds a sweep that was begun with `--share`; name another folder, or \
-                       remove this one";
+            let why = "it contains a sweep that was started with `--share`; choose another folder, or \
+                 delete this folder";
             return Err(folder.refused(why));
         }
+        ensure_not_in_use(&RealDisk, dir, &folder.found.old)?;
         Ok(folder)
     }
 
@@ -78,7 +82,7 @@ impl Folder {
 
     fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
-        let (writer, lock) = acquire_writer(dir).map_err(failed("write into", dir))?;
+        let (writer, lock) = acquire_writer(dir).map_err(failed("write to", dir))?;
         let found = FolderContents::default();
         let mut folder = Folder { dir: dir.to_path_buf(), writer, _lock: lock, found };
         folder.found = FolderContents::of(dir)?;
@@ -144,7 +148,7 @@ impl Folder {
                 Err(error) => return Err(failed("write", &path)(error)),
             }
         }
-        Err(self.refused("a thousand unfinished sweeps are in it"))
+        Err(self.refused("it contains too many unfinished sweeps (the limit is 1,000)"))
     }
 
     /// Creates a file that is written incrementally, and gets its final name when it is passed to
@@ -213,6 +217,8 @@ impl FolderContents {
                 self.scan(dir, &format!("{relative}/"), known)?;
             } else if !is_dir && (known.contains(&relative) || relative == MANIFEST) {
                 self.old.push(relative);
+            } else if !is_dir && is_desktop_file(&name) {
+                continue;
             } else if let Some(writer) = writer_of(&name).filter(|_| !is_dir) {
                 self.temporary.push((writer, path));
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
@@ -224,15 +230,27 @@ impl FolderContents {
             } else {
                 // Emptying a shared folder would lose its runs.
                 let advice = match is_shared(dir) {
-                    true => "move that away, or let `winstorm chart` write elsewhere with `--out`",
-                    false => "name another folder, or empty this one",
+                    true => {
+                        "move the file elsewhere, or run `winstorm chart` with `--out` to write \
+                         to another folder"
+                    }
+                    false => "choose another folder, or empty this folder",
                 };
-                let why = format!("it holds `{relative}`, which winstorm did not write; {advice}");
+                let name = relative.replace('/', std::path::MAIN_SEPARATOR_STR);
+                let why = format!("it contains `{name}`, which winstorm did not write; {advice}");
                 return Err(refused(dir, &why));
             }
         }
         Ok(())
     }
+}
+
+/// Returns whether `name` is one of the hidden files that Explorer, Finder, Dolphin, Microsoft
+/// Office or LibreOffice create when the user views a folder or opens a document.
+pub fn is_desktop_file(name: &str) -> bool {
+    const NAMES: [&str; 5] = ["Thumbs.db", "ehthumbs.db", "desktop.ini", ".DS_Store", ".directory"];
+    NAMES.iter().any(|known| name.eq_ignore_ascii_case(known))
+        || ["~$", "._", ".~lock."].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// Returns whether results can be written into `dir`. May wrongly return `false` while another
@@ -256,14 +274,16 @@ pub(super) fn is_shared(dir: &Path) -> bool {
 pub(super) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
-    names.into_iter().fold(format!("{MANIFEST_HEADER}\n"), |text, name| text + name + "\n")
+    let header =
+        format!("{MANIFEST_MARK}. The next command that writes here replaces these files:\n");
+    names.into_iter().fold(header, |text, name| text + name + "\n")
 }
 
 /// Returns the names in the manifest of `dir`, or nothing if it has none.
 fn listed(dir: &Path) -> Vec<String> {
     // Without a readable manifest, every file counts as foreign and none is replaced.
     let list = std::fs::read_to_string(dir.join(MANIFEST)).unwrap_or_default();
-    let names = list.strip_prefix(MANIFEST_HEADER).unwrap_or_default().lines();
+    let names = list.strip_prefix(MANIFEST_MARK).unwrap_or_default().lines().skip(1);
     names.filter(|name| !name.is_empty()).map(String::from).collect()
 }
 
@@ -281,10 +301,11 @@ fn is_rows(name: &str) -> bool {
     number.is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
-/// Returns whether `dir` is empty, apart from temporary files and locks.
+/// Returns whether `dir` is empty, apart from temporary files, locks and desktop files.
 fn is_empty(dir: &Path) -> bool {
     let mut entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    entries.all(|entry| writer_of(&entry.file_name().to_string_lossy()).is_some())
+    let is_ignored = |name: &str| writer_of(name).is_some() || is_desktop_file(name);
+    entries.all(|entry| is_ignored(&entry.file_name().to_string_lossy()))
 }
 
 fn lock_name(writer: u32) -> String {
@@ -317,7 +338,7 @@ fn acquire_writer(dir: &Path) -> io::Result<(u32, File)> {
             Err(TryLockError::Error(error)) => return Err(error),
         }
     }
-    Err(io::Error::other("a thousand programs write into it"))
+    Err(io::Error::other("too many processes are writing to the folder (the limit is 1,000)"))
 }
 
 #[cfg(unix)]
@@ -366,11 +387,36 @@ mod tests {
         let second = Folder::open(&out).expect("our own");
         second.replace(&[file("c")], Vec::new()).expect("written");
         drop(second);
-        assert_eq!(names(&out), ["c", MANIFEST], "nothing of the first is left");
+        assert_eq!(names(&out), ["c", MANIFEST], "the earlier files are removed");
         std::fs::write(out.join("notes"), "mine").expect("written");
-        let error = Folder::open(&out).expect_err("somebody's notes are in it");
+        let error = Folder::open(&out).expect_err("the folder contains a foreign file");
         assert!(error.is_refusal() && error.to_string().contains("`notes`"), "{error}");
-        assert_eq!(names(&out), ["c", MANIFEST, "notes"], "and nothing was touched");
+        assert_eq!(names(&out), ["c", MANIFEST, "notes"], "the folder is unchanged");
+    }
+
+    #[test]
+    fn desktop_files_are_ignored_and_kept() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let write = |files: &[_]| Folder::open(dir.path())?.replace(files, Vec::new());
+        write(&[file("a"), file("charts/b")]).expect("written");
+        let hidden = ["Desktop.ini", ".DS_Store", "~$a", ".~lock.a#", "charts/Thumbs.db"];
+        for name in hidden {
+            std::fs::write(dir.path().join(name), "").expect("written");
+        }
+        // The second time, `charts` is no longer in the manifest but still has its `Thumbs.db`.
+        for _ in 0..2 {
+            write(&[file("a")]).expect("desktop files do not count");
+        }
+        assert!(hidden.iter().all(|name| dir.path().join(name).exists()));
+    }
+
+    #[test]
+    fn the_manifest_of_version_0_2_is_recognized() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let text = "Written by winstorm, which replaces this folder whole when it writes into it \
+                    again:\r\na\r\n";
+        std::fs::write(dir.path().join(MANIFEST), text).expect("written");
+        assert_eq!(listed(dir.path()), ["a"]);
     }
 
     #[test]

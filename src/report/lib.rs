@@ -24,6 +24,7 @@ mod parquet;
 pub mod pcapng;
 mod perfetto;
 mod share;
+mod shell;
 mod state;
 mod strips;
 mod summary;
@@ -37,12 +38,13 @@ pub use command::{
     shell_line, sweep_command,
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
-pub use folder::Folder;
+pub use folder::{Folder, is_desktop_file};
 pub use json::json;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use perfetto::PerfettoWriter;
 pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
+pub use shell::STOP_PARSING;
 pub use state::{state_json, state_text};
 pub use summary::{Style, SummaryExtras, text};
 pub use sweep::{

@@ -39,10 +39,11 @@ pub struct OutputError {
 
 impl OutputError {
     /// Returns whether the error was caused only by the user's choice of output path. This is the
-    /// case if the path is a file, or a folder that contains files that winstorm did not write.
+    /// case if the path is a file, or a folder that contains files that winstorm did not write or
+    /// that another program has open.
     pub fn is_refusal(&self) -> bool {
         match self.reason.kind() {
-            io::ErrorKind::DirectoryNotEmpty => true,
+            io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::ResourceBusy => true,
             io::ErrorKind::AlreadyExists | io::ErrorKind::NotADirectory => self.action == CREATE,
             _ => false,
         }
@@ -95,6 +96,8 @@ pub fn render_all(
 pub(super) trait OutputDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()>;
     fn is_dir(&self, path: &Path) -> bool;
+    /// Returns whether another program has the file open in a way that prevents replacing it.
+    fn is_in_use(&self, path: &Path) -> bool;
     /// Creates, writes and syncs a file, which must not exist yet.
     fn write_new(&mut self, path: &Path, bytes: &[u8]) -> io::Result<()>;
     fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()>;
@@ -111,6 +114,19 @@ impl OutputDisk for RealDisk {
     }
     fn is_dir(&self, path: &Path) -> bool {
         path.is_dir()
+    }
+    #[cfg(windows)]
+    fn is_in_use(&self, path: &Path) -> bool {
+        use std::os::windows::fs::OpenOptionsExt;
+        // Replacing a file requires the DELETE access right. Requesting it does not delete anything.
+        const DELETE: u32 = 0x0001_0000;
+        const ERROR_SHARING_VIOLATION: i32 = 32;
+        let opened = File::options().access_mode(DELETE).open(path);
+        opened.is_err_and(|error| error.raw_os_error() == Some(ERROR_SHARING_VIOLATION))
+    }
+    #[cfg(not(windows))]
+    fn is_in_use(&self, _: &Path) -> bool {
+        false
     }
     fn write_new(&mut self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut file = File::create_new(path)?;
@@ -152,12 +168,30 @@ pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), O
     disk.create_dir(dir).map_err(|e| {
         let reason = match e.kind() {
             io::ErrorKind::AlreadyExists | io::ErrorKind::NotADirectory => {
-                io::Error::new(e.kind(), "there is a file in its place")
+                io::Error::new(e.kind(), "a file with that name exists")
             }
             _ => e,
         };
         OutputError { action: CREATE, path: dir.to_path_buf(), reason }
     })
+}
+
+/// Fails if another program, typically a spreadsheet, has one of the files `names` in `dir` open.
+pub(super) fn ensure_not_in_use(
+    disk: &impl OutputDisk,
+    dir: &Path,
+    names: &[String],
+) -> Result<(), OutputError> {
+    let mut paths = names.iter().map(|name| path_in(dir, name));
+    let Some(path) = paths.find(|path| disk.is_in_use(path)) else { return Ok(()) };
+    let why = "the file is open in another program; close that program and run the command again \
+               (the earlier results are unchanged)";
+    Err(failed("replace", &path)(io::Error::new(io::ErrorKind::ResourceBusy, why)))
+}
+
+/// Joins `dir` and `name`, which uses `/`, into a path with the system's own separators.
+fn path_in(dir: &Path, name: &str) -> PathBuf {
+    dir.join(name).components().collect()
 }
 
 /// A set of files that are written together.
@@ -190,10 +224,12 @@ pub(super) fn write_batch(
     let files: Vec<&(String, Vec<u8>)> = [&list].into_iter().chain(batch.files).collect();
     let mut parts: Vec<(PathBuf, PathBuf)> = Vec::with_capacity(files.len());
     let outcome = write_parts(disk, dir, batch.writer, &files, &mut parts).and_then(|()| {
+        // Check every file first, so that the folder never mixes old and new results.
+        ensure_not_in_use(disk, dir, batch.old)?;
         for old in batch.old.iter().filter(|old| *old != MANIFEST && !names.contains(old)) {
-            let path = dir.join(old);
+            let path = path_in(dir, old);
             disk.remove(&path).map_err(failed("remove", &path))?;
-            if let Some(folder) = path.parent().filter(|folder| *folder != dir) {
+            if let Some(folder) = path.parent().filter(|_| old.contains('/')) {
                 disk.remove_empty_dir(folder);
             }
         }
@@ -223,13 +259,13 @@ fn write_parts(
     parts: &mut Vec<(PathBuf, PathBuf)>,
 ) -> Result<(), OutputError> {
     for (name, bytes) in files {
-        let path = dir.join(name);
+        let path = path_in(dir, name);
         if let Some(folder) = path.parent() {
             create_dir(disk, folder)?;
         }
         if disk.is_dir(&path) {
             let reason =
-                io::Error::new(io::ErrorKind::IsADirectory, "there is a folder in its place");
+                io::Error::new(io::ErrorKind::IsADirectory, "a folder with that name exists");
             return Err(OutputError { action: "write", path, reason });
         }
         let part = part_name(&path, writer);
@@ -255,7 +291,7 @@ pub struct PendingFile {
 
 impl PendingFile {
     pub(super) fn create(dir: &Path, name: &str, writer: u32) -> Result<PendingFile, OutputError> {
-        let path = dir.join(name);
+        let path = path_in(dir, name);
         if let Some(folder) = path.parent() {
             create_dir(&mut RealDisk, folder)?;
         }
@@ -324,6 +360,7 @@ mod tests {
         files: SortedMap<PathBuf, Vec<u8>>,
         operations: usize,
         fails_at: usize,
+        in_use: Option<PathBuf>,
     }
 
     impl FailingDisk {
@@ -342,6 +379,9 @@ mod tests {
         }
         fn is_dir(&self, _: &Path) -> bool {
             false
+        }
+        fn is_in_use(&self, path: &Path) -> bool {
+            self.in_use.as_deref() == Some(path)
         }
         fn write_new(&mut self, path: &Path, bytes: &[u8]) -> io::Result<()> {
             let outcome = self.operate();
@@ -362,13 +402,26 @@ mod tests {
     }
 
     #[test]
+    fn a_file_that_is_open_in_another_program_leaves_the_folder_unchanged() {
+        let (out, names) = (Path::new("out"), ["a", "obsolete", "runs.csv"].map(String::from));
+        let old = SortedMap::from_iter(names.iter().map(|name| (out.join(name), b"old".to_vec())));
+        let new = ["a", "runs.csv"].map(|name| (name.to_string(), b"new".to_vec()));
+        let in_use = Some(out.join("runs.csv"));
+        let mut disk = FailingDisk { files: old.clone(), in_use, ..FailingDisk::default() };
+        let batch = Batch { writer: 1, old: &names, files: &new, pending: Vec::new() };
+        let error = write_batch(&mut disk, out, batch).expect_err("runs.csv is in use");
+        assert!(error.is_refusal() && error.to_string().contains("close that program"), "{error}");
+        assert_eq!(disk.files, old);
+    }
+
+    #[test]
     fn no_failed_operation_leaves_a_partial_file() {
         let (out, names) = (Path::new("out"), ["a", "gone"].map(String::from));
         let old: SortedMap<PathBuf, Vec<u8>> =
             names.iter().map(|n| (out.join(n), format!("old {n}").into_bytes())).collect();
         let new = [("a".to_string(), b"new a".to_vec()), ("b/c".to_string(), b"new c".to_vec())];
         for fails_at in 1.. {
-            let mut disk = FailingDisk { files: old.clone(), operations: 0, fails_at };
+            let mut disk = FailingDisk { files: old.clone(), fails_at, ..FailingDisk::default() };
             let batch = Batch { writer: 1, old: &names, files: &new, pending: Vec::new() };
             let outcome = write_batch(&mut disk, out, batch);
             let list = disk.files.remove(&out.join(MANIFEST));

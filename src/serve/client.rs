@@ -9,7 +9,7 @@
 //! Whatever the peer sends, the client returns a response or an error within the time that the
 //! limits allow.
 
-#![allow(clippy::disallowed_types)] // A person waits in real time.
+#![allow(clippy::disallowed_types)] // The client waits in real time.
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
@@ -133,12 +133,16 @@ pub enum ClientError {
 
 fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
     match kind {
-        ErrorKind::AddrNotAvailable => "give --from an address of this machine",
-        ErrorKind::AddrInUse => "another program has this port: leave the port out",
-        ErrorKind::PermissionDenied if from.port() < 1024 => {
-            "ports below 1024 are for administrators: leave the port out"
+        ErrorKind::AddrNotAvailable => "set --from to an address of this computer",
+        ErrorKind::AddrInUse => "another program is using this port; omit the port from --from",
+        // Windows has no privileged ports. It denies access to a port that is in exclusive use.
+        ErrorKind::PermissionDenied if cfg!(windows) => {
+            advice_on_binding(from, ErrorKind::AddrInUse)
         }
-        _ => "leave --from out to use any address",
+        ErrorKind::PermissionDenied if from.port() < 1024 => {
+            "ports below 1024 require root privileges; omit the port from --from"
+        }
+        _ => "omit --from to use any local address",
     }
 }
 
@@ -162,10 +166,11 @@ pub fn send_request(
     })?;
     let failed = |error: io::Error| {
         ClientError::Failed(match (error.kind(), server.ip(), server.port()) {
-            // The host is reachable, but the service is not running.
-            (ErrorKind::ConnectionRefused, ip, port) => format!(
-                "nobody listens on UDP port {port} of {ip}: is the server running, and on this \
-                 address? (--port asks another port)"
+            // The host is reachable, but the service is not running. Windows reports the ICMP
+            // "port unreachable" message as a reset.
+            (ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset, ip, port) => format!(
+                "nothing is listening on UDP port {port} of {ip}; check that the server is \
+                 running on this address, or select another port with --port"
             ),
             _ => format!("cannot send to {server}: {error}"),
         })
@@ -189,7 +194,7 @@ pub fn send_request(
     }
     let requests = pluralize(progress.tries.into(), "request");
     Err(ClientError::Failed(format!(
-        "no answer from {server} to {requests}: {}",
+        "no response from {server} to {requests}: {}",
         progress.advice()
     )))
 }
@@ -220,12 +225,13 @@ struct Progress {
 impl Progress {
     fn advice(&self) -> String {
         match (self.wacks.len(), self.malformed, self.datagrams) {
-            (1.., ..) => "it asked to wait (WACK) and then fell silent".into(),
-            (_, Some(error), _) => format!("what came was malformed ({error})"),
-            (.., others @ 1..) => format!("{others} datagrams came that answer something else"),
-            _ => {
-                "check address and firewall, or give it more time with --timeout and --tries".into()
+            (1.., ..) => {
+                "the server sent a wait for acknowledgment (WACK) but no final response".into()
             }
+            (_, Some(error), _) => format!("a malformed packet was received ({error})"),
+            (.., others @ 1..) => format!("only unrelated datagrams were received ({others})"),
+            _ => "check the address and the firewall, or wait longer with --timeout and --tries"
+                .into(),
         }
     }
 }
@@ -348,15 +354,17 @@ impl Transaction<'_> {
 /// Returns the RFC 1002 name of a response code and its meaning (4.2.6, 4.2.11, 4.2.14).
 pub fn rcode_text(rcode: Rcode) -> (&'static str, &'static str) {
     match rcode {
-        Rcode::Ok => ("OK", "the answer is yes"),
-        Rcode::FormatError => ("FMT_ERR", "the server found the request malformed"),
-        Rcode::ServerFailure => ("SRV_ERR", "the server failed and cannot process names"),
-        Rcode::NameError => ("NAM_ERR", "the server knows no such name"),
+        Rcode::Ok => ("OK", "the request succeeded"),
+        Rcode::FormatError => ("FMT_ERR", "the server reports that the request is malformed"),
+        Rcode::ServerFailure => ("SRV_ERR", "the server has a problem and cannot process the name"),
+        Rcode::NameError => ("NAM_ERR", "the name does not exist on the server"),
         Rcode::Unsupported => ("IMP_ERR", "the server does not support this request"),
-        Rcode::Refused => ("RFS_ERR", "the server refuses this by its policy"),
+        Rcode::Refused => ("RFS_ERR", "the server refused the request for policy reasons"),
         Rcode::Active => ("ACT_ERR", "another node owns the name"),
-        Rcode::Conflict => ("CFT_ERR", "the name is in conflict: more than one node holds it"),
-        Rcode::Unknown(_) => ("unknown", "no documented meaning"),
+        Rcode::Conflict => {
+            ("CFT_ERR", "the name is in conflict because more than one node owns it")
+        }
+        Rcode::Unknown(_) => ("unknown", "the response code is not documented"),
     }
 }
 

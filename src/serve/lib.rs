@@ -34,44 +34,66 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
+// The servers are not built for Windows, but they share modules with the client commands.
+#![cfg_attr(windows, allow(dead_code))]
+
+#[cfg(unix)]
 mod backups;
+#[cfg(unix)]
 mod browser;
 pub mod client;
 mod clock;
+#[cfg(unix)]
 mod commit;
 mod copy;
+#[cfg(unix)]
 mod counters;
+#[cfg(unix)]
 mod effects;
+#[cfg(unix)]
 mod flood;
+#[cfg(unix)]
 mod hook;
 mod input;
 mod interfaces;
+#[cfg(unix)]
 mod live;
+#[cfg(unix)]
 mod log;
+#[cfg(unix)]
 mod metrics;
+#[cfg(unix)]
 mod options;
 pub mod partner;
 mod platform;
 mod record;
 mod replay;
 mod restore;
+#[cfg(unix)]
 mod scrape;
 mod sessions;
 mod settings;
 mod sockets;
+#[cfg(unix)]
 mod startup;
 mod store_file;
 mod streams;
 pub mod survey;
+#[cfg(unix)]
 mod takeover;
 mod tap;
 
+#[cfg(unix)]
 pub use backups::backup_generations;
+#[cfg(unix)]
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
 pub use copy::{DatabaseCopy, copy_database};
+#[cfg(unix)]
 pub use live::serve;
+#[cfg(unix)]
 pub use log::{LogFormat, start as start_log};
+#[cfg(unix)]
 pub use options::{LiveOptions, ServeError};
 pub use platform::file_number;
 pub use record::{Recording, RecordingError, has_recording_magic};

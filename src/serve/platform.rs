@@ -1,10 +1,10 @@
-//! File and signal operations that differ between Unix and Windows. The rest of the program is
-//! platform-independent.
+//! File and signal operations that differ between Unix and Windows. Windows has only those that the
+//! client commands need.
 
 pub use system::file_number;
-pub(super) use system::{
-    EMPTY_FILE, SignalWaker, is_executable, read_exact_at, sync_folder, write_all_at,
-};
+pub(super) use system::{EMPTY_FILE, read_exact_at, sync_folder, write_all_at};
+#[cfg(unix)]
+pub(super) use system::{SignalWaker, is_executable};
 
 #[cfg(unix)]
 mod system {
@@ -74,23 +74,16 @@ mod system {
 
 #[cfg(windows)]
 mod system {
-    use mio::{Registry, Token};
     use std::fs::{File, Metadata};
     use std::io::{self, ErrorKind};
     use std::os::windows::fs::FileExt;
     use std::path::Path;
-    use std::sync::Arc;
-    use std::sync::atomic::AtomicBool;
 
     pub(crate) const EMPTY_FILE: &str = "NUL";
 
     /// Returns `None`, because stable Rust does not expose the device and file number on Windows.
     pub fn file_number(_: &Metadata) -> Option<(u64, u64)> {
         None
-    }
-
-    pub(crate) fn is_executable(_: &Metadata) -> bool {
-        true
     }
 
     pub(crate) fn read_exact_at(file: &File, out: &mut [u8], offset: u64) -> io::Result<()> {
@@ -118,17 +111,5 @@ mod system {
     /// Does nothing, because Windows cannot open a directory as a file.
     pub(crate) fn sync_folder(_: &Path) -> io::Result<()> {
         Ok(())
-    }
-
-    /// A waker that does nothing. The event loops notice Ctrl-C when they next wake up.
-    #[derive(Debug)]
-    pub(crate) struct SignalWaker;
-
-    impl SignalWaker {
-        pub(crate) fn new(_: &Registry, _: Token, _: Arc<AtomicBool>) -> io::Result<Self> {
-            Ok(SignalWaker)
-        }
-
-        pub(crate) fn clear(&mut self) {}
     }
 }

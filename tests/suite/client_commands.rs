@@ -183,14 +183,14 @@ fn unrelated_responses_are_ignored() {
 #[test]
 fn every_response_code_is_described() {
     let codes = [
-        (1, "FMT_ERR (1): the server found the request malformed"),
-        (2, "SRV_ERR (2): the server failed and cannot process names"),
-        (3, "NAM_ERR (3): the server knows no such name"),
+        (1, "FMT_ERR (1): the server reports that the request is malformed"),
+        (2, "SRV_ERR (2): the server has a problem and cannot process the name"),
+        (3, "NAM_ERR (3): the name does not exist on the server"),
         (4, "IMP_ERR (4): the server does not support this request"),
-        (5, "RFS_ERR (5): the server refuses this by its policy"),
+        (5, "RFS_ERR (5): the server refused the request for policy reasons"),
         (6, "ACT_ERR (6): another node owns the name"),
-        (7, "CFT_ERR (7): the name is in conflict: more than one node holds it"),
-        (9, "unknown (9): no documented meaning"),
+        (7, "CFT_ERR (7): the name is in conflict because more than one node owns it"),
+        (9, "unknown (9): the response code is not documented"),
     ];
     for (code, words) in codes {
         let peer = Peer::new(1, move |packet, answers| {
@@ -201,7 +201,7 @@ fn every_response_code_is_described() {
     }
     let peer = Peer::new(1, |packet, answers| answers.push(unknown(packet)));
     let out = ask(1, &peer, &["query", "NOBODY"]).stdout;
-    assert_eq!(out, "NOBODY<20>  NAM_ERR (3): the server knows no such name\n");
+    assert_eq!(out, "NOBODY<20>  NAM_ERR (3): the name does not exist on the server\n");
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn requests_are_repeated_and_then_given_up() {
     let Finished { stdout: out, stderr: err, .. } =
         ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]);
     assert_eq!(out, "");
-    assert_contains(&err, &["no answer from 127.0.0.1:", "2 requests", "--timeout"]);
+    assert_contains(&err, &["no response from 127.0.0.1:", "2 requests", "--timeout"]);
     silent.seen();
 }
 
@@ -252,7 +252,7 @@ fn a_wack_stretches_the_wait() {
 
     let silent = Peer::new(2, |packet, answers| answers.push(wack(packet, 0)));
     let err = ask(4, &silent, &["query", "FILES1", "--timeout", "50ms", "--tries", "2"]).stderr;
-    assert_contains(&err, &["asked to wait (WACK) and then fell silent"]);
+    assert_contains(&err, &["(WACK) but no final response"]);
 }
 
 #[test]
@@ -367,7 +367,10 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     peer.seen();
     let peer = keeper(1, Vec::new(), true);
     let out = ask(1, &peer, &["release", "NOBODY"]).stdout;
-    assert_eq!(out, "NOBODY<20>  nothing released: NAM_ERR (3): the server knows no such name\n");
+    assert_eq!(
+        out,
+        "NOBODY<20>  nothing released: NAM_ERR (3): the name does not exist on the server\n"
+    );
     peer.seen();
     // A normal group still resolves after a release, whether or not the sender was a member.
     let group = keeper(3, vec![entry("255.255.255.255", true)], false);
@@ -502,7 +505,7 @@ fn errors_explain_how_to_proceed() {
         (&["query", "FILES1"], "--server"),
         (&["query", "A", "--server", "127.0.0.1", "--timeout", "0s"], "longer than 0"),
         (&["query", "A", "--server", "127.0.0.1", "--tries", "0"], "0 is not in 1..=100"),
-        (&["query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"], "of this machine"),
+        (&["query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"], "of this computer"),
     ];
     for (arguments, description) in usage {
         let Finished { stdout: out, stderr: err, .. } = expect_code(2, arguments);
@@ -513,7 +516,7 @@ fn errors_explain_how_to_proceed() {
     let port = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port").local_addr();
     let port = port.expect("an address").port().to_string();
     let err = expect_code(4, &["query", "FILES1", "--server", "127.0.0.1", "--port", &port]).stderr;
-    assert_contains(&err, &["nobody listens on UDP port"]);
+    assert_contains(&err, &["nothing is listening on UDP port"]);
 }
 
 /// The scripted peer's end of a connection.
@@ -678,7 +681,7 @@ fn a_pull_keeps_records_in_a_database() {
     assert_eq!(records[1].members.as_slice()[0].owner, Owner(A));
 
     let err = pull(2, "1", &["--store", file]).stderr;
-    assert_contains(&err, &["exists already"]);
+    assert_contains(&err, &["already exists"]);
 }
 
 #[test]

@@ -60,11 +60,11 @@ fn what_others_wrote_is_not_replaced() {
         assert!(output.contains(&shown), "{option}: {output}");
     }
     output_of(2, &Server::arguments(own, &notes, &[]));
-    assert_prints(2, &["pull", "--server", "127.0.0.1", "--store", &shown], "exists already");
+    assert_prints(2, &["pull", "--server", "127.0.0.1", "--store", &shown], "already exists");
     assert_prints(
         2,
         &["run", "scenarios/wins/primary-failover.toml", "--out", &shown],
-        "a file in its place",
+        "a file with that name exists",
     );
     assert_eq!(read_file(&notes), "mine");
     let left = fs::read_dir(folder.path()).expect("a folder").count();
@@ -88,7 +88,7 @@ fn a_backup_replaces_only_a_backup_of_the_same_server() {
     let before = fs::read(folder.store()).expect("a database");
     let swapped = Server::arguments(own, &copy, &["--backup", arg(&folder.store())]);
     let output = output_of(2, &swapped);
-    assert_contains(&output, &["own database and no backup"]);
+    assert_contains(&output, &["live database rather than a backup"]);
     assert!(fs::read(folder.store()).expect("still there") == before);
 }
 
@@ -126,7 +126,7 @@ fn what_the_scenario_is_read_from_is_not_replaced() {
     let before = fs::read(&exported).expect("exported");
     let host = "host.wins = { on = \"a\", wins = true, registry = \"out/registry/wins.reg\" }\n";
     fs::write(&scenario, format!("{head}{host}")).expect("written");
-    let description = "which the scenario is read from";
+    let description = "which is an input of the scenario";
     assert_prints(2, &["run", &scenario, "--out", &shown], description);
     assert_prints(2, &["sweep", &scenario, "--seeds", "1..2", "--out", &shown], description);
     assert_prints(2, &["run", &scenario, "--out", &scenario], description);

@@ -413,7 +413,7 @@ fn a_damaged_store_is_left_alone_and_can_be_salvaged() {
     let new = folder.path().join("new.db");
     let salvage = ["--salvage", &new.display().to_string()];
     let output = output_of(0, &Server::arguments(address(32), &folder.store(), &salvage));
-    assert_contains(&output, &["records are in"]);
+    assert_contains(&output, &["records recovered into"]);
     let other = Folder::with_store(&new);
     let server = Server::start(address(32), &other, &[]);
     let client = Client::new(address(33), &server);
@@ -432,10 +432,10 @@ fn a_salvage_without_the_journal_does_not_say_that_nothing_is_lost() {
         output_of(0, &Server::arguments(address(42), &folder.store(), &["--salvage", &new]))
     };
     let whole = salvage("whole");
-    assert_contains(&whole, &["; 0 are lost, ", " 0 commits are missing"]);
+    assert_contains(&whole, &["; 0 lost, ", " 0 commits missing"]);
     fs::remove_file(format!("{}.journal", folder.store().display())).expect("it was there");
     let output = salvage("without");
-    assert_contains(&output, &["how many are lost cannot be known"]);
+    assert_contains(&output, &["an unknown number lost"]);
 }
 
 #[test]

@@ -69,6 +69,7 @@ mod traces;
 mod unfinished_intervals;
 mod verdicts;
 mod walkthroughs;
+mod windows;
 mod wire_golden;
 mod wire_properties;
 mod workloads_and_steps;

@@ -106,7 +106,8 @@ impl SweepFixture {
 /// Returns the number of runs that a process reports having made.
 fn made(output: &Finished) -> usize {
     let printed = &output.stderr;
-    let numbers = printed.split("this process made ").skip(1).filter_map(|it| it.split(' ').next());
+    let numbers =
+        printed.split("this process completed ").skip(1).filter_map(|it| it.split(' ').next());
     numbers.map(|number| number.parse::<usize>().expect("a number")).sum()
 }
 
@@ -188,7 +189,7 @@ fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
     assert_eq!(made(&fixture.share(0, "3..143")), 10);
     fixture.assert_is_whole("3..143");
     let output = fixture.share(2, "18446744073709551615").stderr;
-    assert_contains(&output, &["more than 10000000 runs"]);
+    assert_contains(&output, &["the limit of 10000000 runs"]);
 }
 
 #[test]
@@ -245,7 +246,7 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
     // A block copied from the other sweep is rejected too.
     let block = other.named(".jsonl").pop_first().expect("a block");
     fs::copy(other.block(&block), one.block(&block)).expect("copied");
-    assert!(one.chart(2).stderr.contains("is no block of this sweep"));
+    assert!(one.chart(2).stderr.contains("does not belong to this sweep"));
 }
 
 #[test]
@@ -256,9 +257,9 @@ fn the_setting_that_differs_is_named() {
     };
     vary(0, "duration=40s,41s,42s");
     for (values, why) in [
-        ("duration=40s,41s,42s,43s", "it has no setting `duration=43s`"),
-        ("duration=40s,42s", "this one lacks its setting `duration=41s`"),
-        ("duration=42s,41s,40s", "in another order"),
+        ("duration=40s,41s,42s,43s", "does not have the setting `duration=43s`"),
+        ("duration=40s,42s", "lacks the existing sweep's setting `duration=41s`"),
+        ("duration=42s,41s,40s", "in a different order"),
     ] {
         let output = vary(2, values);
         assert!(output.contains(why), "{output}");
@@ -272,7 +273,7 @@ fn finished_results_are_not_replaced_by_a_share() {
     words[4] = "--out";
     expect_code(0, &[&words[..], &["--exit-zero"]].concat());
     let before = contents(&fixture.shared);
-    assert!(fixture.share(2, "4..5").stderr.contains("not made with `--share`"));
+    assert!(fixture.share(2, "4..5").stderr.contains("not created with `--share`"));
     assert!(contents(&fixture.shared) == before, "nothing was touched");
 }
 
@@ -286,7 +287,10 @@ fn a_stray_file_is_found_before_any_run_without_advice_to_empty_the_folder() {
     let worker = fixture.share(2, "1..3");
     assert!(contents(&fixture.shared) == before, "no run was made");
     for output in [worker.stderr, fixture.chart(2).stderr] {
-        assert!(output.contains("move that away") && !output.contains("empty"), "{output}");
+        assert!(
+            output.contains("move the file elsewhere") && !output.contains("empty"),
+            "{output}"
+        );
     }
     fs::remove_file(stray).expect("removed");
     assert_eq!(made(&fixture.share(0, "1..3")), 2);
@@ -444,7 +448,7 @@ fn options_that_conflict_with_sharing_are_rejected() {
     for other in
         [&["run", file, "--out", shared][..], &["sweep", file, "--seeds=1", "--out", shared]]
     {
-        assert!(expect_code(2, other).stderr.contains("begun with `--share`"));
+        assert!(expect_code(2, other).stderr.contains("started with `--share`"));
     }
 }
 

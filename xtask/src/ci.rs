@@ -4,6 +4,7 @@
 //! compile. A failed step does not stop the others, so one run reports every failure.
 
 use std::fs::File;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,7 @@ use xshell::{Shell, cmd};
 
 use self::Action::{Background, Foreground};
 use self::Tier::{Always, Full};
-use crate::{RELEASE_TESTS, layers, scenarios, target_dir};
+use crate::{RELEASE_TESTS, layers, release, scenarios, target_dir};
 
 #[derive(Copy, Clone, PartialEq)]
 enum Tier {
@@ -52,6 +53,7 @@ const STEPS: &[Step] = &[
     step("clippy", Always, Foreground(clippy)),
     step("doc", Always, Foreground(doc)),
     step("features", Always, Foreground(layers::check_without_simulator)),
+    step("windows", Always, Foreground(release::windows::check)),
     step("test", Always, Foreground(|sh| Ok(cmd!(sh, "cargo test --no-fail-fast").run()?))),
     step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
@@ -261,13 +263,24 @@ fn msrv(sh: &Shell) -> Result<()> {
 
 /// Installs `package` from conda-forge in the target directory, and returns a `PATH` that has it.
 fn conda_path(sh: &Shell, package: &str) -> Result<String> {
-    let prefix = target_dir(sh).join("conda").join(package.replace('=', "-"));
-    if !prefix.join("bin").exists() {
-        cmd!(sh, "micromamba create --yes --quiet --prefix {prefix} -c conda-forge {package}")
+    Ok(format!("{}:{}", conda_prefix(sh, package)?.join("bin").display(), sh.var("PATH")?))
+}
+
+/// Installs the space-separated `packages` from conda-forge in the target directory, and returns
+/// their prefix.
+pub(crate) fn conda_prefix(sh: &Shell, packages: &str) -> Result<PathBuf> {
+    let prefix = target_dir(sh).join("conda").join(packages.replace(['=', ' '], "-"));
+    // The marker file distinguishes a complete installation from an interrupted one.
+    let (done, list) = (prefix.join("installed"), packages.split(' '));
+    if !done.exists() {
+        sh.remove_path(&prefix)?;
+        cmd!(sh, "micromamba create --yes --quiet --prefix {prefix} -c conda-forge {list...}")
+            .ignore_stdout()
             .run()
-            .with_context(|| format!("install {package}, or micromamba to fetch it"))?;
+            .with_context(|| format!("install {packages}, or micromamba to fetch it"))?;
+        sh.write_file(done, "")?;
     }
-    Ok(format!("{}:{}", prefix.join("bin").display(), sh.var("PATH")?))
+    Ok(prefix)
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Project automation, invoked as `cargo xtask`: continuous integration, regeneration of generated
-//! files, and the measurements in `results/`.
+//! files, releases, and the measurements in `results/`.
 
 mod ci;
 mod layers;
 mod measure;
 mod process;
+mod release;
 mod scenarios;
 
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use xshell::{Shell, cmd};
 const USAGE: &str = "\
 usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask regenerate
+       cargo xtask release [--profile NAME] [--max-events N]
        cargo xtask measure [TOPIC [ARGUMENT..]]";
 
 /// The options of `cargo test` for optimized tests. The benchmarks are excluded because their peers
@@ -36,6 +38,7 @@ fn run() -> Result<()> {
     match args[..] {
         ["ci", ref options @ ..] => ci::run(&sh, options),
         ["regenerate"] => regenerate(&sh),
+        ["release", ref options @ ..] => release::run(&sh, options),
         ["measure", ref args @ ..] => measure::run(&sh, args),
         ["help" | "--help" | "-h"] => {
             println!("{USAGE}");
@@ -76,5 +79,10 @@ fn winstorm(sh: &Shell, profile: &str) -> Result<PathBuf> {
         return Ok(sh.current_dir().join(program));
     }
     cmd!(sh, "cargo build --profile {profile} --bin winstorm").run()?;
-    Ok(target_dir(sh).join(profile).join("winstorm"))
+    Ok(target_dir(sh).join(profile_dir(profile)).join("winstorm"))
+}
+
+/// Returns the name of the directory into which Cargo builds `profile`.
+fn profile_dir(profile: &str) -> &str {
+    if profile == "dev" { "debug" } else { profile }
 }

@@ -134,7 +134,12 @@ impl IpconfigParser {
             Label::Dhcp => self.by_dhcp = Some(is_on(value)),
             Label::Gateway if options.router.is_none() => options.router = Some(host?),
             Label::Address => {
-                machine.addresses.push((host?, None));
+                let host = host?;
+                if host.is_loopback() {
+                    self.has_address = false;
+                    return Err(LineIssue::left_out("a loopback address belongs to no network"));
+                }
+                machine.addresses.push((host, None));
                 (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
                 // Only `/all` shows the host name. In that output, a missing WINS or DNS line means
                 // that there is no server.

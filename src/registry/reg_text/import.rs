@@ -21,6 +21,7 @@ pub struct RegFile {
     dialect: RegDialect,
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
+    escaped_break: Option<u32>,
 }
 
 /// A summary of the sections of a `.reg` file that were skipped because they belong to one
@@ -169,8 +170,12 @@ impl RegFile {
                 parser.skip_continuation();
             }
         }
-        let Parser { changes, skipped, errors, .. } = parser;
-        if errors.is_empty() { Ok(RegFile { dialect, changes, skipped }) } else { Err(errors) }
+        let Parser { changes, skipped, escaped_break, errors, .. } = parser;
+        if errors.is_empty() {
+            Ok(RegFile { dialect, changes, skipped, escaped_break })
+        } else {
+            Err(errors)
+        }
     }
 
     /// Returns the format version given by the file's header.
@@ -191,6 +196,12 @@ impl RegFile {
     /// at each boot.
     pub fn skipped_sections(&self) -> &[SkippedSections] {
         &self.skipped
+    }
+
+    /// Returns the number of the first line with a string in which `\r\n` was read as a line break.
+    /// Wine exports line breaks in this form; the Registry Editor of Windows does not.
+    pub fn escaped_line_break(&self) -> Option<u32> {
+        self.escaped_break
     }
 
     /// Returns the number of the last line that sets `value` in `key`.
@@ -261,6 +272,7 @@ struct Parser<'a> {
     section: Section,
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
+    escaped_break: Option<u32>,
     /// The invalid root keys for which an error has already been reported, so that each is reported
     /// only once. Each is the first component of a key path.
     reported_roots: Vec<&'a str>,
@@ -280,6 +292,7 @@ impl<'a> Parser<'a> {
             section: Section::None,
             changes: Vec::new(),
             skipped: Vec::new(),
+            escaped_break: None,
             reported_roots: Vec::new(),
             errors: Vec::new(),
         }
@@ -460,7 +473,12 @@ impl<'a> Parser<'a> {
     /// breaks continues on the following lines.
     fn text(&mut self, first: &str) -> Result<String, Kind> {
         let (error, mut ahead, mut all) = match quoted(first) {
-            Ok((text, rest)) => return end_of_line(rest).map(|()| text),
+            Ok((text, rest)) => {
+                if text.contains("\r\n") {
+                    self.escaped_break.get_or_insert(self.last_line);
+                }
+                return end_of_line(rest).map(|()| text);
+            }
             Err(error @ Kind::OpenQuote) => (error, self.lines.clone(), first.to_string()),
             Err(other) => return Err(other),
         };
@@ -522,6 +540,11 @@ fn quoted(text: &str) -> Result<(String, &str), Kind> {
             '"' => return Ok((unescaped, &text[at + 1..])),
             '\\' => match chars.next() {
                 Some((_, escaped @ ('\\' | '"'))) => unescaped.push(escaped),
+                // Only the pair is accepted, so that `"C:\new"` remains an error.
+                Some((_, 'r')) if chars.as_str().starts_with(r"\n") => {
+                    chars.nth(1);
+                    unescaped.push_str("\r\n");
+                }
                 Some((_, other)) => return Err(Kind::Escape(other)),
                 None => return Err(Kind::OpenQuote),
             },

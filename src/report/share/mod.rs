@@ -57,7 +57,7 @@ pub enum ShareError {
         why: String,
     },
     /// A run was executed twice with different results.
-    #[error("seed {seed} is in two blocks with different rows; the digests are {:016x} and {:016x}", .digests[0], .digests[1])]
+    #[error("seed {seed} was run twice with different results; the digests are {:016x} and {:016x}", .digests[0], .digests[1])]
     Differs {
         /// The seed of the run.
         seed: u64,
@@ -126,7 +126,8 @@ impl SharedSweep {
         mine.seeds = share.definition.seeds.clone();
         if Sweep::merge(vec![share.definition.clone(), mine]) == Err(MergeError::Plans) {
             let why = format!(
-                "holds a sweep of another scenario or other settings: {}; name another folder",
+                "contains a sweep of a different scenario or with different settings: {}; choose \
+                 another folder",
                 difference(&share.definition, definition)
             );
             return Err(ShareError::Other { path: share.dir, why });
@@ -232,7 +233,7 @@ impl SharedSweep {
             if taken.is_err()
                 || !runs.eq((block.from..=block.until).map(|s| (block.combination, s)))
             {
-                let why = "is no block of this sweep; remove it".to_string();
+                let why = "does not belong to this sweep; delete the file".to_string();
                 return Err(ShareError::Other { path, why });
             }
         }
@@ -258,13 +259,14 @@ impl SharedSweep {
         };
         let header = serde_json::from_slice::<SweepHeader>(&head).ok();
         let Some(definition) = header.map(|it| it.sweep(catalogue.clone())).filter(is_valid) else {
-            let why = "is damaged, or of another version of winstorm; name another folder";
+            let why =
+                "is damaged or was written by another version of winstorm; choose another folder";
             return Err(ShareError::Other { path, why: why.to_string() });
         };
         if let Some(other) = definition.combinations.iter().find(|c| c.version != VERSION) {
             let why = format!(
-                "holds a sweep of winstorm {}, and this is {VERSION}; use that version, or \
-                 another folder",
+                "contains a sweep from winstorm {}, but this is version {VERSION}; use the same \
+                 version, or choose another folder",
                 other.version
             );
             return Err(ShareError::Other { path: dir.to_path_buf(), why });
@@ -367,8 +369,8 @@ fn begin(dir: &Path, definition: &Sweep) -> Result<(), OutputError> {
     // caller finds the blocks and joins.
     if ours.has_results() {
         return Err(ours.refused(
-            "it holds results that were not made with `--share`; name another folder (`winstorm \
-             chart` shows two side by side), or remove this one",
+            "it contains results that were not created with `--share`; choose another folder \
+             (`winstorm chart` can compare the two), or delete this folder",
         ));
     }
     let (part, blocks) =
@@ -397,20 +399,26 @@ fn difference(theirs: &Sweep, mine: &Sweep) -> String {
         let namesake = mine.iter().find(|it| it.0 == *name);
         if let Some((_, own)) = namesake.filter(|it| it.1 != *plan) {
             let with = if name.is_empty() { String::new() } else { format!("with `{name}` ") };
-            return format!("{with}its plan has the digest {plan:016x}, this one {own:016x}");
+            return format!(
+                "{with}the existing sweep's plan has the digest {plan:016x}, but this sweep's \
+                 plan has {own:016x}"
+            );
         }
     }
-    for (some, others, description) in
-        [(&mine, &theirs, "it has no"), (&theirs, &mine, "this one lacks its")]
-    {
+    for (some, others, description) in [
+        (&mine, &theirs, "the existing sweep does not have the"),
+        (&theirs, &mine, "this sweep lacks the existing sweep's"),
+    ] {
         let mut names = some.iter().map(|it| &it.0).filter(|name| !name.is_empty());
         if let Some(name) = names.find(|name| others.iter().all(|it| it.0 != **name)) {
             return format!("{description} setting `{name}`");
         }
     }
     match theirs == mine {
-        true => "it has other expectations".to_string(),
-        false => "it has the same settings in another order or number".to_string(),
+        true => "the existing sweep has different expectations".to_string(),
+        false => "the existing sweep lists the same settings in a different order or a different \
+             number of times"
+            .to_string(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The hints in sweep reports: which runs are missing, and the commands that repeat or explain a run.
 
-use crate::command::{command, failure_option, run_command};
+use crate::command::{command, run_command};
 use crate::format::{grouped, pluralize};
 use winstorm_scenario::metrics::failures::FailureGroup;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -22,8 +22,13 @@ pub(super) fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> St
 pub(super) fn why_command(sweep: &Sweep, group: &FailureGroup) -> String {
     let (c, seed) = (group.combination as usize, group.first_seed);
     let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);
-    let which = has_several.then(|| failure_option(&group.expectation));
+    let which = has_several.then_some(group.expectation.as_str());
     let combination = &sweep.combinations[c];
-    command("why", &combination.scenario, ["--seed", &seed.to_string()], &combination.overrides)
-        + &which.unwrap_or_default()
+    command(
+        "why",
+        &combination.scenario,
+        ["--seed", &seed.to_string()],
+        &combination.overrides,
+        which,
+    )
 }

@@ -128,6 +128,12 @@ impl PlanBuilder<'_> {
         };
         let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
         let file = RegistryFile { contents: Arc::new(parsed.ok()?), path, text: text.into() };
+        if let Some(line) = file.contents.escaped_line_break() {
+            let message = r"`\r\n` in a string is read as a line break, as Wine exports it".into();
+            let hint = r"write `\\` for a literal backslash";
+            let warning = self.reg_text_diagnostic(node, &file, line, message).hint(hint);
+            self.out.warn(warning);
+        }
         for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
             let message = format!("keys below {root} are passed over: it belongs to no machine");
             let hint = format!("{sections} of them in all; only HKEY_LOCAL_MACHINE is simulated");

@@ -1,0 +1,81 @@
+//! `cargo xtask release`: builds the files of a release, and tests the Windows program under Wine.
+//!
+//! The files go to `target/release-files`. The report goes to standard output, and the progress of
+//! the builds to standard error.
+
+mod debian;
+pub(crate) mod windows;
+mod wine;
+
+use anyhow::{Context, Result, bail, ensure};
+use xshell::{Shell, cmd};
+
+use crate::target_dir;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The required programs, each with the Debian packages that provide it.
+const TOOLS: [(&str, &str); 7] = [
+    ("dpkg-deb", "dpkg"),
+    ("dpkg-shlibdeps", "dpkg-dev"),
+    ("script", "bsdutils"),
+    ("strip", "binutils"),
+    ("wine", "wine wine64"),
+    ("wineserver", "wine"),
+    ("x86_64-w64-mingw32-gcc", "gcc-mingw-w64-x86-64-win32"),
+];
+
+/// Builds and tests a release. Fails if any test fails.
+pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
+    let (mut profile, mut events_max) = ("dist", 600_000);
+    for option in options.chunks(2) {
+        match *option {
+            ["--profile", name] => profile = name,
+            ["--max-events", count] => events_max = count.parse().context("--max-events")?,
+            _ => bail!("{}", crate::USAGE),
+        }
+    }
+    ensure_tools(sh)?;
+    let (linux, windows) = (crate::winstorm(sh, profile)?, windows::build(sh, profile)?);
+
+    let [files, work] = ["release-files", "release-work"].map(|name| target_dir(sh).join(name));
+    for folder in [&files, &work] {
+        sh.remove_path(folder)?;
+        sh.create_dir(folder)?;
+    }
+    let (program, exe) = (files.join("winstorm"), files.join("winstorm.exe"));
+    cmd!(sh, "strip -o {program} {linux}").run()?;
+    cmd!(sh, "x86_64-w64-mingw32-strip -o {exe} {windows}").run()?;
+    let package = debian::build(sh, &program, &work, &files)?;
+
+    let commit = cmd!(sh, "git describe --always --dirty --exclude=*").read().unwrap_or_default();
+    println!("winstorm {VERSION}, commit {commit}, profile {profile}");
+    println!("{}\n", cmd!(sh, "wine --version").ignore_stderr().read()?);
+    {
+        let _files = sh.push_dir(&files);
+        let names = ["winstorm", "winstorm.exe", &package];
+        for name in names {
+            println!("{:5.1} MB  {name}", files.join(name).metadata()?.len() as f64 / 1e6);
+        }
+        let sums = cmd!(sh, "sha256sum {names...}").read()? + "\n";
+        sh.write_file("SHA256SUMS", &sums)?;
+        println!("\n{sums}");
+    }
+    wine::test(sh, &exe, &work, events_max)?;
+    eprintln!("The release is in {}.", files.display());
+    Ok(())
+}
+
+/// Fails before the long builds if a required program is missing.
+fn ensure_tools(sh: &Shell) -> Result<()> {
+    let path = sh.var("PATH")?;
+    let is_installed = |tool| std::env::split_paths(&path).any(|dir| dir.join(tool).exists());
+    let missing = Vec::from_iter(TOOLS.iter().filter(|it| !is_installed(it.0)).map(|it| it.1));
+    ensure!(
+        missing.is_empty(),
+        "required programs are missing; on Debian, install them with:\n  \
+         sudo apt-get install --no-install-recommends {}",
+        missing.join(" ")
+    );
+    Ok(())
+}

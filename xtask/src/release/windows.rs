@@ -1,0 +1,57 @@
+//! Compiles for Windows on Linux, with rustup's target if it is installed, and otherwise with
+//! packages from conda-forge.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use xshell::{Shell, cmd};
+
+use crate::ci::conda_prefix;
+use crate::{profile_dir, target_dir};
+
+const GNU: &str = "x86_64-pc-windows-gnu";
+const MSVC: &str = "x86_64-pc-windows-msvc";
+
+/// Builds `winstorm.exe` and returns its path.
+pub(super) fn build(sh: &Shell, profile: &str) -> Result<PathBuf> {
+    let out = target_dir(sh).join("windows");
+    let cargo = if has_target(sh, GNU) {
+        cmd!(sh, "cargo build")
+    } else {
+        // conda-forge has no standard library for this target, so it is built from source.
+        let version = rust_version(sh)?;
+        let rust = conda_prefix(sh, &format!("rust={version} rust-src={version}"))
+            .with_context(|| format!("alternatively, run `rustup target add {GNU}`"))?;
+        cmd!(sh, "{rust}/bin/cargo build -Zbuild-std=std,panic_unwind")
+            .env("RUSTC", rust.join("bin/rustc"))
+            .env("RUSTC_BOOTSTRAP", "1")
+            // `cargo xtask` points this to its own toolchain, which would replace the sysroot.
+            .env_remove("LD_LIBRARY_PATH")
+    };
+    let options = ["--locked", "--bin", "winstorm", "--profile", profile, "--target", GNU];
+    cargo.args(options).arg("--target-dir").arg(&out).run()?;
+    Ok(out.join(GNU).join(profile_dir(profile)).join("winstorm.exe"))
+}
+
+/// Type-checks the program for Windows, which needs a standard library but no linker.
+pub(crate) fn check(sh: &Shell) -> Result<()> {
+    let target = if has_target(sh, GNU) { GNU } else { MSVC };
+    let mut flags = "-Dwarnings".to_string();
+    if !has_target(sh, target) {
+        let sysroot = conda_prefix(sh, &format!("rust-std-{MSVC}={}", rust_version(sh)?))
+            .with_context(|| format!("alternatively, run `rustup target add {GNU}`"))?;
+        flags += &format!("\x1f--sysroot={}", sysroot.display());
+    }
+    let check = cmd!(sh, "nice cargo check --locked --bin winstorm --target {target}");
+    Ok(check.env("CARGO_ENCODED_RUSTFLAGS", flags).run()?)
+}
+
+fn has_target(sh: &Shell, target: &str) -> bool {
+    let libraries = cmd!(sh, "rustc --print target-libdir --target {target}").read();
+    libraries.is_ok_and(|folder| sh.path_exists(folder))
+}
+
+fn rust_version(sh: &Shell) -> Result<String> {
+    let output = cmd!(sh, "rustc --version").read()?;
+    Ok(output.split(' ').nth(1).context("rustc printed no version")?.into())
+}
