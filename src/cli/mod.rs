@@ -142,7 +142,7 @@ pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
 
 /// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
-    let words = match wildcards::program_arguments::<Arguments>() {
+    let words = match wildcards::expand_arguments::<Arguments>(std::env::args_os().collect()) {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };

@@ -8,15 +8,14 @@ use clap::CommandFactory;
 use glob::{MatchOptions, glob_with};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use winstorm_report::{STOP_PARSING, is_desktop_file};
+use winstorm_report::{is_desktop_file, unescape_arguments};
 
-/// Returns the program's arguments, with the wildcards in positional paths expanded. Options and
-/// other arguments, such as NetBIOS names, are never expanded.
-pub(super) fn program_arguments<C: CommandFactory>() -> Result<Vec<OsString>, Exit> {
-    let mut words = Vec::from_iter(std::env::args_os());
-    if words.get(1).is_some_and(|word| word == STOP_PARSING) {
-        words.remove(1);
-    }
+/// Returns the program's arguments, with `--escaped` decoded and the wildcards in positional paths
+/// expanded. Options and other arguments, such as NetBIOS names, are never expanded.
+pub(super) fn expand_arguments<C: CommandFactory>(
+    words: Vec<OsString>,
+) -> Result<Vec<OsString>, Exit> {
+    let words = unescape_arguments(words);
     let is_pattern = |word: &str| word.contains(['*', '?']) && !Path::new(word).exists();
     if !words.iter().filter_map(|word| word.to_str()).any(is_pattern) {
         return Ok(words);

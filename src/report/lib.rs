@@ -44,7 +44,7 @@ pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use perfetto::PerfettoWriter;
 pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
-pub use shell::STOP_PARSING;
+pub use shell::unescape_arguments;
 pub use state::{state_json, state_text};
 pub use summary::{Style, SummaryExtras, text};
 pub use sweep::{

@@ -421,7 +421,7 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
             }
             many => format!("{many} files"),
         };
-        labelled(out, label, &format!("{folder}/  {names}"), style);
+        labelled(out, label, &format!("{folder}{}  {names}", std::path::MAIN_SEPARATOR), style);
     }
 }
 

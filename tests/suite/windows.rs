@@ -23,9 +23,10 @@ fn wildcards_in_paths_are_expanded_in_sorted_order() {
     let output = output_in(&folder, 0, &["check", "*.toml"]);
     let files = output.split_whitespace().filter(|word| word.ends_with(".toml"));
     assert_eq!(Vec::from_iter(files), ["./-a.toml", "b[1].toml", "c.toml"]);
-    // The value of an option is not a pattern, and cmd passes PowerShell's `--%` to the program.
-    let output = output_in(&folder, 0, &["--%", "run", "b[1].t?ml", "--set", "title=any*"]);
-    assert_contains(&output, &["any*"]);
+    // The value of an option is not a pattern.
+    let output =
+        output_in(&folder, 0, &["--escaped", "run", "b[1].t?ml", "--set", "title=~24any*"]);
+    assert_contains(&output, &["$any*"]);
 }
 
 #[test]

@@ -221,7 +221,8 @@ fn readme_commands(readme: &str) -> Vec<String> {
 /// and extends to the end of its line or to a backtick.
 fn suggested_commands(output: &str) -> Vec<String> {
     let mut commands: Vec<String> = Vec::new();
-    let verb = |line: &str| line.split(' ').skip(1).find(|word| *word != "--%").map(String::from);
+    let verb =
+        |line: &str| line.split(' ').skip(1).find(|word| *word != "--escaped").map(String::from);
     for line in output.lines().filter_map(|line| line[line.find("winstorm ")?..].split('`').next())
     {
         if line.contains(".toml") && commands.iter().all(|known| verb(known) != verb(line)) {
@@ -241,7 +242,7 @@ mod tests {
             "winstorm is fast.\n```sh\ncargo build\nwinstorm new\n```\nwinstorm has tests.";
         assert_eq!(readme_commands(readme), ["winstorm new"]);
         let output = "see `winstorm metrics` for a.toml\nagain  winstorm run a.toml --seed 1\r\n\
-                      again  winstorm --% run a.toml --seed 2\nor `winstorm why a.toml`.";
+                      again  winstorm --escaped run a.toml --seed 2\nor `winstorm why a.toml`.";
         let expected = ["winstorm run a.toml --seed 1", "winstorm why a.toml"];
         assert_eq!(suggested_commands(output), expected);
         let runs = moderate_runs("# note\na end 1 9 aa\nb end 1 11 bb\nc small 1 5 cc", 10);
