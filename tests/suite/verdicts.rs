@@ -283,7 +283,9 @@ fn a_broken_condition_says_what_was_found() {
     let metric =
         "[[expect]]\nalways = 'it'\nmetric = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
-    assert!(metric.starts_with("wins.positive_responses: ") && metric.ends_with(", wanted at most 3"));
+    assert!(
+        metric.starts_with("wins.positive_responses: ") && metric.ends_with(", wanted at most 3")
+    );
     let metric =
         "[[expect]]\nnever = 'it'\nmetric = { name = 'wins.positive_responses', at_least = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
