@@ -54,6 +54,7 @@ mod regressions;
 mod report;
 mod rule_coverage;
 mod run_reporting;
+mod saved_sweeps;
 mod scale;
 mod scenario_captures;
 mod scenario_errors;

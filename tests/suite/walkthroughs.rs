@@ -1,47 +1,163 @@
-//! Checks that the walkthroughs in `docs/stories` show what their commands print. A block that
-//! begins with `$ winstorm` contains that command's standard output, or the failures in the case of
-//! a sweep.
+//! Runs the commands of the README, the tutorial and the walkthroughs, and checks that the pages
+//! show their output. `cargo xtask regenerate` rewrites the output and the pictures.
 //!
-//! The commands take hundreds of runs, so only release builds check them.
-//! `cargo xtask regenerate` regenerates the blocks.
+//! Every line of an `sh` block that starts with `winstorm` or `cargo run --release --` is run, in
+//! order, in a temporary folder. A comment on the line above a block or an image controls it:
+//!
+//! | comment | meaning |
+//! |---|---|
+//! | `<!-- file: NAME -->` | The block is saved as the file NAME. |
+//! | `<!-- exit: N -->` | The block's commands must exit with code N instead of 0. |
+//! | `<!-- output -->` | The block is the output of the last command, without the elapsed time. |
+//! | `<!-- output: A; B -->` | The same, but only the paragraphs that start with A or B. |
+//! | `<!-- image: PATH -->` | The image is a copy of the file PATH, which a command wrote. |
+//!
+//! The commands take hundreds of runs, so only release builds run them by default. The environment
+//! variable `WINSTORM` names a program to use instead of the one that Cargo built.
 
-use crate::support::assert_contains;
 use crate::support::files::{files_in, read_file, temp_dir};
-use crate::support::program::expect_code;
+use crate::support::program::{CommandExt, PROGRAM};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use tempfile::TempDir;
 use winstorm_test_support::generated;
 
-const OPENING: &str = "```\n$ winstorm ";
+const COMMAND_PREFIXES: [&str; 2] = ["winstorm ", "cargo run --release -- "];
 
-fn printed(command: &str) -> String {
-    let out = temp_dir();
-    let words = command.split(' ').map(|word| {
-        if word.starts_with("out/") { out.path().into() } else { std::ffi::OsString::from(word) }
-    });
-    let is_sweep = command.starts_with("sweep");
-    let text = expect_code(is_sweep.into(), &Vec::from_iter(words)).stdout;
-    match text.split("\n\n").find(|part| is_sweep && part.starts_with("failures")) {
-        Some(failures) => format!("...\n{failures}\n...\n"),
-        None => text,
+/// Returns a temporary folder with the files of the checkout that pages refer to.
+fn checkout() -> TempDir {
+    let folder = temp_dir();
+    for path in files_in(&["scenarios", "docs/retire"], &[""]) {
+        let copy = folder.path().join(&path);
+        fs::create_dir_all(copy.parent().expect("a parent")).expect("the folder is writable");
+        fs::copy(path, copy).expect("the folder is writable");
     }
+    folder
+}
+
+/// Runs `winstorm` in `folder`, and returns its output, or its error message if `code` is 2.
+#[allow(clippy::disallowed_methods, reason = "the environment can select a faster build")]
+fn run(folder: &Path, arguments: &str, code: i32) -> String {
+    assert!(!arguments.contains(['\'', '\\', '#']), "cmd.exe misreads `{arguments}`");
+    let program = std::env::var_os("WINSTORM").unwrap_or_else(|| PROGRAM.into());
+    let words = arguments.split(' ').map(|word| word.trim_matches('"'));
+    let mut command = Command::new(std::path::absolute(program).expect("a path"));
+    let output = command.current_dir(folder).args(words).finish().expect_code(code);
+    match code {
+        2 => output.stderr,
+        _ => without_elapsed_time(arguments, &output.stdout),
+    }
+}
+
+/// Removes the elapsed time from the heading of a summary.
+fn without_elapsed_time(arguments: &str, text: &str) -> String {
+    let cut = |heading: &str| heading.rsplit_once(" in ").expect("an elapsed time").0.to_string();
+    if arguments.starts_with("run ") {
+        // The line breaks of this heading depend on the length of the elapsed time.
+        let (heading, rest) = text.split_once("digest ").expect("a digest");
+        format!("{}\n      digest {rest}", cut(&heading.replace("\n      ", " · ")))
+    } else if arguments.starts_with("sweep ") {
+        let (end, _) = text.match_indices('\n').nth(1).expect("a heading of two lines");
+        cut(&text[..end]) + &text[end..]
+    } else {
+        text.to_string()
+    }
+}
+
+/// Returns the paragraphs of `text` that begin with one of `starts`, with `...` for each gap.
+fn excerpt(text: &str, starts: &str) -> String {
+    let paragraphs = Vec::from_iter(text.split("\n\n").map(|it| it.trim_matches('\n')));
+    let mut shown = vec!["..."; paragraphs.len()];
+    for start in starts.split("; ") {
+        let index = paragraphs.iter().position(|it| it.trim_start().starts_with(start));
+        let index = index.unwrap_or_else(|| panic!("no paragraph starts with {start:?}:\n{text}"));
+        shown[index] = paragraphs[index];
+    }
+    shown.dedup();
+    (shown.join("\n\n") + "\n").replace("\n\n...\n", "\n...\n").replace("...\n\n", "...\n")
+}
+
+/// Follows the page at `path` as a reader would, and checks its output blocks and images.
+fn check_page(path: &Path, folder: &Path) {
+    let text = read_file(path);
+    let (mut page, mut output, mut marker) = (String::new(), String::new(), None);
+    let mut lines = text.lines();
+    while let Some(line) = lines.next() {
+        page.extend([line, "\n"]);
+        let comment = line.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->"));
+        let next_marker = comment.map(|text| text.split_once(": ").unwrap_or((text, "")));
+        let marker = std::mem::replace(&mut marker, next_marker);
+        let Some(language) = line.strip_prefix("```") else {
+            if let Some((_, target)) = line.split_once("](").filter(|_| line.starts_with("![")) {
+                let Some(("image", source)) = marker else { panic!("no marker checks {line}") };
+                let image = fs::read(folder.join(source)).expect("a command wrote the image");
+                generated::check(path.with_file_name(target.trim_end_matches(')')), image);
+            } else {
+                assert_eq!(marker, None, "{}: the marker applies to nothing", path.display());
+            }
+            continue;
+        };
+        let body = lines.by_ref().take_while(|line| *line != "```");
+        let mut body = String::from_iter(body.flat_map(|line| [line, "\n"]));
+        match (language, marker) {
+            ("text", Some(("output", ""))) => body.clone_from(&output),
+            ("text", Some(("output", starts))) => body = excerpt(&output, starts),
+            ("toml", Some(("file", name))) => {
+                fs::write(folder.join(name), &body).expect("the folder is writable");
+            }
+            ("sh", None | Some(("exit", _))) => {
+                let code = marker.map_or(0, |(_, code)| code.parse().expect("an exit code"));
+                for line in body.lines() {
+                    if let Some(rest) = COMMAND_PREFIXES.iter().find_map(|it| line.strip_prefix(it))
+                    {
+                        output = run(folder, rest, code);
+                    }
+                }
+            }
+            _ => panic!("{}: cannot check a `{language}` block after {marker:?}", path.display()),
+        }
+        page.extend([&body, "```\n"]);
+    }
+    assert!(!output.is_empty(), "{} has no commands", path.display());
+    generated::check(path, page);
+}
+
+fn check_pages(pages: &[PathBuf], folder: &TempDir) {
+    assert!(!pages.is_empty());
+    pages.iter().for_each(|page| check_page(page, folder.path()));
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+fn generated_readme_shows_what_its_commands_print() {
+    check_pages(&["README.md".into()], &checkout());
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
+fn generated_tutorial_works_in_an_empty_folder() {
+    check_pages(&files_in(&["docs/tutorial"], &[".md"]), &temp_dir());
 }
 
 #[test]
 #[cfg_attr(debug_assertions, ignore = "needs hundreds of runs; use --release")]
 fn generated_walkthroughs_show_what_their_commands_print() {
-    let pages = files_in(&["docs/stories"], &[".md"]);
-    assert_eq!(pages.len(), 3);
-    for path in pages {
-        let known = read_file(&path);
-        let mut blocks = known.split(OPENING);
-        let mut right = blocks.next().expect("its beginning").to_string();
-        for block in blocks {
-            let (command, (_, prose)) =
-                block.lines().next().zip(block.split_once("```\n")).expect("a block");
-            right += &format!("{OPENING}{command}\n{}```\n{prose}", printed(command));
-        }
-        for verb in ["sweep", "why", "shrink"] {
-            assert_contains(&right, &[&format!("{OPENING}{verb}")]);
-        }
-        generated::check(&path, right);
+    check_pages(&files_in(&["docs/stories"], &[".md"]), &checkout());
+}
+
+#[test]
+fn elapsed_time_and_its_line_breaks_are_removed() {
+    for text in [
+        "PASS  a in b · seed 1 · 1 h simulated in 1 ms · digest 0f\n",
+        "PASS  a in b · seed 1\n      1 h simulated in 1 min 2 s · digest 0f\n",
+    ] {
+        let expected = "PASS  a in b · seed 1 · 1 h simulated\n      digest 0f\n";
+        assert_eq!(without_elapsed_time("run a.toml", text), expected);
     }
+}
+
+#[test]
+fn an_excerpt_marks_each_gap_once() {
+    assert_eq!(excerpt("a\n\nb\n\nc\n\nd\n 1\n\ne\n\nf\n", "a; d; e"), "a\n...\nd\n 1\n\ne\n...\n");
 }

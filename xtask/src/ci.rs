@@ -225,7 +225,7 @@ fn benches(sh: &Shell) -> Result<()> {
 }
 
 fn sweeps(sh: &Shell) -> Result<()> {
-    let stale = scenarios::readme_sweeps(sh, false)?;
+    let stale = scenarios::book_sweeps(sh, false)?;
     ensure!(stale.is_empty(), "{stale:?} are out of date; run `cargo xtask regenerate`");
     Ok(())
 }

@@ -53,10 +53,10 @@ fn regenerate(sh: &Shell) -> Result<()> {
     let _regenerate = sh.push_env("WINSTORM_REGENERATE", "1");
     let tests = || cmd!(sh, "cargo test {RELEASE_TESTS...} --tests");
     let generators = ["--", "generated_", "--include-ignored"];
-    // The saved sweeps quote the digests, and the README quotes the saved sweeps. After a digest
-    // has changed, the README's test therefore fails until the sweeps have been saved again.
+    // The saved sweeps quote the digests, and the book quotes the saved sweeps. After a digest
+    // has changed, the book's test therefore fails until the sweeps have been saved again.
     let first_pass = tests().args(generators).run();
-    let sweeps_changed = !scenarios::readme_sweeps(sh, true)?.is_empty();
+    let sweeps_changed = !scenarios::book_sweeps(sh, true)?.is_empty();
     if first_pass.is_err() || sweeps_changed {
         tests().args(generators).run()?;
     }

@@ -1,5 +1,7 @@
 //! Runs of the shipped scenarios with the release build.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use xshell::{Shell, cmd};
@@ -60,29 +62,33 @@ pub(crate) fn each_entry(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
-/// Runs the sweeps that the README shows, and returns the files in `results/` that differ from
-/// their output. If `save` is set, those files are replaced.
-pub(crate) fn readme_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
-    let winstorm = winstorm(sh, "release")?;
-    let (readme, digests) = (sh.read_file("README.md")?, sh.read_file("tests/digests.txt")?);
+/// Runs the sweeps that pages of the book quote below `<!-- swept: NAME; .. -->`, and returns the
+/// saved outputs and charts that differ from the new ones. If `save` is set, they are replaced.
+pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
+    let (winstorm, digests) = (winstorm(sh, "release")?, sh.read_file("tests/digests.txt")?);
+    let book = cmd!(sh, "find docs -name '*.md' -exec cat '{}' +").read()?;
+    let markers = book.lines().filter_map(|it| it.strip_prefix("<!-- swept: ")?.split(';').next());
     let mut files = Vec::new();
-    for sweep in readme.lines().filter_map(|it| it.strip_prefix("cargo run --release -- sweep ")) {
+    for name in BTreeSet::from_iter(markers) {
+        let out = format!("out/{name}");
+        let mut commands = book.lines().filter(|line| line.ends_with(&format!(" --out {out}")));
+        let sweep = commands.find_map(|line| line.split_once(" sweep "));
+        let (_, sweep) = sweep.with_context(|| format!("the book has no sweep into {out}"))?;
         let args: Vec<&str> = sweep.split(' ').collect();
-        let (_, name) = sweep.split_once(" --out out/").context("a sweep has no --out")?;
-        // The scenario's digest comes first, so that the README's test notices a stale file.
+        // The scenario's digest comes first, so that the book's test notices a stale file.
         let mut text = format!("{}\n", digest_line(&digests, args[0])?);
-        sh.remove_path(format!("out/{name}"))?;
+        sh.remove_path(&out)?;
         let printed = cmd!(sh, "{winstorm} sweep {args...}").read()?;
         // The heading holds the wall time, and the last section lists the output files.
         let body = printed.lines().skip_while(|line| !line.is_empty()).skip(1);
         text.extend(body.take_while(|line| !line.starts_with("files ")).flat_map(|it| [it, "\n"]));
         files.push((format!("results/{name}/printed.txt"), text.into_bytes()));
-        let chart = format!("results/{name}/losses.png");
-        if readme.contains(&chart) {
-            files.push((chart, sh.read_binary_file(format!("out/{name}/charts/losses.png"))?));
+        if book.contains(&format!("images/{name}.png)")) {
+            let chart = sh.read_binary_file(format!("{out}/charts/losses.png"))?;
+            files.push((format!("docs/images/{name}.png"), chart));
         }
     }
-    ensure!(!files.is_empty(), "the README shows no sweep");
+    ensure!(!files.is_empty(), "the book quotes no sweep");
     files.retain(|(path, bytes)| !sh.read_binary_file(path).is_ok_and(|saved| saved == *bytes));
     if save {
         files.iter().try_for_each(|(path, bytes)| sh.write_file(path, bytes))?;
