@@ -17,7 +17,7 @@ subnet.office = "10.0.0.0/24"
 host.wins = { on = "office", wins = true }
 host.files = { on = "office", nbt = { servers = ["wins"] } }
 host.client = { on = "office", nbt = { servers = ["wins"] } }
-workload.work.lookups = { hosts = "client", names = ["files"], every = "20s", from = "1min" }
+workload.work.lookups = { hosts = "client", names = ["files"], every = "2s", from = "1min" }
 [[expect]]
 always = "the client asks"
 metric = { name = "lookup.count", at_least = 1 }

@@ -2,7 +2,6 @@
  *
  *     disturb hold FILE COMMAND         keeps FILE open, as Excel does
  *     disturb ctrl-c FILE COMMAND       sends Ctrl-C two seconds after FILE appears
- *     disturb ctrl-break FILE COMMAND   sends Ctrl-Break instead
  */
 #include <string.h>
 #include <windows.h>
@@ -27,7 +26,7 @@ int main(int argc, char **argv) {
         for (int waited = 0; waited < TIMEOUT_MS && GetFileAttributesA(argv[2]) == INVALID_FILE_ATTRIBUTES; waited += 100)
             Sleep(100);
         Sleep(2000);
-        GenerateConsoleCtrlEvent(strcmp(argv[1], "ctrl-c") == 0 ? CTRL_C_EVENT : CTRL_BREAK_EVENT, 0);
+        GenerateConsoleCtrlEvent(CTRL_C_EVENT, 0);
     }
     DWORD code = HELPER_FAILED;
     if (WaitForSingleObject(child.hProcess, TIMEOUT_MS) == WAIT_OBJECT_0)

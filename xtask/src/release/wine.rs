@@ -1,7 +1,8 @@
 //! Tests `winstorm.exe` under Wine. Commands run in Wine's `cmd`, in a copy of the repository's
 //! scenarios and documents.
 //!
-//! Wine cannot show everything: it does not report closed UDP ports, and PowerShell is not tested.
+//! Wine cannot show everything: it does not report closed UDP ports, and it does not deliver
+//! Ctrl-Break to a handler. PowerShell is not tested either.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -25,11 +26,10 @@ const NEEDS_NETWORK: [&str; 4] = ["serve", "browse", "status", "--server"];
 
 type Test = fn(&Shell) -> Result<()>;
 
-const TESTS: [(&str, Test); 8] = [
+const TESTS: [(&str, Test); 7] = [
     ("wildcards are expanded, and a pattern without a match is an error", wildcards),
     ("a printed command with quotes, spaces and backslashes repeats the run", quoting),
-    ("Ctrl-C stops a sweep with exit code 130 and keeps its results", |sh| stop(sh, "ctrl-c")),
-    ("Ctrl-Break does the same", |sh| stop(sh, "ctrl-break")),
+    ("Ctrl-C stops a sweep with exit code 130 and keeps its results", ctrl_c),
     ("an open runs.csv leaves the output folder unchanged", open_file),
     ("hosts named like devices are exported, and Thumbs.db is ignored", file_names),
     ("redirected output is ASCII and has Windows path separators", redirected_output),
@@ -151,14 +151,14 @@ fn quoting(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
-/// Sends `key` to a long sweep. `script` provides the terminal that Wine needs for a console.
-fn stop(sh: &Shell, key: &str) -> Result<()> {
-    let sweep = format!("winstorm sweep devices.toml --seeds 1..1000000 --out {key}");
-    let line = format!("wine disturb.exe {key} {key}/unfinished-1.jsonl '{sweep}'");
+/// Sends Ctrl-C to a long sweep. `script` provides the terminal that Wine needs for a console.
+fn ctrl_c(sh: &Shell) -> Result<()> {
+    let sweep = "winstorm sweep devices.toml --seeds 1..1000000 --out stopped";
+    let line = format!("wine disturb.exe ctrl-c stopped/unfinished-1.jsonl '{sweep}'");
     let output = cmd!(sh, "script -qec {line} /dev/null").ignore_status().output()?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.code() == Some(130), "{text}{}", output.status);
-    ensure!(sh.read_file(format!("{key}/runs.csv"))?.lines().count() > 1, "no run was kept");
+    ensure!(sh.read_file("stopped/runs.csv")?.lines().count() > 1, "no run was kept");
     Ok(())
 }
 
