@@ -755,7 +755,7 @@ fn a_lying_peer_costs_little() {
         let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
     });
     assert_pull_fails(
-        "no whole message within 300ms (5 bytes of one)",
+        "no whole message within 300 ms (5 bytes of one)",
         &["--timeout", "300ms"],
         |line| {
             line.accept();
@@ -790,7 +790,7 @@ fn a_lying_peer_costs_little() {
 /// A peer that sends an occasional byte must not stall the pull forever.
 #[test]
 fn a_trickling_message_times_out() {
-    assert_pull_fails("sent no whole message within 500ms", &["--timeout", "500ms"], |line| {
+    assert_pull_fails("sent no whole message within 500 ms", &["--timeout", "500ms"], |line| {
         line.accept();
         line.receive();
         let mut bytes = Vec::new();

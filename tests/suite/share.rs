@@ -281,7 +281,7 @@ fn finished_results_are_not_replaced_by_a_share() {
 fn a_stray_file_is_found_before_any_run_without_advice_to_empty_the_folder() {
     let fixture = SweepFixture::new();
     fixture.share(0, "1");
-    let stray = fixture.shared.join(".DS_Store");
+    let stray = fixture.shared.join("notes.txt");
     fs::write(&stray, "").expect("written");
     let before = contents(&fixture.shared);
     let worker = fixture.share(2, "1..3");
@@ -329,7 +329,7 @@ fn another_version_is_refused() {
     fs::write(fixture.block("sweep.json"), head.replace(ours, "0.0.7")).expect("written");
     for output in [fixture.share(2, "1..2"), fixture.chart(2)] {
         assert!(
-            output.stderr.contains(&format!("winstorm 0.0.7, and this is {ours}")),
+            output.stderr.contains(&format!("winstorm 0.0.7, but this is version {ours}")),
             "{output:?}"
         );
     }
