@@ -21,7 +21,8 @@ use winstorm_test_support::{generated, sample};
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/injected-bugs.md";
 /// The marker below which the page is generated.
-const MARK: &str = "<!-- From here on written by tests/suite/injected_bugs.rs, from tests/injected_bugs.toml. -->\n";
+const MARK: &str =
+    "<!-- tests/suite/injected_bugs.rs generates the rest from tests/injected_bugs.toml. -->\n";
 
 /// An entry in the catalog, whose header comment explains the fields.
 #[derive(Deserialize)]
@@ -146,16 +147,16 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
 #[test]
 fn generated_page_is_current() {
     let (all, old) = (catalogue(), read_file(PAGE));
-    let mut new = format!("{}{MARK}", old.split_once(MARK).expect("it has its mark").0);
+    let mut new = format!("{}{MARK}", old.split_once(MARK).expect("the page has the marker").0);
     for plugin in PROTOCOLS {
-        new += &format!("\n## In {plugin}\n");
+        new += &format!("\n## Bugs in {plugin}\n");
         for (name, it) in all.iter().filter(|(_, it)| it.protocol == plugin) {
             let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = it;
             new += &format!(
-                "\n### {name}\n\n{what}\n\n- In the field: {seen}\n\
-                 - Caught by the rule `{rule}`: `winstorm why {scenario} --seed {seed} --set \
-                 vary.bug={name}`\n\
-                 - Expected of `why`: host `{host}`, object `{object}`, step `{}`\n",
+                "\n### {name}\n\n{what}\n\n- Real-world evidence: {seen}\n- Violated invariant: \
+                 `{rule}`\n- To reproduce: `winstorm why {scenario} --seed {seed} --set \
+                 vary.bug={name}`\n- The explanation should name: host `{host}`, object \
+                 `{object}`, and a step containing `{}`\n",
                 step.join("` or `")
             );
         }
@@ -175,6 +176,6 @@ fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
         let output =
             expect_code(code, &["run", &it.scenario, "--seed", &seed, "--set", &set]).stdout;
         let named = output.contains("FAIL  mars: changes-are-saved");
-        assert_eq!(named, code == 1, "{injected}: the rule is named if it is broken:\n{output}");
+        assert_eq!(named, code == 1, "{injected}: a violated invariant must be named:\n{output}");
     }
 }

@@ -19,7 +19,7 @@ use winstorm_test_support::generated;
 struct RuleCatalog {
     rules: &'static str,
     listing: &'static str,
-    /// The name of the protocol.
+    /// The name of the product, capitalized for a heading.
     protocol: &'static str,
     /// The explanatory text for readers of the listing.
     legend: &'static str,
@@ -36,9 +36,19 @@ const CATALOGS: [RuleCatalog; 3] = [
     RuleCatalog {
         rules: "tests/wins_rules.txt",
         listing: "docs/wins-rules.md",
-        protocol: "the WINS server",
-        legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, \
-                 R released,\nT tombstone.",
+        protocol: "WINS server",
+        legend: "WINS is the Windows Internet Name Service. Numbers such as 3.5 and 4.0 are \
+                 Windows NT versions, and codes such as 00 and 1C are NetBIOS name suffixes. An \
+                 *owned* record belongs to the server in question; a *replica* was pulled from \
+                 another server. WACK is a Wait for Acknowledgement response. In the conflict \
+                 rules, the first letter is the record type (U unique, G normal group, S special \
+                 group, M multihomed) and the second is its state (A active, R released, T \
+                 tombstone).\n\nAmong the sources, Q numbers are Microsoft Knowledge Base \
+                 articles; MS-WINSRA, MS-NBTE and RAIW (MS-RAIW) are Microsoft protocol \
+                 specifications, in which a number in angle brackets is a product behavior note; \
+                 RK35 and RK2K are the Resource Kits of NT 3.5 and Windows 2000; NG40 is the NT \
+                 4.0 Networking Guide; and WS03 is the Windows Server 2003 documentation. See \
+                 [WINS](wins.md) for an introduction.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
@@ -46,10 +56,11 @@ const CATALOGS: [RuleCatalog; 3] = [
     RuleCatalog {
         rules: "tests/cluster_rules.txt",
         listing: "docs/cluster-rules.md",
-        protocol: "the cluster service",
-        legend: "Q and KB are articles of the Knowledge Base, \
-                 SDK the Windows SDK's pages on clusters,\n\
-                 US patents, FTCS-28 the paper of Vogels and others on the design of the service.",
+        protocol: "Cluster service",
+        legend: "Among the sources, Q and KB numbers are Microsoft Knowledge Base articles, SDK \
+                 is the cluster documentation in the Windows SDK, US numbers are patents, and \
+                 FTCS-28 is the paper by Vogels and others on the design of the service. See \
+                 [Clusters](cluster.md) for an introduction.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
@@ -57,8 +68,11 @@ const CATALOGS: [RuleCatalog; 3] = [
     RuleCatalog {
         rules: "tests/browser_rules.txt",
         listing: "docs/browser-rules.md",
-        protocol: "browsers",
-        legend: "\"Seen\" is what captures of real networks show, \"measured\" what nmbd 4.17 did.",
+        protocol: "Computer Browser service",
+        legend: "Among the sources, Q numbers are Microsoft Knowledge Base articles, \"seen\" \
+                 means observed in captures of real networks, and \"measured\" means observed in \
+                 experiments with Samba's nmbd 4.17. See [Browsers](browser.md) for an \
+                 introduction.",
         mark: "browser rule: ",
         too_few: 60,
         not_shown_max: 5,
@@ -90,12 +104,12 @@ fn rules(catalog: &RuleCatalog) -> (Vec<Rule>, SortedMap<String, String>) {
         if let Some(rest) = line.strip_prefix("not shown: ") {
             let (id, why) = rest.split_once(" | ").unwrap_or_else(|| panic!("{at}"));
             let known = not_shown.insert(id.trim().to_string(), why.trim().to_string());
-            assert!(known.is_none(), "{at}: twice");
+            assert!(known.is_none(), "{at}: duplicate id");
             continue;
         }
         let fields: Vec<&str> = line.split(" | ").map(str::trim).collect();
         let [id, text, source] = fields[..] else { panic!("{at}: id | rule | source") };
-        assert!(!rules.iter().any(|rule| rule.id == id), "{at}: twice");
+        assert!(!rules.iter().any(|rule| rule.id == id), "{at}: duplicate id");
         let (id, text, source) = (id.to_string(), text.to_string(), source.to_string());
         rules.push(Rule { id, text, source });
     }
@@ -166,6 +180,12 @@ fn shown(mark: &Mark) -> String {
     }
 }
 
+/// Escapes the characters that Markdown would interpret. They must not occur in code spans.
+fn escape(text: &str) -> String {
+    let text = text.replace('*', "\\*").replace("__", "\\_\\_");
+    text.replace('<', "&lt;").replace('>', "&gt;")
+}
+
 fn listing(
     catalog: &RuleCatalog,
     rules: &[Rule],
@@ -173,28 +193,30 @@ fn listing(
     marks: &[Mark],
 ) -> String {
     let mut text = format!(
-        "# What shows which rule of {}\n\n\
-         Written by `cargo xtask regenerate` from `{}` and the comments above the tests.\n\
-         `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
-        catalog.protocol, catalog.rules, catalog.legend
+        "# {}: documented behaviors\n\nThis page lists the documented behaviors (rules) of the \
+         real product, the public source of each rule, and the tests that show that winstorm \
+         follows it.\n\n{legend}\n\n`cargo xtask regenerate` generates this page from `{}` and the \
+         comments above the tests. `tests/NAME::` stands for `tests/suite/NAME.rs`; other Rust \
+         tests are under `src/`.\n",
+        catalog.protocol,
+        catalog.rules,
+        legend = catalog.legend
     );
     let mut topic = "";
     for rule in rules {
         let this = rule.id.split('/').next().unwrap_or_default();
         if this != topic {
-            text +=
-                &format!("\n## {this}\n\n| id | rule | source | shown by |\n|---|---|---|---|\n");
+            text += &format!("\n## {this}\n\n| ID | Rule | Source | Tests |\n|---|---|---|---|\n");
             topic = this;
         }
         let mut by: Vec<String> =
             marks.iter().filter(|mark| covers(&mark.pattern, &rule.id)).map(shown).collect();
         by.dedup();
         if let (true, Some(why)) = (by.is_empty(), not_shown.get(&rule.id)) {
-            by.push(format!("not shown: {why}"));
+            by.push(format!("No test: {}", escape(why)));
         }
-        let Rule { id, text: rule, source } = rule;
-        text +=
-            &format!("| {id} | {} | {source} | {} |\n", rule.replace('*', "\\*"), by.join(", "));
+        let (id, source, rule) = (&rule.id, escape(&rule.source), escape(&rule.text));
+        text += &format!("| {id} | {rule} | {source} | {} |\n", by.join(", "));
     }
     text
 }
@@ -220,7 +242,7 @@ fn check_rules(catalog: &RuleCatalog) {
     let mut wrong = Vec::new();
     for Mark { file, line, pattern, test } in &marks {
         if !rules.iter().any(|rule| covers(pattern, &rule.id)) {
-            wrong.push(format!("{file}:{line}: there is no rule {pattern}"));
+            wrong.push(format!("{file}:{line}: no rule matches {pattern}"));
         }
         if test.is_none() {
             wrong.push(format!("{file}:{line}: no test follows the rule comment"));
@@ -231,13 +253,13 @@ fn check_rules(catalog: &RuleCatalog) {
         match (is_shown(&rule.id), not_shown.get(&rule.id)) {
             (false, None) => wrong.push(format!("no test shows {}: {}", rule.id, rule.text)),
             (true, Some(why)) => {
-                wrong.push(format!("{} is shown, although the file says: {why}", rule.id));
+                wrong.push(format!("{} has a test, but is listed as not shown: {why}", rule.id));
             }
             _ => {}
         }
     }
     for id in not_shown.keys().filter(|id| !rules.iter().any(|rule| &rule.id == *id)) {
-        wrong.push(format!("{}: there is no rule {id} to be left out", catalog.rules));
+        wrong.push(format!("{}: `not shown` names the unknown rule {id}", catalog.rules));
     }
     let left_out = not_shown.iter().filter(|(id, _)| !is_shown(id));
     let never = left_out.inspect(|(id, why)| println!("not shown: {id}: {why}")).count();
