@@ -8,7 +8,7 @@
 //!   so the ratio between the two days must be near one.
 //! - `heap` pops and pushes one timer on a binary heap for each event of the quiet day, which is
 //!   the minimum cost of any event loop.
-//! - `bad luck` is one run of `swarm-two-nodes.toml`, the unit of a sweep.
+//! - `swarm run` is one run of `swarm-two-nodes.toml`, the unit of a sweep.
 //!
 //! The contenders alternate within one run. Every figure is the median of the rounds, in CPU
 //! seconds.
@@ -102,5 +102,5 @@ fn main() {
     println!("quiet day  {quiet:6.3} s  {events} events, {nanos:.0} ns an event");
     println!("bare day   {bare:6.3} s  quiet day / bare day {:.2}", quiet / bare);
     println!("heap       {heap:6.3} s  quiet day / heap {:.1}", quiet / heap);
-    println!("bad luck   {:6.3} s  a run of forty minutes", swarm / SEEDS as f64);
+    println!("swarm run  {:6.3} s  a run of forty minutes", swarm / SEEDS as f64);
 }

@@ -86,7 +86,7 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
     let ours @ [_, median, most] =
         [0, values.len() / 2, values.len() - 1].map(|place| values[place]);
     let inside =
-        |low, high| ("median inside".to_string(), !FULL_SIZE || (low..=high).contains(&median));
+        |low, high| ("median in range".to_string(), !FULL_SIZE || (low..=high).contains(&median));
     let (real, (rule, holds)) = match real {
         Reference::Seconds(real @ [low, _, high], _) if high - low >= 5.0 => {
             (spread(real), inside(low, high))
@@ -100,11 +100,11 @@ fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
         Reference::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
         Reference::Worst(worst) => {
             let holds = most <= worst + IDLE && (!FULL_SIZE || most >= worst - 720.0);
-            (format!("{worst} at worst"), ("the worst within 720".into(), holds))
+            (format!("{worst} at worst"), ("worst case within 720".into(), holds))
         }
         Reference::Share(least, real) => {
             let share = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
-            let rule = if least == 0 { "only shown".into() } else { format!("{least} % or more") };
+            let rule = if least == 0 { "not checked".into() } else { format!("{least} % or more") };
             let holds = share >= least || !FULL_SIZE && least < 100;
             return (format!("{real} | {share} % | {rule}"), holds);
         }
@@ -118,7 +118,7 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
         (1..=SEEDS).for_each(|seed| laboratory(seed, &mut figures));
     }
     let mut text =
-        "| figure | real | simulated | rule | holds |\n|---|---|---|---|---|\n".to_string();
+        "| figure | real | simulated | criterion | passes |\n|---|---|---|---|---|\n".to_string();
     for Row { what, real, mut values } in figures.0 {
         let (cells, holds) = evaluate(real, &mut values);
         let verdict = match real {
@@ -135,13 +135,14 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
 #[test]
 fn generated_comparison_with_real_browsers_holds() {
     let page = format!(
-        "# Simulated browsers beside real ones\n\nWritten by `cargo xtask regenerate`, from whole \
-         simulated runs\nwith {SEEDS} seeds each. Times are seconds; three are least, median and \
-         most. The model was made knowing these\nfigures: they show that its mechanisms add up to \
-         them, and are no test on unseen data.\n\n## Samba\n\nReal: nmbd 4.17.12 of Debian 12 in \
-         network namespaces, 241 starts in December 2026. C1 to C9 are the nine\nquestions that \
-         were put to it.\n\n{}\n## Windows\n\nReal: the Resource Kits, MS-BRWS 3.3.6, Q188001 and \
-         Q134985; for XP, captures.\n\n{}",
+        "# Simulated browsers compared with real browsers\n\n`cargo xtask regenerate` generates \
+         this page from complete simulation runs with {SEEDS} seeds each.\nTimes are in seconds; \
+         three values are the minimum, median and maximum. The real figures were known when the \
+         model\nwas written, so they show that its mechanisms reproduce them, and are not a test \
+         on unseen data.\n\n## Samba\n\nThe real figures are from 241 starts of nmbd 4.17.12 \
+         (Debian 12) in network namespaces in December 2026.\nC1 to C9 identify the nine \
+         experiments.\n\n{}\n## Windows\n\nThe real figures are from the Resource Kits, MS-BRWS \
+         3.3.6, Q188001 and Q134985, and for XP from captures.\n\n{}",
         table(nmbd::LABORATORIES),
         table(nt::LABORATORIES)
     );
