@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Clients that nobody here wrote get their addresses from the DHCP server of `winstorm::dhcp`.
+# Third-party clients get their addresses from the DHCP server of `winstorm::dhcp`.
 #
 #     cargo build --example dhcp-server && tests/dhcp/clients.sh
 #
 # udhcpc and ISC's dhclient, each on a machine of its own: address and options, renewal, a server that is killed and
-# started again, a reboot, a release, an address that somebody uses. tshark reads every message without complaint.
+# started again, a reboot, a release, an address in use. tshark reads every message without complaint.
 #
-# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and ends
+# Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and ends
 # with 0 where root, namespaces or programs are missing; WINSTORM_MUST_RUN=yes makes that a failure. DHCP_SERVER is the
 # program.
 

@@ -4,10 +4,10 @@
 #     tests/samba/browser.sh
 #
 # Four workgroups on one wire, in namespaces. BENCH: an nmbd of level 20 is master, ours of level 32 takes over, one
-# of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: nobody stands.
+# of level 65 outvotes it. MODERN: ours of level 16 loses to an nmbd that refuses SMB1. LONELY: no candidates.
 # CORP: ours is master, and an nmbd domain master and WINS server. It takes some three minutes, mostly waiting.
 #
-# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
+# Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where Samba (Debian: samba, samba-common-bin, smbclient), root or namespaces are missing;
 # WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program; CAPTURE, if set, a file for what is on the wire.
 
@@ -70,8 +70,8 @@ smb1="server min protocol = NT1"
 # Guests of smbd read browse.dat.
 chmod 755 "$work"
 
-soon "browse says that nobody is there" "nobody answered.*status 1" browse client
-soon "and names what is silent" "nobody answered on 10.9.0.0/28.*WINS server 10.9.0.9 did not.*status 1" \
+soon "browse reports an empty network" "no computer responded.*status 1" browse client
+soon "browse names the subnet and server that do not respond" "no computer responded on 10.9.0.0/28.*WINS server 10.9.0.9 did not.*status 1" \
     browse client --subnet 10.9.0.0/28 --wins 10.9.0.9
 start_samba plain "$smb1"
 start_samba newer "workgroup = MODERN"
@@ -89,32 +89,32 @@ soon "level 32 is elected against nmbd's 20" "^$ours$" masters BENCH
 soon "Samba fetches our list" "Server.OURS.made here.*Server.PLAIN.Samba.*Workgroup.BENCH.OURS" \
     at client smbclient -s /dev/null -g -N -L $ours -p 139 --option "client min protocol=NT1"
 soon "browse shows our list, and all in order" "master +OURS .*listed +PLAIN .*status 0" browse client --workgroup BENCH
-soon "a second of that name ends" "another machine is called OURS.*status 2" \
+soon "a second browser with the same name exits" "the name OURS is already in use by another computer.*status 2" \
     at client sh -c '"$0" serve browser --listen "$1" --name OURS; echo "status $?"' "$winstorm" $client
-soon "level 16 stood" "sends election" cat "$work/weak.log"
+soon "level 16 took part in the election" "sending election" cat "$work/weak.log"
 soon "and lost to nmbd's 20" "^$newer$" masters MODERN
-soon "a backup names a master that refuses SMB1" "NEWER gives no list: it refuses SMB1" cat "$work/weak.log"
-soon "so does browse" "NEWER gives no list: it refuses SMB1.*status 1" browse client --workgroup MODERN
-soon "browse beside nmbd finds a workgroup without a master" "LONELY.*nobody is master browser" browse plain
+soon "a backup names a master that refuses SMB1" "browse list from NEWER: the server refuses SMB1" cat "$work/weak.log"
+soon "so does browse" "browse list from NEWER: the server refuses SMB1.*status 1" browse client --workgroup MODERN
+soon "browse beside nmbd finds a workgroup without a master" "LONELY.*has no master browser" browse plain
 
 start_samba strong "$smb1" "os level = 65" "preferred master = yes"
 soon "nmbd of level 65 outvotes ours" "^$strong$" masters BENCH
 soon "ours is in nmbd's list" '"OURS" +[0-9a-f]+ +"made here"' cat "$work/strong/state/browse.dat"
-soon "ours fetches nmbd's list" "has fetched the lists of STRONG" cat "$work/ours.log"
+soon "ours fetches nmbd's list" "fetched the browse lists from STRONG" cat "$work/ours.log"
 soon "browse shows master and backup" "master +STRONG +$strong +lists 3 servers.*backup +OURS " browse client
 soon "and finds them address by address" '"name": ?"STRONG"' browse client --subnet 10.99.0.0/28 --format json
 
-soon "our master finds the domain master by WINS and fetches its list" "lists of HEAD" cat "$work/branch.log"
+soon "our master finds the domain master by WINS and fetches its list" "fetched the browse lists from HEAD" cat "$work/branch.log"
 soon "so does browse, outside the subnet" "domain master +HEAD +$head +lists.*master +BRANCH " \
     browse client --subnet 10.99.0.0/28 --domain CORP --wins $head
 
-# It answers for its names, and its broadcasts go to an address that is none on this wire (Q143153).
+# It answers for its names, and its broadcasts go to the wrong address for this subnet (Q143153).
 ip -n mute addr flush dev wire && ip -n mute addr add $mute/16 brd + dev wire
 start_samba mute "local master = no"
-soon "browse shows a host with a wrong mask as missing" "MISSING +MUTE .*the list of STRONG lacks MUTE.*status 1" \
+soon "browse shows a host with a wrong mask as missing" "MISSING +MUTE .*browse list of STRONG is missing MUTE.*status 1" \
     browse client --subnet 10.99.0.0/24 --workgroup BENCH
 browse client --subnet 10.99.0.0/24
 
 end $our_process
-soon "ours stops in order" "stopped" cat "$work/ours.log"
-soon "and nmbd drops it on its farewell" "^0$" grep -c '^"OURS"' "$work/strong/state/browse.dat"
+soon "ours shuts down cleanly" "stopped" cat "$work/ours.log"
+soon "and nmbd drops it after its shutdown announcement" "^0$" grep -c '^"OURS"' "$work/strong/state/browse.dat"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Programs that nobody here wrote ask `winstorm serve wins`, and nmbd runs beside it on the same machine.
+# Third-party programs query `winstorm serve wins`, and nmbd runs beside it on the same machine.
 #
 #     tests/samba/clients.sh
 #
 # nbtscan, nmap's script nbstat, jcifs, impacket and Net::NBName read the node status and resolve names, a list of 25
-# addresses, a group and a name that nobody has, as far as each of them can. docs/clients.md tells users the same.
+# addresses, a group and an unregistered name, as far as each of them can. docs/clients.md tells users the same.
 #
-# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and ends
-# with 0 where root or namespaces are missing, and leaves a program out, with a word, that is not installed;
+# Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and ends
+# with 0 where root or namespaces are missing, and reports and skips any program that is not installed;
 # WINSTORM_MUST_RUN=yes makes either a failure. WINSTORM is the program, IMPACKET the folder that
 # `pip install --target` put impacket into.
 
@@ -114,7 +114,7 @@ if have nmblookup command -v nmblookup; then
     ask() { nmblookup -s "$work/files/smb.conf" --recursion -U $server "$@"; }
     wanted="$server" check "nmblookup resolves a name" ask OURSRV#20
     wanted="$list" check "nmblookup gets a list of 25" ask CORP#1C
-    wanted="failed to find" check "nmblookup is told that nobody has a name" ask NOBODY
+    wanted="failed to find" check "nmblookup gets a negative response for an unknown name" ask NOBODY
 fi
 
 # $1 is a program; the rest asks with it.
@@ -125,7 +125,7 @@ asks() {
     wanted="$server" check "$program resolves a name" "$@" query $server OURSRV 20
     wanted="255.255.255.255" check "$program resolves a group" "$@" query $server OFFICE 00
     wanted="$list" check "$program gets a list of 25" "$@" query $server CORP 1C
-    wanted="$none" check "$program is told that nobody has a name" "$@" query $server NOBODY 20
+    wanted="$none" check "$program gets a negative response for an unknown name" "$@" query $server NOBODY 20
 }
 jar=/usr/share/java/jcifs.jar
 if have "jcifs (Debian: libjcifs-java and a JDK)" javac -cp $jar -d "$work" "$here/clients/AskJcifs.java"; then

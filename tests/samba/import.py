@@ -1,4 +1,4 @@
-"""The judge of import.sh: `import.py FOLDER WHAT` compares, or prints what a scenario must expect."""
+"""The checks for import.sh: `import.py FOLDER WHAT` compares, or prints what a scenario must expect."""
 
 import json
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A living network of Samba machines is captured, imported, simulated and audited; then a server is taken over.
+# A live network of Samba machines is captured, imported, simulated and audited; then a server is taken over.
 #
 #     tests/samba/import.sh
 #
@@ -93,7 +93,7 @@ has() { "$winstorm" query "$2" --server "$1" 2>/dev/null | grep -qwF "$3"; }
 register() { "$winstorm" register "$2" "$3" --server "$1" > "$work/last" 2>&1 || die "$2: $(cat "$work/last")"; }
 pull() { at admin "$winstorm" pull --server "${!1}" --format json > "$work/${2:-$1}.json"; }
 once() { PATIENCE=0 soon "$@"; }
-judge() { python3 "$here/import.py" "$work" "$@"; }
+verify() { python3 "$here/import.py" "$work" "$@"; }
 
 # Lines of `CLIENT ADDRESS NAME yes|no`. Samba's memory of silent servers would make one slow answer last for minutes.
 look_up() {
@@ -143,7 +143,7 @@ end $capture
 pull dca && pull dcb || die "the controllers cannot be pulled from"
 once "the network is imported" at admin "$winstorm" import --server $dca,$dcb "$work/live.pcapng" --out "$work/live.toml"
 simulated() { # what import.py expects
-    { cat "$work/live.toml" && judge "$1"; } > "$work/$1.toml" || return
+    { cat "$work/live.toml" && verify "$1"; } > "$work/$1.toml" || return
     "$winstorm" run "$work/$1.toml" --until 2h > "$work/$1.log" 2>&1 || { grep -A 2 'FAIL\|^error' "$work/$1.log" | head -n 40; false; }
 }
 once "the simulated servers hold the records of the live ones" simulated records
@@ -153,7 +153,7 @@ for server in $dca $dcb; do ip route add blackhole $server; done
 for round in 1 2; do look_up; done > "$work/without-wins.txt"
 for server in $dca $dcb; do ip route del blackhole $server; done
 "$winstorm" audit "$work/live.pcapng" --json > "$work/audit.json"
-once "the audit names those who lose a name without WINS" judge dependents
+once "the audit names those who lose a name without WINS" verify dependents
 
 # --- the administrator's machine takes the first controller's place ---------------------------------------------
 
@@ -174,12 +174,12 @@ ip neigh flush all
 ip -n admin addr add $dca/24 dev wire
 soon "ours answers at the old address, also for what came after the copy" has $dca LATE 10.97.6.1
 at dcb "$winstorm" pull --server $dca --format json > "$work/after.json"
-once "records have the owners and versions that they had" judge inherited
+once "records have the owners and versions that they had" verify inherited
 register $dca AFTER 10.97.6.2
 register $dcb OTHER 10.97.6.3
 soon "the other controller goes on pulling" has $dcb AFTER 10.97.6.2
 soon "and being pulled from" has $dca OTHER 10.97.6.3
-as_before() { look_up > "$work/with-ours.txt" && judge unnoticed; }
+as_before() { look_up > "$work/with-ours.txt" && verify unnoticed; }
 soon "clients find what they found before" as_before
 
 [ -z "${LOGS:-}" ] || find "$work" -maxdepth 1 -type f -exec cp -t "$LOGS" {} +

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# The commands for people at a terminal, and names with umlauts, beside Samba's nmbd as client and as WINS server.
+# Tests the client commands and names with umlauts against Samba's nmbd as client and as WINS server.
 #
 #     tests/samba/names.sh
 #
 # Four machines on a wire, in namespaces: `winstorm serve wins`, nmbd as a WINS server, an nmbd called MÜLLER that
 # registers with ours, and a client from which both servers are asked, by `winstorm` and by nmblookup.
 #
-# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
+# Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where nmbd, nmblookup (Debian: samba, samba-common-bin), root or namespaces are missing;
 # WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program.
 
@@ -97,17 +97,17 @@ for server in $ours $theirs; do
     fi
     wants 0 "released for $client" release TÜR --server $server
     wants 1 "nothing released" release TÜR --server $server
-    # Somebody else's name stays where it is, whatever the server answers.
-    wants 0 "registered, TTL" register DESK7 10.99.0.77 --server $server
-    wants 1 "still held by 10.99.0.77" release DESK7 --server $server
-    wants 0 "10.99.0.77" query DESK7 --server $server
+    # Another host's name stays registered, regardless of the server's response.
+    wants 0 "registered, TTL" register PC7 10.99.0.77 --server $server
+    wants 1 "still registered to 10.99.0.77" release PC7 --server $server
+    wants 0 "10.99.0.77" query PC7 --server $server
     wants 0 "registered, TTL" register CORP#1C $client --server $server
     wants 0 "group" query 'CORP<1C>' --server $server
     wants 0 "released for $client" release CORP#1C --server $server
     wants 0 "registered, TTL" register OFFICE#00 $client --group --server $server
 done
-# Nobody answers at the first address.
+# No host responds at the first address.
 wants 1 "not registered" register TWO 10.99.0.78 $client --server $ours --timeout 3s
 
-[ $failed = 0 ] && say "all hold"
+[ $failed = 0 ] && say "all checks passed"
 exit $failed

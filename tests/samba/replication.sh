@@ -4,15 +4,15 @@
 #     tests/samba/replication.sh
 #
 # Two machines joined by a cable, in namespaces: names registered on either side are resolved on the other, lists of
-# a domain are joined, releases travel as tombstones, and after the cable was cut and mended both sides agree. A
+# a domain are joined, releases travel as tombstones, and after the cable was cut and repaired both sides agree. A
 # static mapping ends what Samba learns of us, and with --only-dynamic it does not. Then
-# clients that nobody here wrote use our server: nmbd registers its names and releases them, nmblookup asks it and
+# third-party clients use our server: nmbd registers its names and releases them, nmblookup asks it and
 # reads its node status, the domain controller registers its names and refreshes them.
 #
-# Prints a line for every check. Status 0: all hold. 1: one does not. 2: it could not be judged. Says SKIPPED and
+# Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and
 # ends with 0 where Samba's domain controller (Debian: samba, samba-ad-provision, winbind, ldb-tools), root or
 # namespaces are missing; WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program, LOGS a folder that
-# keeps what was said. A provisioned domain is kept in the target folder: the first run takes a minute more.
+# keeps the logs. A provisioned domain is kept in the target folder: the first run takes a minute more.
 
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
@@ -151,7 +151,7 @@ register theirs $theirs CHARLIE 10.1.0.3
 soon "another name registered there is resolved here" has $ours CHARLIE 10.1.0.3
 release theirs $ours CHARLIE 10.1.0.3
 PATIENCE=2 soon "a replica released here is not resolved any more" lacks $ours CHARLIE 10.1.0.3
-soon "until its owner, whose record a tombstone does not beat, tells of it anew" has $ours CHARLIE 10.1.0.3
+soon "until its owner, whose record a tombstone does not beat, replicates it again" has $ours CHARLIE 10.1.0.3
 
 ip -n ours link set cable down
 register theirs $theirs SOUTH 10.1.0.22 &
@@ -162,7 +162,7 @@ sleep 5
 PATIENCE=5 soon "while the cable is cut each side knows its own" lacks $ours SOUTH 10.1.0.22
 ip -n ours link set cable up
 ip -n ours route add 10.1.0.0/24 via $theirs
-soon "after it is mended the one's name is known here" has $ours SOUTH 10.1.0.22
+soon "after it is repaired the one's name is known here" has $ours SOUTH 10.1.0.22
 soon "and the other's there" has $theirs NORTH 10.1.0.21
 
 # Names that the test registered, with their addresses, as each server's database holds them.
@@ -181,7 +181,7 @@ soon "both databases agree" agree
 
 # --- static mappings ---------------------------------------------------------------------------------------------
 
-warnings() { [ "$(grep -c 'give it --only-dynamic' "$work/server.log")" = "$1" ]; }
+warnings() { [ "$(grep -c 'static mappings are sent to all of these partners' "$work/server.log")" = "$1" ]; }
 echo "10.1.0.50 VAULT" > "$work/lmhosts"
 end "$serving"
 serve --static "$work/lmhosts"
@@ -196,15 +196,15 @@ soon "with --only-dynamic it does" has $theirs AFTER 10.1.0.51
 register ours $ours LATER 10.1.0.52
 soon "and what comes later" has $theirs LATER 10.1.0.52
 PATIENCE=1 soon "the static mapping stays here" lacks $theirs VAULT 10.1.0.50
-PATIENCE=1 soon "and nobody is warned any more" warnings 1
+PATIENCE=1 soon "the warning is not repeated" warnings 1
 
-# --- clients that nobody here wrote ------------------------------------------------------------------------------
+# --- third-party clients -----------------------------------------------------------------------------------------
 
 mkdir -p "$work/client"
 {
     domain=STORM samba_folders "$work/client"
     cat <<CONF
-    netbios name = DESK3
+    netbios name = PC3
     interfaces = line
     wins server = $ours
     disable netbios = no
@@ -213,12 +213,12 @@ CONF
 become client nmbd -F -s "$work/client/smb.conf" --no-process-group > "$work/nmbd.log" 2>&1 &
 nmbd=$!
 started+=("$nmbd")
-soon "nmbd registers its names" has $ours DESK3 $client
+soon "nmbd registers its names" has $ours PC3 $client
 lookup() { at client nmblookup -s "$work/client/smb.conf" "$@" 2>/dev/null | grep -q "$found"; }
 found="^10.1.0.1 ALPHA" soon "nmblookup resolves a name" lookup --recursion -U $ours ALPHA#20
 found="OURSRV  *<20>" soon "nmblookup reads the node status" lookup -A $ours
 end "$nmbd"
-soon "nmbd releases its names when it ends" lacks $ours DESK3 $client
+soon "nmbd releases its names when it ends" lacks $ours PC3 $client
 
 end "$samba"
 samba_settings "

@@ -4,11 +4,11 @@
 #     tests/samba/suites.sh [SUITE..]        nbt.register nbt.wins nbt.winsreplication unless given
 #
 # Prints a line for every test of the suites: PASS, FAIL, or LIMIT for the one test whose last check the suite
-# itself cannot meet. Status 0: the goals are reached. 1: something fell short. 2: it could not be judged.
+# itself cannot meet. Status 0: the goals are reached. 1: something fell short. 2: setup error.
 # Says SKIPPED and ends with 0 where smbtorture (Debian: samba-testsuite), root or namespaces are missing;
-# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program, LOGS a folder that keeps what was said.
+# WINSTORM_MUST_RUN=yes makes that a failure. WINSTORM is the program, LOGS a folder that keeps the logs.
 #
-# The suites were written beside a Windows 2003 server, so they judge the profile w2k3. They need a server that
+# The suites were written against a Windows 2003 server, so they test the profile w2k3. They need a server that
 # listens on its own address only, defends its own name, has 127.0.0.11 as a partner and runs a program for
 # names with safe characters only.
 

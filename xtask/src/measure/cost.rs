@@ -48,7 +48,7 @@ pub(super) fn scale(sh: &Shell) -> Result<()> {
 /// have the default processor and disk; with them, each server is also a DHCP server.
 fn hundred_thousand(million: &str, client_keys: &str) -> Result<String> {
     let find = |mark| million.find(mark).with_context(|| format!("{MILLION} has no `{mark}`"));
-    let head = &million[..find("# A thousandth")?];
+    let head = &million[..find("[small]")?];
     let body = million[find("[subnet]")?..find("[vary.servers]")?].replace("125000", "12500");
     let (mut text, has_dhcp, mut region) = (head.to_string(), !client_keys.is_empty(), 0);
     for line in body.lines() {
@@ -86,9 +86,9 @@ pub(super) fn import(sh: &Shell, records: u32) -> Result<()> {
         server.kill()?;
         server.wait()?;
         imported?;
-        let machines = format!("{} machines", records / 2 + 1);
+        let computers = format!("{} computers", records / 2 + 1);
         let scenario = sh.read_file("ours.toml")?.replace(',', "");
-        ensure!(scenario.contains(&machines), "the scenario does not have {machines}");
+        ensure!(scenario.contains(&computers), "the scenario does not have {computers}");
         print_row(then, sh.cmd(&winstorm).args(then.split(' ')).arg("ours.toml"))?;
     }
     Ok(())

@@ -23,7 +23,7 @@ topics (see results/README.md):
   import [RECORDS]             an import from a live WINS server
   kernel | net | wins [ARG..]  the benchmark of that name
   page                         what --out costs, and how soon the page opens
-  planted [BUG..]              how well injected bugs are found, shrunk and explained
+  injected-bugs [BUG..]        how well injected bugs are found, shrunk and explained
   real-traffic FOLDER          our codecs and profiles against a folder of captures
   scale                        100,000 and 1,000,000 clients
   serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
