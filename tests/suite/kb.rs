@@ -5,11 +5,11 @@
 //! affected side and its `harm` to the other side; each must make expectations fail, and not the
 //! same ones.
 //!
-//! The index `scenarios/kb/README.md` is generated from the files: `cargo xtask regenerate`.
+//! `cargo xtask regenerate` writes `docs/gallery.md` from the files and `data/gallery.txt`.
 
 use crate::lab;
 use crate::support::assert_no_problems;
-use crate::support::files::files_in;
+use crate::support::files::{files_in, read_file};
 use crate::support::runs::run_default;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,26 +20,33 @@ use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::{generated, sample};
 
 const FOLDER: &str = "scenarios/kb";
-const INDEX: &str = "scenarios/kb/README.md";
+const GALLERY: &str = "docs/gallery.md";
+const SECTIONS: &str = "tests/suite/data/gallery.txt";
 /// Maximum number of events per run, so that every file runs quickly.
 const EVENTS_MAX: u64 = 400_000;
 
-const HEADER: &str = "# Reproduced failures
+const HEADER: &str = "# Gallery of documented failures
 
-Documented failures of WINS, DHCP, their clients and clusters, one file each, named by the article that
-reports it.
-In every file two small networks or clusters stand side by side: one whose version (or set-up) has the
-failure, and one with the service pack or the workaround that cures it. `winstorm run FILE` shows both; its
-expectations prove the symptom on the one side and its absence on the other. The comment at the top of each
-file tells the story.
+Use this page to find a known failure by its symptom. Each row is a failure that a Microsoft Knowledge
+Base article or another public document describes, with a scenario that reproduces it.
 
-The table is written from the `[kb]` tables of the files:
-`cargo xtask regenerate`. The same test applies each file's `cure` to the affected
-side and its `harm` to the other, and demands that expectations fail.
+Most scenarios contain two small networks or clusters side by side: one has the affected version or
+configuration, and the other has the fix or workaround. The expectations check that the symptom appears
+on the first side only, and the comment at the top of the file explains what happens. To run one, you
+need a checkout of the repository:
 
-| article | affected | symptom | cured by | file |
-| --- | --- | --- | --- | --- |
+```sh
+winstorm run scenarios/kb/Q174070.toml --out out/q174070
+```
+
+`cargo xtask regenerate` writes this page from the `[kb]` tables of the scenarios. A test also swaps in
+each fix and each defect, and requires expectations to fail. The scenarios follow the documents; they
+were [not compared with real Windows](validation.md).
+
 ";
+
+const TABLE_HEADER: &str =
+    "| Symptom | Affected | Fix | Article | Scenario |\n| --- | --- | --- | --- | --- |\n";
 
 fn stem(path: &Path) -> String {
     path.file_stem().expect("a name").to_string_lossy().into_owned()
@@ -90,19 +97,49 @@ fn every_file_shows_its_symptom_and_its_cure() {
     assert_no_problems(&wrong);
 }
 
+/// Returns each heading of the gallery with the names of its scenarios.
+fn sections() -> Vec<(String, Vec<String>)> {
+    let text = read_file(SECTIONS);
+    let sections = text.split("\n## ").skip(1).map(|section| {
+        let (heading, names) = section.split_once('\n').expect("a heading and names");
+        (heading.to_string(), names.split_whitespace().map(String::from).collect())
+    });
+    sections.collect()
+}
+
+/// Returns the gallery's row for the scenario `name`.
+fn row(name: &str) -> String {
+    let path = format!("{FOLDER}/{name}.toml");
+    let kb = kb_of(Path::new(&path));
+    let articles = [&[kb.article][..], &kb.also].concat().join(", ");
+    let cells = [&kb.symptom, &kb.affected, &kb.cured, &articles].map(|cell| {
+        assert!(!cell.contains(['|', '\n']), "{path}: `{cell}` would break the table");
+        cell.replace('\\', r"\\").replace('<', r"\<").replace('*', r"\*")
+    });
+    format!("| {} | [{name}](../{path}) |\n", cells.join(" | "))
+}
+
 #[test]
-fn generated_index_is_current() {
-    let mut text = HEADER.to_string();
-    for path in files_in(&[FOLDER], &[".toml"]) {
-        let kb = kb_of(&path);
-        let articles = [&[kb.article][..], &kb.also].concat().join(", ");
-        let (affected, symptom, cured) = (&kb.affected, &kb.symptom, &kb.cured);
-        let file = format!("{}.toml", stem(&path));
-        let cells = [&articles, affected, symptom, cured, &format!("[{file}]({file})")];
-        for cell in cells {
-            assert!(!cell.contains(['|', '\n']), "{file}: `{cell}` would break the table");
+fn every_file_is_in_one_section_of_the_gallery() {
+    let listed: Vec<String> = sections().into_iter().flat_map(|(_, names)| names).collect();
+    let mut problems = Vec::new();
+    for name in files_in(&[FOLDER], &[".toml"]).iter().map(|path| stem(path)) {
+        let count = listed.iter().filter(|other| **other == name).count();
+        if count != 1 {
+            problems.push(format!("{SECTIONS} must list {name} once, but lists it {count} times"));
         }
-        text += &format!("| {} |\n", cells.map(String::as_str).join(" | "));
     }
-    generated::check(INDEX, text);
+    assert_no_problems(&problems);
+}
+
+#[test]
+fn generated_gallery_is_current() {
+    let (mut contents, mut tables) = (String::new(), String::new());
+    for (heading, names) in sections() {
+        let anchor = heading.to_lowercase().replace(',', "").replace(' ', "-");
+        contents += &format!("- [{heading}](#{anchor})\n");
+        tables += &format!("\n## {heading}\n\n{TABLE_HEADER}");
+        tables.extend(names.iter().map(|name| row(name)));
+    }
+    generated::check(GALLERY, format!("{HEADER}{contents}{tables}"));
 }

@@ -51,7 +51,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             "Checks that no invariant is violated: `true` checks all invariants, and an array \
              checks the named ones.",
         ),
-        "Servers and clients keep their guarantees, whatever fails around them. See docs/rules.md \
+        "Servers and clients keep their guarantees, whatever fails around them. See docs/invariants.md \
          for the invariants.",
         super::invariants::invariants_hold,
     ),
