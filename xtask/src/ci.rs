@@ -44,6 +44,7 @@ const SAMBA_PEERS: &[&str] =
 const STEPS: &[Step] = &[
     step("format", Always, Foreground(|sh| Ok(cmd!(sh, "cargo fmt --all --check").run()?))),
     step("layers", Always, Foreground(layers::check)),
+    step("book", Always, Foreground(crate::book::check)),
     step("main-job", Always, Foreground(main_job)),
     step("samba-suites", Always, Background(&["tests/samba/suites.sh"])),
     step("samba-browser", Always, Background(&["tests/samba/browser.sh"])),
@@ -260,7 +261,7 @@ fn msrv(sh: &Shell) -> Result<()> {
 }
 
 /// Installs `package` from conda-forge in the target directory, and returns a `PATH` that has it.
-fn conda_path(sh: &Shell, package: &str) -> Result<String> {
+pub(crate) fn conda_path(sh: &Shell, package: &str) -> Result<String> {
     let prefix = target_dir(sh).join("conda").join(package.replace('=', "-"));
     if !prefix.join("bin").exists() {
         cmd!(sh, "micromamba create --yes --quiet --prefix {prefix} -c conda-forge {package}")

@@ -1,6 +1,7 @@
 //! Project automation, invoked as `cargo xtask`: continuous integration, regeneration of generated
 //! files, and the measurements in `results/`.
 
+mod book;
 mod ci;
 mod layers;
 mod measure;
