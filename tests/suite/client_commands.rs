@@ -847,33 +847,17 @@ fn endless_records_and_messages_end() {
     });
 }
 
-/// Runs the README's commands in order, changing only the addresses.
+/// Runs the session in `docs/tools.md`, changing only the port.
 #[test]
-fn the_commands_of_the_front_page_do_what_it_says() {
-    let text = read_file("README.md");
-    let (_, text) = text.split_once("asks, registers, releases and looks").expect("the place");
-    let block = text.split("```").nth(1).expect("commands");
+fn the_session_in_the_book_prints_what_it_shows() {
+    let text = read_file("docs/tools.md");
+    let (_, text) = text.split_once("```console\n$ winstorm ").expect("a session");
+    let (session, _) = text.split_once("```").expect("the end of the block");
     let server = Server::start();
-    let mut outs = Vec::new();
-    for line in block.trim().lines() {
-        // Replace the server's and the client's address.
-        let line = line.replace("192.0.2.10", "127.0.0.1").replace("192.0.2.77", "127.0.0.9");
-        let mut words: Vec<&str> = line.split_whitespace().collect();
-        assert_eq!(words.remove(0), "winstorm");
-        let pulls = words[0] == "pull";
-        words.extend(["--port", if pulls { &server.replication } else { &server.port }]);
-        outs.push(expect_code(0, &words).stdout);
-    }
-    let description = [
-        "registered, TTL",
-        "DESK7<20>  127.0.0.9        unique",
-        "released for 127.0.0.9",
-        "names of 127.0.0.1",
-        "ASKED<20>",
-    ];
-    assert_eq!(outs.len(), description.len());
-    for (out, description) in outs.iter().zip(description) {
-        assert!(out.contains(description), "{description}: {out}");
+    for step in session.split("$ winstorm ") {
+        let (command, shown) = step.split_once('\n').expect("a command and its output");
+        let command = command.replace("10137", &server.port);
+        assert_eq!(expect_code(0, &Vec::from_iter(command.split(' '))).stdout, shown);
     }
 }
 

@@ -10,7 +10,7 @@
 //! | `<!-- exit: N -->` | The block's commands must exit with code N instead of 0. |
 //! | `<!-- output -->` | The block is the output of the last command, without the elapsed time. |
 //! | `<!-- output: A; B -->` | The same, but only the paragraphs that start with A or B. |
-//! | `<!-- image: PATH -->` | The image is a copy of the file PATH, which a command wrote. |
+//! | `<!-- image: PATH -->` | The image is a copy of the file PATH, after the page's last command. |
 //!
 //! The commands take hundreds of runs, so only release builds run them by default. The environment
 //! variable `WINSTORM` names a program to use instead of the one that Cargo built.
@@ -52,14 +52,18 @@ fn run(folder: &Path, arguments: &str, code: i32) -> String {
 
 /// Removes the elapsed time from the heading of a summary.
 fn without_elapsed_time(arguments: &str, text: &str) -> String {
-    let cut = |heading: &str| heading.rsplit_once(" in ").expect("an elapsed time").0.to_string();
     if arguments.starts_with("run ") {
         // The line breaks of this heading depend on the length of the elapsed time.
         let (heading, rest) = text.split_once("digest ").expect("a digest");
-        format!("{}\n      digest {rest}", cut(&heading.replace("\n      ", " · ")))
+        let heading = heading.replace("\n      ", " · ");
+        let (heading, _) = heading.rsplit_once(" in ").expect("an elapsed time");
+        format!("{heading}\n      digest {rest}")
     } else if arguments.starts_with("sweep ") {
-        let (end, _) = text.match_indices('\n').nth(1).expect("a heading of two lines");
-        cut(&text[..end]) + &text[end..]
+        // The elapsed time ends the list of facts, and a line break can fall anywhere in it.
+        let (title, facts) = text.split_once(" · ").expect("a list of facts");
+        let start = facts.replace('\n', " ").find(" in ").expect("an elapsed time");
+        let (_, rest) = facts[start..].split_once("s\n").expect("a unit");
+        format!("{title} · {}\n{rest}", facts[..start].trim_end())
     } else {
         text.to_string()
     }
@@ -78,11 +82,23 @@ fn excerpt(text: &str, starts: &str) -> String {
     (shown.join("\n\n") + "\n").replace("\n\n...\n", "\n...\n").replace("...\n\n", "...\n")
 }
 
+/// Returns a smaller encoding of a PNG image. The program's own encoder prefers speed to size.
+fn recompressed(image: &[u8]) -> Vec<u8> {
+    let mut reader = png::Decoder::new(image).read_info().expect("a PNG image");
+    let (mut pixels, mut smaller) = (vec![0; reader.output_buffer_size()], Vec::new());
+    let frame = reader.next_frame(&mut pixels).expect("a frame");
+    let mut encoder = png::Encoder::new(&mut smaller, frame.width, frame.height);
+    encoder.set_color(frame.color_type);
+    encoder.set_compression(png::Compression::Best);
+    encoder.write_header().and_then(|mut it| it.write_image_data(&pixels)).expect("valid pixels");
+    smaller
+}
+
 /// Follows the page at `path` as a reader would, and checks its output blocks and images.
 fn check_page(path: &Path, folder: &Path) {
     let text = read_file(path);
     let (mut page, mut output, mut marker) = (String::new(), String::new(), None);
-    let mut lines = text.lines();
+    let (mut lines, mut images) = (text.lines(), Vec::new());
     while let Some(line) = lines.next() {
         page.extend([line, "\n"]);
         let comment = line.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->"));
@@ -91,8 +107,8 @@ fn check_page(path: &Path, folder: &Path) {
         let Some(language) = line.strip_prefix("```") else {
             if let Some((_, target)) = line.split_once("](").filter(|_| line.starts_with("![")) {
                 let Some(("image", source)) = marker else { panic!("no marker checks {line}") };
-                let image = fs::read(folder.join(source)).expect("a command wrote the image");
-                generated::check(path.with_file_name(target.trim_end_matches(')')), image);
+                images
+                    .push((folder.join(source), path.with_file_name(target.trim_end_matches(')'))));
             } else {
                 assert_eq!(marker, None, "{}: the marker applies to nothing", path.display());
             }
@@ -121,6 +137,10 @@ fn check_page(path: &Path, folder: &Path) {
     }
     assert!(!output.is_empty(), "{} has no commands", path.display());
     generated::check(path, page);
+    // Images come last, because a page can show one above the command that writes it.
+    for (source, target) in images {
+        generated::check(target, recompressed(&fs::read(source).expect("a command wrote it")));
+    }
 }
 
 fn check_pages(pages: &[PathBuf], folder: &TempDir) {
@@ -154,6 +174,11 @@ fn elapsed_time_and_its_line_breaks_are_removed() {
     ] {
         let expected = "PASS  a in b · seed 1 · 1 h simulated\n      digest 0f\n";
         assert_eq!(without_elapsed_time("run a.toml", text), expected);
+    }
+    for elapsed in [" in 2 ms", "\n      in 2 s", " in\n      2 s", " in 1 min\n      2 s"] {
+        let text = format!("PASS  a in b\n      a.toml · 2 runs{elapsed}\n      2 passed\n");
+        let expected = "PASS  a in b\n      a.toml · 2 runs\n      2 passed\n";
+        assert_eq!(without_elapsed_time("sweep a.toml", &text), expected);
     }
 }
 
