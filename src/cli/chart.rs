@@ -45,7 +45,7 @@ pub(super) struct ChartArguments {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
-    arguments.metrics.check(plugins)?;
+    let metrics = &arguments.metrics.resolve(plugins)?;
     let find = |dir: &PathBuf| SharedSweep::find(plugins.catalogue(), dir).map_err(share_failure);
     let shares = arguments.folders.iter().map(find).collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
@@ -76,14 +76,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     let resume_commands =
         match whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
             false => Vec::new(),
-            true => completion_commands(arguments, out, &parts, &whole),
+            true => completion_commands(arguments, metrics, out, &parts, &whole),
         };
     if arguments.format == SummaryFormat::Json {
         resume_commands.iter().for_each(|line| noteln!("{line}"));
     }
     let extras =
         SummaryExtras { resume_commands, verbose: arguments.verbose, ..SummaryExtras::default() };
-    write_and_show(&whole, &arguments.metrics.names(), &folder, arguments.format, extras)?;
+    write_and_show(&whole, metrics, &folder, arguments.format, extras)?;
     Ok(sweep_exit_code(&whole))
 }
 
@@ -142,6 +142,7 @@ impl<'a> SweepPart<'a> {
 /// merges the results.
 fn completion_commands(
     arguments: &ChartArguments,
+    metrics: &[String],
     out: &Path,
     parts: &[SweepPart<'_>],
     whole: &Sweep,
@@ -175,11 +176,10 @@ fn completion_commands(
         }
     }
     if commands.is_empty() {
-        return vec![sweep_command(whole, None, &arguments.metrics.names(), out)];
+        return vec![sweep_command(whole, None, metrics, out)];
     }
     let mut words = Vec::from_iter(folders.iter().map(|folder| path_argument(folder)));
-    let metrics = arguments.metrics.names().into_iter();
-    words.extend(metrics.flat_map(|name| ["--metric".to_string(), name]));
+    words.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
     words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
     commands.push(command_line("chart", &words));
     commands

@@ -6,6 +6,7 @@ use clap::Args;
 use serde::Serialize;
 use winstorm_report::printed_name;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
+use winstorm_scenario::metrics::renamed::current_name;
 use winstorm_scenario::{Plugins, nearest};
 
 /// Maximum line width in columns.
@@ -27,19 +28,17 @@ pub(super) struct MetricSelection {
 }
 
 impl MetricSelection {
-    /// Returns the selected metrics.
-    pub(super) fn names(&self) -> Vec<String> {
-        self.metric.iter().chain(&self.measure).cloned().collect()
-    }
-
-    /// Warns about outdated spellings, and fails if a name matches no metric.
-    pub(super) fn check(&self, plugins: &Plugins) -> Result<(), Exit> {
+    /// Returns the current names of the selected metrics. Warns about outdated spellings, and fails
+    /// if a name matches no metric.
+    pub(super) fn resolve(&self, plugins: &Plugins) -> Result<Vec<String>, Exit> {
         if !self.measure.is_empty() {
             noteln!("warning: `--measure` has been renamed to `--metric`");
         }
-        match self.names().iter().find(|name| !is_known_metric(plugins, name)) {
+        let given = self.metric.iter().chain(&self.measure);
+        let names = Vec::from_iter(given.map(|name| update_name(plugins, name)));
+        match names.iter().find(|name| !is_known_metric(plugins, name)) {
             Some(name) => Err(usage_error!("--metric {name}: unknown metric; {LIST_HINT}")),
-            None => Ok(()),
+            None => Ok(names),
         }
     }
 }
@@ -69,7 +68,7 @@ struct MetricJson {
 pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Exit, Exit> {
     let chosen: Vec<&MetricDefinition> = match arguments.name.as_deref() {
         None => plugins.catalogue().metrics().collect(),
-        Some(name) => matching_metrics(plugins, name),
+        Some(name) => matching_metrics(plugins, &update_name(plugins, name)),
     };
     if let Some(name) = arguments.name.as_deref().filter(|_| chosen.is_empty()) {
         let known: Vec<String> =
@@ -83,6 +82,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
         SummaryFormat::Json => json(&chosen),
     };
     print(&text).map(|()| Exit::Success)
+}
+
+/// Returns the current name of the metric `name`, with a warning if `name` is from version 0.2.
+fn update_name(plugins: &Plugins, name: &str) -> String {
+    let is_current = plugins.catalogue().find(name).is_some();
+    let Some(new) = current_name(name).filter(|_| !is_current) else { return name.into() };
+    noteln!("warning: the metric `{name}` has been renamed to `{new}`");
+    new
 }
 
 fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {

@@ -102,8 +102,7 @@ impl SweepArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
     let (budget, shard) = (arguments.budget, arguments.shard);
-    arguments.metrics.check(plugins)?;
-    let (metrics, verbose) = (&arguments.metrics.names(), arguments.verbose);
+    let (metrics, verbose) = (&arguments.metrics.resolve(plugins)?, arguments.verbose);
     if let Some(set) = seed_override(&arguments.set) {
         return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
     }

@@ -13,15 +13,15 @@ use winstorm_report::{is_desktop_file, unescape_arguments};
 /// Returns the program's arguments, with `--escaped` decoded and the wildcards in positional paths
 /// expanded. Options and other arguments, such as NetBIOS names, are never expanded.
 pub(super) fn expand_arguments<C: CommandFactory>(
-    words: Vec<OsString>,
+    arguments: Vec<OsString>,
 ) -> Result<Vec<OsString>, Exit> {
-    let words = unescape_arguments(words);
+    let arguments = unescape_arguments(arguments);
     let is_pattern = |word: &str| word.contains(['*', '?']) && !Path::new(word).exists();
-    if !words.iter().filter_map(|word| word.to_str()).any(is_pattern) {
-        return Ok(words);
+    if !arguments.iter().filter_map(|word| word.to_str()).any(is_pattern) {
+        return Ok(arguments);
     }
-    let (paths, mut expanded) = (positional_paths(C::command(), &words), Vec::new());
-    for word in words {
+    let (paths, mut expanded) = (positional_paths(C::command(), &arguments), Vec::new());
+    for word in arguments {
         match word.to_str().filter(|text| is_pattern(text) && paths.contains(&text.into())) {
             Some(pattern) => expanded.extend(expand(pattern)?.into_iter().map(OsString::from)),
             None => expanded.push(word),
@@ -32,8 +32,8 @@ pub(super) fn expand_arguments<C: CommandFactory>(
 
 /// Returns the positional arguments of the subcommand that are paths. Returns none for an invalid
 /// command line, which the caller reports when it parses the arguments.
-fn positional_paths(mut command: clap::Command, words: &[OsString]) -> Vec<PathBuf> {
-    let Ok(matches) = command.try_get_matches_from_mut(words) else { return Vec::new() };
+fn positional_paths(mut command: clap::Command, arguments: &[OsString]) -> Vec<PathBuf> {
+    let Ok(matches) = command.try_get_matches_from_mut(arguments) else { return Vec::new() };
     let Some((name, matches)) = matches.subcommand() else { return Vec::new() };
     let positionals = command.find_subcommand(name).into_iter().flat_map(|it| it.get_positionals());
     let paths = positionals.filter_map(|it| matches.try_get_many(it.get_id().as_str()).ok()?);

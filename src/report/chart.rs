@@ -248,8 +248,8 @@ impl Chart {
     }
 }
 
-/// Returns the charts of a run's series and distributions. The charts that the catalogue prioritizes come first, and the
-/// remaining charts follow in the order in which the run recorded them.
+/// Returns the charts of a run's series and distributions. The charts that the catalog prioritizes
+/// come first, and the remaining charts follow in the order in which the run recorded them.
 pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);

@@ -40,7 +40,7 @@ impl Html {
         );
         let mut page = Html { top: String::new(), links: String::new(), body };
         page.paragraph("soft", facts);
-        missing.iter().for_each(|missing| page.paragraph("not-judged", missing));
+        missing.iter().for_each(|missing| page.paragraph("inconclusive", missing));
         page.links_here();
         page
     }

@@ -376,7 +376,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
         return;
     }
     page.heading("What breaks");
-    caveats(all).iter().for_each(|caveat| page.paragraph("not-judged", caveat));
+    caveats(all).iter().for_each(|caveat| page.paragraph("inconclusive", caveat));
     if all.len() > 1 {
         let class =
             |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "t fail" } else { "t" };
@@ -392,7 +392,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
             let class = match kind {
                 ImpactKind::NotFound | ImpactKind::Elsewhere => "t fail",
                 ImpactKind::Interrupted | ImpactKind::Slower | ImpactKind::NotAsked => {
-                    "t not-judged"
+                    "t inconclusive"
                 }
                 ImpactKind::FailedBefore => "t soft",
             };

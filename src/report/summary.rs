@@ -187,7 +187,7 @@ pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
         Verdict::Fail => "fail",
-        Verdict::Inconclusive => "not-judged",
+        Verdict::Inconclusive => "inconclusive",
     }
 }
 

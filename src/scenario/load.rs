@@ -262,9 +262,11 @@ fn refuse_special_file(path: &Path) -> Result<(), String> {
 /// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
 fn read_named(path: &Path) -> Result<Vec<u8>, String> {
     refuse_special_file(path)?;
-    let why = |why| format!("{why}; export only the relevant keys");
+    let is_too_large = || path.metadata().is_ok_and(|file| file.len() > NAMED_BYTES_MAX);
     read_bytes(path, NAMED_BYTES_MAX).map_err(|error| match path.extension() {
-        Some(kind) if kind.eq_ignore_ascii_case("reg") && error.contains("more than") => why(error),
+        Some(kind) if kind.eq_ignore_ascii_case("reg") && is_too_large() => {
+            format!("{error}; export only the relevant keys")
+        }
         _ => error,
     })
 }

@@ -15,6 +15,7 @@ const INTRODUCTION: &str = "\
 A scenario is a TOML file. This page lists all of its tables and keys, and the metrics that a run
 reports. `NAME` stands for a name of your choice. A table can also be written inline or with dotted
 keys: `wins = { partners = [\"b\"] }` and `wins.partners = [\"b\"]` mean the same.
+For an introduction with examples, see [Writing scenarios](scenarios.md).
 
 This page is generated from the program by `cargo xtask regenerate`.
 ";
@@ -220,7 +221,10 @@ impl ReferencePage<'_> {
 
     fn write_key(&mut self, key: &Key, section: Option<&str>) {
         let required = if key.required { "; required" } else { "" };
-        let (name, kind, help) = (key.name, type_name(&key.kind), escape(&key.help()));
+        // The grammar accepts anything for `small`, whose paths are checked when they are applied.
+        let is_table = section.is_some() && matches!(key.kind, Kind::Any);
+        let kind = if is_table { "table".into() } else { type_name(&key.kind) };
+        let (name, help) = (key.name, escape(&key.help()));
         let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();
         self.text += &format!("- `{name}` ({kind}{required}): {help}{see}\n");
     }
@@ -228,7 +232,8 @@ impl ReferencePage<'_> {
     fn write_metrics(&mut self) {
         self.text += "\n## Metrics\n\nA run reports the metrics that apply to its scenario. The \
                       condition `metric` turns any of them into an expectation. Words in capitals \
-                      stand for names from the scenario.\n\n\
+                      stand for names from the scenario, and `[CLUSTER.]` is omitted if the \
+                      scenario has only one cluster.\n\n\
                       | Metric | Title | Unit | Meaning |\n|---|---|---|---|\n";
         for metric in self.plugins.catalogue().metrics() {
             let unit = if metric.unit == "1" { "" } else { metric.unit };
@@ -295,8 +300,15 @@ fn type_name(kind: &Kind) -> String {
         Kind::List(Kind::Text) => "array of strings",
         Kind::Any => "any value",
         Kind::List(item) => return format!("array, each item: {}", type_name(item)),
+        Kind::Named(what, item @ (Kind::Keyword(_) | Kind::Either(_))) => {
+            return format!("one value per {what}, each: {}", type_name(item));
+        }
         Kind::Named(what, item) => return format!("one {} per {what}", type_name(item)),
-        Kind::Either(kinds) => return Vec::from_iter(kinds.iter().map(type_name)).join(" or "),
+        Kind::Either(kinds) => {
+            let names = Vec::from_iter(kinds.iter().map(type_name));
+            let is_long = names.iter().any(|name| name.contains(',') || name.contains(" or "));
+            return names.join(if is_long { "; or " } else { " or " });
+        }
         other => return escape(&describe(other)),
     };
     name.into()

@@ -8,12 +8,13 @@ use winstorm_sim::{Host, World};
 
 /// The help text for a scenario key that selects cluster nodes, either by name or by their current
 /// role.
-pub const NODES_HELP: &str = "The cluster nodes: host names, `quorum-owner`, `owner-of GROUP`, \
-                              `both-nodes` or `all but owner-of GROUP`.";
+pub const NODES_HELP: &str = "The hosts to act on. Cluster nodes can also be selected as `quorum-owner`, \
+                              `owner-of GROUP`, `both-nodes` or `all but owner-of GROUP`.";
 
 /// Help text for a key that selects cluster nodes in a condition. While a group is failing over,
 /// `owner-of` selects no node until the group is online again.
-pub(crate) const CONDITION_NODES_HELP: &str = "The cluster nodes: host names, `quorum-owner`, \
+pub(crate) const CONDITION_NODES_HELP: &str = "The hosts to check. Cluster nodes can also be \
+                                               selected as `quorum-owner`, \
                                                `owner-of GROUP` (while the group is online \
                                                there), `both-nodes` or `all but owner-of GROUP`.";
 

@@ -15,7 +15,8 @@ use winstorm_test_support::sized;
 const HOST_BYTES_MAX: i64 = 2048;
 
 /// Returns a scenario whose hosts boot within ten minutes and then stay idle all day. The hosts
-/// register by broadcast, so no other host stores anything for them.
+/// register by broadcast, so no other host stores anything for them. The length of their names counts
+/// toward their size.
 fn idle(hosts: usize) -> String {
     format!(
         r#"
@@ -23,7 +24,7 @@ title = "{hosts} idle hosts"
 duration = "1d"
 subnet.office = "10.1.0.0/16"
 host.first = {{ on = "office" }}
-[host."client-{{1..{hosts}}}"]
+[host."idle-{{1..{hosts}}}"]
 on = "office"
 boot = "00:00..00:10"
 nbt = {{ node_type = "B" }}
@@ -71,7 +72,7 @@ fn at(hours: u64) -> SimTime {
 
 /// Returns the live bytes at the first step at or after `time`.
 fn bytes_at(seen: &BTreeMap<SimTime, i64>, time: SimTime) -> i64 {
-    *seen.range(time..).next().expect("the run goes on until then").1
+    *seen.range(time..).next().expect("the run reaches this time").1
 }
 
 /// Returns the marginal bytes per host, between runs of 500 and 2,000 hosts, at the given hours.
@@ -91,7 +92,7 @@ fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
     let _turn = exclusive();
     let [soon, later] = cost_of_a_host(idle, [1, 23]);
     println!("a host at rest: {soon} bytes after an hour, {later} after a day");
-    assert!(soon > 200, "{soon} bytes: what is measured here?");
+    assert!(soon > 200, "{soon} bytes: too few to be the size of a host");
     assert!(soon <= HOST_BYTES_MAX, "{soon} bytes a host");
     assert!(later <= soon + 8, "{soon} bytes a host after an hour, {later} after a day");
 }

@@ -71,7 +71,7 @@ fn examine(path: &Path) -> Vec<String> {
     let mut wrong = Vec::new();
     let (article, stem) = (&kb.article, stem(path));
     if stem != *article && !stem.starts_with(&format!("{article}-")) {
-        wrong.push(format!("{name} is about {article}"));
+        wrong.push(format!("{name} is not named after its article, {article}"));
     }
     let (cured, harmed) = (failing(path, &kb.cure), failing(path, &kb.harm));
     if cured.is_empty() {
@@ -83,7 +83,7 @@ fn examine(path: &Path) -> Vec<String> {
     let both: Vec<&String> = cured.intersection(&harmed).collect();
     if !both.is_empty() {
         wrong.push(format!(
-            "{name}: both cure and harm make {both:?} fail: the sides are not apart"
+            "{name}: both cure and harm make {both:?} fail: the two sides are not independent"
         ));
     }
     wrong

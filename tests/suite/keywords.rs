@@ -25,28 +25,27 @@ const RUN: &[&str] = &[
 
 #[test]
 fn every_keyword_is_run_by_a_scenario_or_a_test() {
-    fn missing<T>(reported: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
-        let is_told = |word: &str| {
-            reported.contains(&format!("{word} = ")) || reported.contains(&format!(".{word}]"))
+    fn missing<T>(sources: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
+        let is_used = |word: &str| {
+            sources.contains(&format!("{word} = ")) || sources.contains(&format!(".{word}]"))
         };
         winstorm::plugins()
             .keywords(of)
             .map(|word| word.key.name)
-            .filter(|word| !is_told(word))
+            .filter(|word| !is_used(word))
             .collect()
     }
-    let read = read_file;
-    let reported = running_scenarios().iter().map(read).collect::<String>() + &RUN.concat();
+    let sources = running_scenarios().iter().map(read_file).collect::<String>() + &RUN.concat();
     let missing = [
-        missing(&reported, |p| p.keywords.faults),
-        missing(&reported, |p| p.keywords.steps),
-        missing(&reported, |p| p.keywords.workloads),
-        missing(&reported, |p| p.keywords.probes),
-        missing(&reported, |p| p.keywords.conditions),
-        missing(&reported, |p| p.keywords.hosts),
-        missing(&reported, |p| p.keywords.routers),
+        missing(&sources, |p| p.keywords.faults),
+        missing(&sources, |p| p.keywords.steps),
+        missing(&sources, |p| p.keywords.workloads),
+        missing(&sources, |p| p.keywords.probes),
+        missing(&sources, |p| p.keywords.conditions),
+        missing(&sources, |p| p.keywords.hosts),
+        missing(&sources, |p| p.keywords.routers),
     ];
-    assert_eq!(missing.concat(), [""; 0], "no run has these words");
+    assert_eq!(missing.concat(), [""; 0], "no scenario or test runs these keywords");
 }
 
 #[test]

@@ -102,7 +102,10 @@ fn every_link_leads_to_exactly_one_heading() {
     let anchors = Vec::from_iter(
         titles.map(|it| it.to_lowercase().replace(['`', '.'], "").replace(' ', "-")),
     );
-    for link in page.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
+    let links = page.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    let (pages, sections): (Vec<_>, Vec<_>) = links.partition(|link| link.ends_with(".md"));
+    assert_eq!(pages, ["scenarios.md"]);
+    for link in sections {
         let found = anchors.iter().filter(|anchor| link.strip_prefix('#') == Some(anchor));
         assert_eq!(found.count(), 1, "{link}");
     }

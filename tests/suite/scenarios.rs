@@ -74,7 +74,7 @@ fn examine(
         wrong.push(format!("{name}: \"{}\": {verdict:?}: {detail}", expectation.name));
     }
     if result.expectations.is_empty() {
-        wrong.push(format!("{name} expects nothing"));
+        wrong.push(format!("{name} has no expectations"));
     }
     if result.events <= EVENTS_TWICE_MAX || FULL_SIZE {
         let again = run_default(&plan);
@@ -83,7 +83,7 @@ fn examine(
             wrong.push(format!("{name} ran differently the second time: {digests:016x?}"));
         }
         if again.metrics != result.metrics || again.expectations != result.expectations {
-            wrong.push(format!("{name} was measured differently the second time"));
+            wrong.push(format!("{name} had different results the second time"));
         }
     }
     let mut recorded = BTreeSet::new();

@@ -76,7 +76,7 @@ fn reports_name_no_protocol_metric_or_chart() {
     let mut problems = Vec::new();
     for (file, text) in sources("src/report") {
         let lines = text.lines().filter(|line| knows(line));
-        problems.extend(lines.map(|line| format!("{file}: ask the catalogue: {line}")));
+        problems.extend(lines.map(|line| format!("{file}: get this from the catalog: {line}")));
     }
     assert_no_problems(&problems);
 }
@@ -98,13 +98,13 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     const PATHS: [&str; 6] = ["\"/dev/", "\"/proc/", "\"/sys/", "\"/tmp", "\"/etc/", "\"/bin/"];
     let (mut problems, mut guarded) = (Vec::new(), 0);
     for (file, text) in sources("src") {
-        let has_other_way = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
+        let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
         // Only `serve` uses these files, and it works without the paths that they try.
         let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str());
         let mut is_guarded = false;
         for line in text.lines() {
-            is_guarded |=
-                has_other_way && ["#[cfg(unix)]", "#[cfg(target_os = \"linux\")]"].contains(&line);
+            is_guarded |= has_alternative
+                && ["#[cfg(unix)]", "#[cfg(target_os = \"linux\")]"].contains(&line);
             let is_unix = NAMES.iter().any(|it| line.contains(it) && code(line).contains(it))
                 || !may_try && PATHS.iter().any(|it| line.contains(it));
             guarded += usize::from(is_unix && is_guarded);
@@ -114,7 +114,7 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
             is_guarded &= line.starts_with(' ') || !line.ends_with(['}', ';']);
         }
     }
-    assert!(guarded > 5, "the check reads nothing");
+    assert!(guarded > 5, "the check found almost no guarded code");
     assert_no_problems(&problems);
 }
 
@@ -168,7 +168,7 @@ fn every_scenario_is_listed() {
     }
     for link in index.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
         if link.ends_with(".toml") && !Path::new("scenarios").join(link).is_file() {
-            problems.push(format!("scenarios/README.md links {link}, which is not there"));
+            problems.push(format!("scenarios/README.md links {link}, which does not exist"));
         }
     }
     assert_no_problems(&problems);

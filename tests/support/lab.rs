@@ -145,7 +145,7 @@ pub fn holds(result: &RunResult, name: &str) -> bool {
     match expectation.verdict {
         Verdict::Pass => true,
         Verdict::Fail => false,
-        Verdict::Inconclusive => panic!("`{name}` was not judged: {}", expectation.detail),
+        Verdict::Inconclusive => panic!("`{name}` is inconclusive: {}", expectation.detail),
     }
 }
 

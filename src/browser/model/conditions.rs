@@ -107,7 +107,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 ];
 
 const WHERE: &[Key] = &[
-    key("subnet", Ref("subnet"), "The subnet to check. Default: every subnet."),
+    key("subnet", Ref("subnet"), "The subnet whose browsers are checked. Default: every subnet."),
     key(
         "domain",
         Ref("domain"),

@@ -274,7 +274,7 @@ static RESOURCES_ONLINE: Spec = spec(
         key(
             "at_most",
             Number(0, 65_535),
-            "The largest value that satisfies the condition. Default: no maximum.",
+            "The largest count that satisfies the condition. Default: no maximum.",
         ),
     ],
 );
@@ -295,7 +295,7 @@ static NODES_UP: Spec = spec(
         key(
             "at_most",
             Number(0, 64),
-            "The largest value that satisfies the condition. Default: no maximum.",
+            "The largest count that satisfies the condition. Default: no maximum.",
         ),
     ],
 );
@@ -328,7 +328,7 @@ static LOST_CHANGES: Spec = spec(
         key(
             "at_most",
             Number(0, 1_000_000_000),
-            "The largest value that satisfies the condition. Default: no maximum.",
+            "The largest count that satisfies the condition. Default: no maximum.",
         ),
     ],
 );
@@ -344,7 +344,7 @@ static DOWNTIME: Spec = spec(
         key(
             "at_most",
             Duration,
-            "The largest value that satisfies the condition. Default: no maximum.",
+            "The maximum length of the longest downtime. Default: no maximum.",
         ),
     ],
 );
@@ -475,6 +475,9 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         Some(match (group_online(group, site, view.world), is_empty) {
             (true, _) => format!("{name} is online on {owner}"),
             (false, true) => format!("{name} has no resources, so it counts as offline"),
+            (false, false) if site.owner(group).is_none() => {
+                format!("{name} is not online and has no owner")
+            }
             (false, false) => format!("{name} is not online; its owner is {owner}"),
         })
     }))
@@ -528,7 +531,7 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         true => amounts::limits(range, "node"),
         false => node_names(builder, cluster, &nodes),
     };
-    let description = format!("{who} up in cluster {}", plan.name);
+    let description = format!("cluster {} has {who} up", plan.name);
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
@@ -536,7 +539,11 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
     let condition = on_state(builder, cluster, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
-        Some(format!("nodes that are up: {}", hosts_by_name(view.plan, &there)))
+        Some(match there.len() {
+            0 => "no node is up".to_string(),
+            1 => format!("{} is up", hosts_by_name(view.plan, &there)),
+            _ => format!("{} are up", hosts_by_name(view.plan, &there)),
+        })
     });
     Some(Condition { about: Vec::new(), ..condition })
 }
@@ -605,7 +612,7 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
         let mut text = during("longest downtime", within) + &format!(": {longest}");
         if let Some((_, outage)) = outage {
-            text += &format!("; it began at {}, when {}", outage.from, outage.why);
+            text += &format!("; it began at {} ({})", outage.from, outage.why);
             text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));
         }
         (range.holds(longest), text)

@@ -65,11 +65,7 @@ static SET_PROPERTY_KEYS: Spec = spec(
             "The group to change. Specify either `resource` or `group`. Default: none.",
         ),
         required_key("property", Text, "The name of the property, such as RestartThreshold."),
-        data(
-            "value",
-            "The new value, which is required: an integer, a string or an array of strings. \
-             Default: none.",
-        ),
+        required_key("value", Any, "The new value: an integer, a string or an array of strings."),
     ],
 );
 static CREATE_RESOURCE_KEYS: Spec = Spec {
@@ -145,7 +141,7 @@ static CLUSTER_REGISTRY_KEYS: Spec = spec(
     "a cluster registry change",
     &[
         CLUSTER_SELECTOR,
-        required_key("key", Text, "The registry key, relative to HKLM\\Cluster."),
+        required_key("key", Text, "The registry key, relative to `HKLM\\Cluster`."),
         key("value", Text, "The name of the registry value. Default: the key's default value."),
         data("data", "The data to store in the value. Default: the value is deleted."),
         THROUGH,

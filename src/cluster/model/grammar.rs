@@ -312,13 +312,13 @@ pub(crate) const RESOURCE_PROPERTIES: &[Key] = &[
     key(
         "database_path",
         Text,
-        "The database folder of a `wins` or `dhcp` resource, such as F:\\wins\\. Required for \
+        "The database folder of a `wins` or `dhcp` resource, such as `F:\\wins\\`. Required for \
          those types. Default: none.",
     ),
     key(
         "backup_path",
         Text,
-        "The backup folder of a `wins` or `dhcp` resource, such as F:\\wins\\backup\\. Default: \
+        "The backup folder of a `wins` or `dhcp` resource, such as `F:\\wins\\backup\\`. Default: \
          the `backup` folder in `database_path`.",
     ),
     key(

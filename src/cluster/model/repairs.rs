@@ -223,7 +223,7 @@ static FILE: Spec = spec(
             "file",
             Text,
             "The file to change: `quorum-log`, `hive-checkpoint`, `checkpoint`, `clusdb`, or a \
-             path such as Q:\\MSCS\\x.",
+             path such as `Q:\\MSCS\\x`.",
         ),
         CLUSTER_SELECTOR,
         key(

@@ -193,25 +193,39 @@ const OPTIONS: &[Key] = &[
         "wins",
         List(&HostOrAddress),
         "The WINS servers for clients, with the primary first, or `[]` for none (option 44). \
-         Default: not set here.",
+         Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
     ),
     key(
         "node_type",
         NodeType::KIND,
-        "The NetBIOS node type for clients (option 46). Default: not set here.",
+        "The NetBIOS node type for clients (option 46). Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
     ),
     key(
         "dns",
         List(&HostOrAddress),
-        "The DNS servers for clients (option 6). Default: not set here.",
+        "The DNS servers for clients (option 6). Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
     ),
-    key("domain", Text, "The DNS domain name for clients (option 15). Default: not set here."),
-    key("netbios_scope", Text, "The NetBIOS scope for clients (option 47). Default: not set here."),
+    key(
+        "domain",
+        Text,
+        "The DNS domain name for clients (option 15). Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
+    ),
+    key(
+        "netbios_scope",
+        Text,
+        "The NetBIOS scope for clients (option 47). Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
+    ),
     key(
         "netbios",
         Switch,
         "If `false`, clients with Windows 2000 or later disable NetBIOS (vendor option 1, \
-         KB313314). Default: not set here.",
+         KB 313314). Default: \
+         unset (a scope uses its server's value, and a step keeps the current value).",
     ),
 ];
 

@@ -60,10 +60,11 @@ fn loss_table(page: &mut Html, sweep: &Sweep) {
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
         "<p class=\"soft\">Each cell shows the median of the runs, with the 10th to 90th percentile \
-         in parentheses. Unresolved time is the time, summed over all clients, from a failed lookup \
-         to the next answer, plus the duration of lookups that took over a second. Stale answers returned an address at which no \
-         running host owned the name. Lost registrations are names of running hosts that no running \
-         server knew for more than a minute.</p>",
+         in parentheses. Total client time without names is the time, summed over all clients, \
+         from a failed lookup to the next answer, plus the duration of lookups that took over a \
+         second. Stale or wrong answers returned an address at which no running host owned the \
+         name. Lost registrations are names of running hosts that no running server knew for more \
+         than a minute.</p>",
     );
 }
 
@@ -119,7 +120,7 @@ fn settings(page: &mut Html, sweep: &Sweep) {
     page.table(&["setting", "#runs", "#passed", "#failed", "#inconclusive", "overrides"], rows);
     if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.inconclusive).next() {
         let name = &sweep.expectations[*id as usize];
-        page.paragraph("not-judged", &format!("First inconclusive expectation: {name}: {why}"));
+        page.paragraph("inconclusive", &format!("First inconclusive expectation: {name}: {why}"));
     }
 }
 
@@ -271,7 +272,7 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
     );
     for (id, why) in sweep.always_inconclusive() {
         let name = &sweep.expectations[id as usize];
-        page.paragraph("not-judged", &format!("{name}: inconclusive in every run: {why}"));
+        page.paragraph("inconclusive", &format!("{name}: inconclusive in every run: {why}"));
     }
 }
 
@@ -316,7 +317,7 @@ fn reach(page: &mut Html, sweep: &Sweep) {
         Vec::from_iter(all.iter().filter(|it| it.runs == runs as u64).map(|it| &*it.what))
     };
     for (class, when, runs) in
-        [("not-judged", "Never reached", 0), ("soft", "Reached in every run", sweep.rows.len())]
+        [("inconclusive", "Never reached", 0), ("soft", "Reached in every run", sweep.rows.len())]
     {
         if !with(runs).is_empty() && !sweep.rows.is_empty() {
             page.paragraph(class, &format!("{when}: {}", with(runs).join(" · ")));

@@ -2,7 +2,7 @@
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
-use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
+use crate::grammar::{REGISTRY_KEY, Spec, key, required_key, spec};
 use crate::{
     Edits, HostTarget, Keyword, NODES_HELP, PlanBuilder, RegistryOrigin, RegistryValues, Step,
     data_of, known_key, table_keyword, unavailable_reason, value_name,
@@ -18,20 +18,12 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
         |builder, table| {
             let place = hosts_and_key(builder, table);
             let name = table.text("value").unwrap_or_default().to_string();
-            let node = table.get("data");
-            let data = node.and_then(|node| builder.registry_data(node));
-            if node.is_none() {
-                let message = "missing key `data`";
-                builder.out.refuse(
-                    table.span("key"),
-                    message,
-                    "add `data = 1` or `data = \"text\"`, for example",
-                );
-            }
+            let node = table.get("data")?;
+            let data = builder.registry_data(node);
             let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
-                let origin = RegistryOrigin::Step(node?, None);
+                let origin = RegistryOrigin::Step(node, None);
                 builder.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             }
             let what = format!("{} in {path} set to {}", value_name(&name), data_of(&data));
@@ -109,10 +101,11 @@ static SET: Spec = spec(
             Text,
             "The name of the registry value to set. Default: the key's default value.",
         ),
-        data(
+        required_key(
             "data",
+            Any,
             "The data to write, such as `7`, `\"text\"`, `[\"a\", \"b\"]` or `{ hex = \"0a ff\" \
-             }`. Default: none; this key must be given.",
+             }`.",
         ),
     ],
 );

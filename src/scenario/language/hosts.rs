@@ -117,14 +117,14 @@ pub static HOST: Spec = spec(
         key(
             "cpu",
             Table(&CPU),
-            "The processing times and queue limits of the host's server services. Default: the \
-             default of each key in the table.",
+            "The processing times and queue limits of the host's server services. Default: see \
+             the keys of the table.",
         ),
         key(
             "disk",
             Table(&DISK),
-            "The speed and capacity of the host's disk. Default: the default of each key in the \
-             table.",
+            "The speed and capacity of the host's disk. Default: see \
+             the keys of the table.",
         ),
     ],
 )
@@ -236,14 +236,14 @@ static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 pub(crate) const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
     profiles: vec![("", crate::world_plan::GroupPlan::CPU)];
     CpuConfig {
-        registration: Duration, "The time per name registration or refresh. Default: `1ms`.";
-        release: Duration, "The time to process a name release. Default: `1ms`.";
-        query: Duration, "The time to process a name query. Default: `300us`.";
-        replication: Duration, "The time to process a replication segment. Default: `500us`.";
+        registration: Duration, "The time to process a name registration or refresh.";
+        release: Duration, "The time to process a name release.";
+        query: Duration, "The time to process a name query.";
+        replication: Duration, "The time to process a replication segment.";
         name_changes_max: Number(1, 1_000_000),
-            "The maximum number of queued name changes (Q154410). Default: 25000.";
+            "The maximum number of queued name changes (Q154410).";
         queries_max: Number(1, 1_000_000),
-            "The maximum number of queued name queries. Default: 25000.";
+            "The maximum number of queued name queries.";
     }
     without {}
 };
@@ -254,11 +254,11 @@ static DISK: Spec = spec("a disk", DISK_PARAMETERS.keys);
 pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
     profiles: vec![("", DiskParams::default())];
     DiskParams {
-        write: Duration, "The base latency of a write. Default: `1ms`.";
-        read: Duration, "The base latency of a read. Default: `200us`.";
-        per_page: Duration, "The additional time for each 4096 bytes transferred. Default: `1ms`.";
-        sync: Duration, "The time to flush written data to the disk. Default: `10ms`.";
-        capacity: Size, "The storage capacity of the disk. Default: `2GB`.";
+        write: Duration, "The base latency of a write.";
+        read: Duration, "The base latency of a read.";
+        per_page: Duration, "The additional time for each 4096 bytes transferred.";
+        sync: Duration, "The time to flush written data to the disk.";
+        capacity: Size, "The storage capacity of the disk.";
     }
     without {}
 };

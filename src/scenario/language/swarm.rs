@@ -45,8 +45,8 @@ static BUDGET: Spec = spec(
         key(
             "at_once",
             Number(1, 1_000_000),
-            "The maximum number of these hosts, or without `hosts` of faults, that are affected \
-             or active at once. Default: no limit.",
+            "The maximum number of these hosts that faults may affect at once. Without `hosts`, the \
+             maximum number of faults that may be active at once. Default: no limit.",
         ),
         key("lasts", Interval, "The maximum time for which a fault may last. Default: no limit."),
     ],

@@ -194,7 +194,7 @@ static MALFORMED: Spec = spec(
 static REGISTER: Spec = spec(
     "a registration",
     &[
-        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("host", Ref("host"), "The host that registers the name."),
         required_key("name", Name, "The NetBIOS name, with its suffix."),
         key("group", Switch, "Whether the name is a group name. Default: `false`."),
     ],
@@ -226,14 +226,14 @@ static CLAIM: Spec = spec(
 static RELEASE: Spec = spec(
     "a release",
     &[
-        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("host", Ref("host"), "The host that releases the name."),
         required_key("name", Name, "The NetBIOS name, with its suffix."),
     ],
 );
 static LOG_ON: Spec = spec(
     "a logon",
     &[
-        required_key("host", Ref("host"), "Where the step is performed, given by host name."),
+        required_key("host", Ref("host"), "The host to which the user logs on."),
         required_key("user", BareName, "The name of the user who logs on."),
     ],
 );
@@ -241,7 +241,7 @@ static LOG_ON: Spec = spec(
 static SET_SERVERS: Spec = spec(
     "a change of WINS servers",
     &[
-        required_key("hosts", Hosts, "Where the step is performed, given by host name."),
+        required_key("hosts", Hosts, "The hosts whose WINS servers are changed."),
         required_key(
             "servers",
             List(&HostOrAddress),
