@@ -44,6 +44,7 @@ mod metrics;
 mod net_faults;
 mod net_support;
 mod net_topology;
+mod old_metric_names;
 mod packet_costs;
 mod printed_commands;
 mod readme;
