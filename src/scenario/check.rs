@@ -425,6 +425,7 @@ pub(crate) fn describe(kind: &Kind) -> String {
         Kind::Hosts => "hosts such as \"client-*\", \"one of wins-*\" or [\"a\", \"b\"]".into(),
         Kind::Refs(what) => format!("the name of a {what} or an array of names"),
         Kind::Moment => "a time, the label of a fault or step, or \"heal\"".into(),
+        Kind::List(Kind::Table(_)) => "an array of tables".into(),
         Kind::List(item) => format!("an array (each item {})", describe(item)),
         Kind::Table(spec) => format!("a table ({})", spec.what),
         Kind::Named(what, _) => format!("a table of {what}s"),

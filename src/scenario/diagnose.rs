@@ -465,7 +465,8 @@ fn other_locations_note(own: (&str, usize), mut places: Vec<(&str, usize)>) -> O
     places.dedup();
     let (here, there): (Vec<_>, Vec<_>) = places.into_iter().partition(|place| place.0 == own.0);
     let lines: Vec<String> = here.iter().map(|(_, line)| line.to_string()).collect();
-    let lines = (!lines.is_empty()).then(|| format!("line {}", lines.join(", ")));
+    let noun = if lines.len() == 1 { "line" } else { "lines" };
+    let lines = (!lines.is_empty()).then(|| format!("{noun} {}", lines.join(", ")));
     let there = there.iter().map(|(name, line)| format!("{name}:{line}"));
     let all: Vec<String> = lines.into_iter().chain(there).collect();
     (!all.is_empty()).then(|| format!("also in {}", all.join(", ")))
@@ -563,7 +564,7 @@ mod tests {
         found.repeat(&[span(0, 0), span(0, 3)]);
         assert_eq!(found.sorted()[0].notes, [] as [&str; 0]);
         found.repeat(&[span(0, 0), span(1, 5), span(0, 7), span(0, 3), span(0, 5), span(0, 7)]);
-        assert_eq!(found.sorted()[0].notes, ["also in line 2, 3, --set:1"]);
+        assert_eq!(found.sorted()[0].notes, ["also in lines 2, 3, --set:1"]);
     }
 
     #[test]

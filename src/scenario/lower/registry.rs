@@ -61,7 +61,10 @@ impl PlanBuilder<'_> {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
                 _ => (path.clone(), name.as_str()),
             };
-            let message = format!("expected {expected} for `{name}`, found {found}");
+            let message = match *expected {
+                ADDRESS_KEY => format!("the name of the key `{name}` is not an IP address"),
+                _ => format!("expected {expected} for `{name}`, found {found}"),
+            };
             let warning = self.registry_diagnostic(origin, &key, value, message);
             self.out.warn(warning.hint("the value is treated as missing"));
         }

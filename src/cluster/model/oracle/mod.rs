@@ -376,7 +376,7 @@ fn outage_cause(event: HostEventKind, node: &str, now: &ClusterStateView) -> Str
         (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
         (_, Some(Down(_))) => format!("the cluster service stops on {node}"),
         (_, Some(&Observed(ClusterObservation::Resource { resource, state }))) => {
-            let does = if state == ResourceState::Failed { "has failed" } else { "goes offline" };
+            let does = if state == ResourceState::Failed { "fails" } else { "goes offline" };
             format!("{} {does} on {node}", name_of(resource, now.site, now.world))
         }
         (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => {

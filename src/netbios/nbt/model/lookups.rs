@@ -228,8 +228,9 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let turns = if in_turn { " in turn" } else { "" };
     let (hosts, pace, describer) = (hosts?, pace?, builder.describer());
     let description = format!(
-        "{} look up {}{turns}{by_key}, {}{}",
+        "{} {} up {}{turns}{by_key}, {}{}",
         describer.hosts(&hosts),
+        if hosts.len() == 1 { "looks" } else { "look" },
         describe_targets(&describer, &targets),
         pace.describe(),
         if use_cache { "" } else { ", bypassing the name cache" }

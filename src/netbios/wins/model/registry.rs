@@ -110,7 +110,7 @@ fn warn_ignored_wins_values(builder: &mut PlanBuilder<'_>, text: &RegistryValues
         let value = registry.get(&parameters, name);
         let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
         if value.is_some() && !usual {
-            let message = format!("`{name}` is not modeled: the value is stored but has no effect");
+            let message = format!("`{name}` is not simulated: it is stored but has no effect");
             let warning = builder.registry_diagnostic(origin, &parameters, name, message).hint(why);
             builder.out.warn(warning);
         }
