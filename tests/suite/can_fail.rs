@@ -83,9 +83,9 @@ fn an_edit_on_the_node_that_does_not_own_the_resource_does_not_follow_it() {
 }
 
 #[test]
-fn a_storm_without_burst_handling_at_one_server_is_seen() {
+fn a_storm_without_burst_handling_at_one_server_is_detected() {
     let path = "scenarios/storms/power-return.toml";
-    for (server, side) in [("wins-e", "eastern"), ("wins-w", "western")] {
+    for (server, side) in [("wins-e", "east"), ("wins-w", "west")] {
         let off = format!("host.{server}.wins.burst_handling=false");
         let failed = failing(path, &[SMALL, &off], Some("2min"));
         let [only] = &failed[..] else { panic!("{server}: {failed:?}") };
@@ -116,7 +116,7 @@ fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
 }
 
 #[test]
-fn a_scenario_names_a_small_size_that_is_as_sound_as_it_is() {
+fn a_scenario_defines_a_small_version_that_is_validated_too() {
     let (plain, small) = (try_load(SCENARIO, &[]).unwrap(), try_load(SCENARIO, &[SMALL]).unwrap());
     assert!(plain.has_small);
     assert_eq!((plain.hosts.len(), small.hosts.len()), (22, 4));
@@ -124,9 +124,9 @@ fn a_scenario_names_a_small_size_that_is_as_sound_as_it_is() {
     let wrong = SCENARIO.replace("duration = \"40min\"", "duration = \"10min\"");
     assert!(try_load(&wrong, &[]).is_err(), "the fault would come after its end");
     let wrong = SCENARIO.replace("count' = 2", "count' = 21");
-    assert!(try_load(&wrong, &[]).unwrap_err().contains("stands for 20 hosts only"));
+    assert!(try_load(&wrong, &[]).unwrap_err().contains("defines only 20 hosts"));
     let none = SCENARIO.replace("[small]", "[vary.size.small]");
-    assert!(try_load(&none, &[SMALL]).unwrap_err().contains("names no small size"));
+    assert!(try_load(&none, &[SMALL]).unwrap_err().contains("does not define a small version"));
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn missed(plan: &Arc<Plan>) -> Vec<EntryDependents> {
 }
 
 #[test]
-fn an_entry_is_missed_by_what_fails_without_it_and_a_false_reason_is_wrong() {
+fn dependents_of_an_entry_are_found_and_a_false_background_reason_is_an_error() {
     let plan = try_load(SCENARIO, &[]).expect("a scenario");
     let [work, power] = &missed(&plan)[..] else { panic!("two entries") };
     assert_eq!((&work.dependents[..], &power.dependents[..]), (&[0][..], &[0][..]));
@@ -179,7 +179,7 @@ from = "1min 1s"
 "#;
 
 #[test]
-fn an_expectation_that_repeats_a_step_does_not_miss_it() {
+fn an_expectation_that_repeats_a_step_is_not_a_dependent() {
     let echo = try_load(ECHO, &[]).expect("a scenario");
     assert!(missed(&echo)[0].dependents.is_empty());
     let pause = "[[fault]]\nat = \"2min\"\nlasts = \"1min\"\npause = \"client\"\n[[expect]]";
@@ -200,15 +200,16 @@ fn the_program_reports_entries_that_no_expectation_depends_on() {
     assert_eq!(code, Some(0), "{printed}");
     assert_eq!(
         printed,
-        "  ok     work: needed by: nobody is told of a machine without power\n  \
-         ok     power: needed by: nobody is told of a machine without power\n  \
+        "  ok     work: needed by: a host without power is resolved\n  \
+         ok     power: needed by: a host without power is resolved\n  \
          note   still passes if any one entry is removed: it is found again\n"
     );
-    let unsound = "[[expect]]\nnever = \"nobody is\"\nlookup_success = { at_least = \"1%\" }\n";
+    let unsound =
+        "[[expect]]\nnever = \"a lookup succeeds\"\nlookup_success = { at_least = \"1%\" }\n";
     let (code, printed) = check(&format!("{SCENARIO}{unsound}"));
     assert_eq!(code, Some(1), "{printed}");
-    assert_eq!(printed.matches("nobody is:").count(), 1, "one thing is said of it: {printed}");
-    assert!(!printed.contains("; nobody is"), "{printed}");
+    assert_eq!(printed.matches("a lookup succeeds:").count(), 1, "it is reported once: {printed}");
+    assert!(!printed.contains("; a lookup succeeds"), "{printed}");
     let idle = "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"client-2\"\n[[expect]]\nnever";
     let (code, printed) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
     assert_eq!(code, Some(1), "{printed}");

@@ -125,7 +125,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         "[host.pdc]\non = \"far\"",
         "[host.pdc]\ncomputer = \"A-NAME-OF-TWENTY-LETTERS\"\non = \"far\"",
-        "`A-NAME-OF-TWENTY-LETTERS` has 24 characters, a NetBIOS name",
+        "`A-NAME-OF-TWENTY-LETTERS` has 24 characters, but a NetBIOS name",
     ),
     (
         "[host.\"client-{1..4}\"]\n",
@@ -166,18 +166,18 @@ const CASES: &[(&str, &str, &str)] = &[
         "",
         "missing required key `networks` in a cluster",
     ),
-    (r#"quorum = "quorum""#, r#"quorum = "qorum""#, "no shared disk is called `qorum`"),
+    (r#"quorum = "quorum""#, r#"quorum = "qorum""#, "unknown shared disk `qorum`"),
     ("quorum = \"quorum\"\n", "", "missing required key `quorum` in a cluster"),
     (
         r#"disk.data = { letter = "F" }"#,
         r#"disk.data = { letter = "FF" }"#,
-        "`FF` is no drive letter",
+        "`FF` is not a drive letter",
     ),
     (r#"disk.data = { letter = "F" }"#, r#"disk.data = { leter = "F" }"#, "unknown key `leter`"),
     (
         r#"address = "10.1.0.40""#,
         r#"address = "10.7.0.40""#,
-        "10.7.0.40 fits no network of the cluster",
+        "10.7.0.40 is not in any of the cluster's networks",
     ),
     (
         "[cluster.mars]\n",
@@ -185,7 +185,11 @@ const CASES: &[(&str, &str, &str)] = &[
         "invalid value `w2kk` for `profile`",
     ),
     ("[cluster.mars]\n", "[cluster.mars]\nnods = 1\n", "unknown key `nods`"),
-    (r#"failback = "immediate""#, r#"failback = "immedate""#, "`immedate` is no time to go back"),
+    (
+        r#"failback = "immediate""#,
+        r#"failback = "immedate""#,
+        "`immedate` is not a valid failback setting",
+    ),
     (r#"preferred = ["node-1"]"#, r#"preferred = ["node-9"]"#, "unknown host `node-9`"),
     (
         r#"data = { type = "physical-disk" }"#,
@@ -205,9 +209,9 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"address = "10.1.0.50""#,
         r#"address = "10.7.0.50""#,
-        "10.7.0.50 fits no network of the cluster",
+        "10.7.0.50 is not in any of the cluster's networks",
     ),
-    (r#"name = "FILES", "#, "", "a network-name needs the key `name`"),
+    (r#"name = "FILES", "#, "", "a network-name resource requires the key `name`"),
     (r#"depends_on = ["ip"] }"#, r#"depends_on = ["pi"] }"#, "group `files` has no resource `pi`"),
     (
         r#"service = "Inventory", depends_on"#,
@@ -338,6 +342,6 @@ fn unrelated_errors_are_all_reported() {
 fn an_undefined_name_is_reported_once_with_all_its_locations() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
     let found = diagnostics(&text);
-    assert_contains(&found, &["did you mean `wins-b`?", "also in line "]);
+    assert_contains(&found, &["did you mean `wins-b`?", "also in line"]);
     assert!(found.ends_with("1 error in 1 file"), "{found}");
 }

@@ -51,12 +51,12 @@ fn success_is_0_and_a_failed_expectation_is_1() {
     let printed = &output.stdout;
     assert!(printed.contains("PASS") || printed.contains("pass"), "{printed}");
     let (_folder, path) = scenario(|text| {
-        text + "\n[[expect]]\nalways = \"nothing is asked\"\n\
+        text + "\n[[expect]]\nalways = \"no lookups are made\"\n\
                 metric = { name = \"lookup.count\", at_most = 0 }\n"
     });
     let output = expect_code(1, &["run", arg(&path)]);
     let printed = &output.stdout;
-    assert_contains(printed, &["nothing is asked"]);
+    assert_contains(printed, &["no lookups are made"]);
     assert_eq!(json(&["run", arg(&path)])["verdict"], "fail");
 }
 
@@ -74,8 +74,7 @@ fn inconclusive_is_5_unless_something_failed() {
     // that sweep later.
     let (swept, drawn) = (folder.path().join("swept"), folder.path().join("drawn"));
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
-    let named =
-        "  inconclusive  it\n                no lookup that could succeed ended in that time\n";
+    let named = "  inconclusive  it\n                no lookup that could have succeeded finished in that period\n";
     let printed = expect_code(5, &sweep).stdout;
     assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
     let chart = ["chart", arg(&swept), "--out", arg(&drawn)];
@@ -183,18 +182,15 @@ fn all_errors_in_a_file_are_reported_at_once_and_nothing_is_written() {
     let out = folder.path().join("out");
     let output = expect_code(2, &["run", arg(&path), "--out", arg(&out), "--trace", "--pcap"]);
     let printed = &output.stderr;
-    assert_contains(
-        printed,
-        &["1 minit", "offize", "did you mean `office`", "colour", "3 mistakes"],
-    );
-    for line in ["changed.toml:6:", "changed.toml:10:", "changed.toml:11:"] {
+    assert_contains(printed, &["1 minit", "offize", "did you mean `office`", "colour", "3 errors"]);
+    for line in ["changed.toml:9:", "changed.toml:13:", "changed.toml:14:"] {
         let lines: Vec<&str> = printed.lines().filter(|l| l.contains("changed.toml:")).collect();
         assert!(printed.contains(line), "`{line}` is missing in {lines:?}");
     }
     assert!(!out.exists(), "a rejected run creates no directory");
     assert!(output.stdout.is_empty());
     let checked = expect_code(2, &["check", arg(&path)]).stderr;
-    assert_contains(&checked, &["3 mistakes in 1 file"]);
+    assert_contains(&checked, &["3 errors in 1 file"]);
 }
 
 #[test]
@@ -345,7 +341,7 @@ fn the_output_folder_gets_well_formed_files() {
                     assert_eq!(line["n"], n as u64);
                 }
                 let times = lines.iter().map(|line| line["time_ns"].as_u64().expect("a time"));
-                assert!(times.is_sorted(), "events stand in the order of time");
+                assert!(times.is_sorted(), "events are sorted by time");
             }
             "html" => {
                 let page = as_text().to_lowercase();
@@ -456,7 +452,7 @@ fn ctrl_c_keeps_the_partial_results() {
     let planned = 40 * 86_400 * 1_000_000_000;
     assert_eq!(done.expect("a time") + missing.expect("what is missing"), planned);
     let page = read_file(out.join("report.html"));
-    assert!(page.contains("the results do not cover"), "the page says that it is not all");
+    assert!(page.contains("the results do not cover"), "the page says that it is incomplete");
     assert!(out.join("summary.json").is_file());
     assert!(contents(&out).keys().all(|name| !name.contains(".part")), "nothing half-written");
 }
@@ -490,7 +486,7 @@ fn names_of_a_scenario_go_through_its_code_page() {
     assert_contains(&explained, &["files registers MÜLLER<14>", "\nnames in code page 850\n"]);
     scenario("łódź", "");
     let output = expect_code(2, &["check", arg(&file)]).stderr;
-    assert_contains(&output, &["`łódź`: code page 850 has no `ł`"]);
+    assert_contains(&output, &["`łódź`: code page 850 does not contain `ł`"]);
     expect_code(0, &["run", arg(&file), "--set", "code_page=852"]);
     scenario("łódź", "code_page = 852");
     let explained = expect_code(0, &["explain", arg(&file)]).stdout;
@@ -499,14 +495,18 @@ fn names_of_a_scenario_go_through_its_code_page() {
     let explained = expect_code(0, &["explain", arg(&file)]).stdout;
     assert!(!explained.contains("code page"), "it does not matter there: {explained}");
     scenario("files", "code_page = 932");
-    assert!(expect_code(2, &["check", arg(&file)]).stderr.contains("`932` is no code page"));
+    assert!(
+        expect_code(2, &["check", arg(&file)])
+            .stderr
+            .contains("`932` is not a supported code page")
+    );
     scenario("files", "");
     expect_code(0, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
     scenario("müller", "");
     expect_code(0, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,1252"]);
     let refused =
         expect_code(2, &["sweep", arg(&file), "--seeds", "1..2", "--vary", "code_page=850,866"]);
-    assert!(refused.stderr.contains("code page 866 has no `ü`"));
+    assert!(refused.stderr.contains("code page 866 does not contain `ü`"));
 }
 
 /// Uses `script` to emulate a terminal.

@@ -37,7 +37,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
 
 // cluster rule: checkpoint/crash
 #[test]
-fn a_crash_takes_the_more_the_later_a_change_is_saved() {
+fn a_crash_loses_more_the_later_changes_are_saved() {
     let delays = values(CRASH);
     // A debug build compares only the shortest and the longest delay, with one seed.
     let lost = delays.iter().step_by(sized(1, delays.len() - 1)).map(|delay| {
@@ -79,7 +79,7 @@ fn losses(row: &SortedMap<String, String>) -> Losses {
 // cluster rule: Q174956/replicate
 #[test]
 #[cfg_attr(debug_assertions, ignore = "sweeps a large scenario; use --release")]
-fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best() {
+fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_are_best() {
     let folder = temp_dir();
     expect_code(0, &["sweep", DESIGNS, "--seeds", "1..1", "--out", arg(folder.path())]);
     let read = |name: &str| std::fs::read(folder.path().join(name)).expect(name);
@@ -110,9 +110,10 @@ fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best(
         assert!(chart.contains(&format!("\n{design}\n")), "{design} is not in the chart");
         assert!(costs.contains(&format!("<td>{design}</td>")), "{design} is not in {costs}");
     }
-    for loss in ["Unresolved time", "Stale answers", "Lost registrations"] {
+    for loss in ["Total client time without names", "Stale or wrong answers", "Lost registrations"]
+    {
         assert!(chart.contains(&format!("\n{loss}\n")), "{loss} is not in the chart");
-        assert!(costs.contains(&loss.to_lowercase()), "{loss} is not in {costs}");
+        assert!(costs.contains(&format!(">{loss}</th>")), "{loss} is not in {costs}");
     }
     assert!(read("charts/losses.png").starts_with(b"\x89PNG"));
 }

@@ -55,7 +55,7 @@ fn the_owner_of_a_group_is_the_node_that_has_it_online_for_services_and_values()
         "[[fault]]\nat = '00:10'\nservice_crash = { on = 'node-1', service = 'Inventory' }\n";
     let result = run_with(&[kill.to_string(), always("service", service)].concat());
     let broken = expectation(&result, "service", Verdict::Fail);
-    assert_contains(&broken.detail, &["Inventory does not run on node-1"]);
+    assert_contains(&broken.detail, &["Inventory is not running on node-1"]);
 }
 
 #[test]
@@ -70,9 +70,9 @@ fn a_group_without_resources_is_offline_and_says_why() {
                 group_online = 'stock'\n";
     let result = run_with(&(emptied.concat() + goal));
     let detail = &expectation(&result, "it", Verdict::Fail).detail;
-    assert!(detail.ends_with("stock has no resources, and such a group is offline"), "{detail}");
+    assert!(detail.ends_with("stock has no resources, so it counts as offline"), "{detail}");
     let reported = timeline(&result);
-    assert_contains(&reported, &["brought online; nothing comes of it: stock has no resources"]);
+    assert_contains(&reported, &["brought online; no effect: stock has no resources"]);
 }
 
 fn lost(result: &RunResult) -> f64 {
@@ -102,7 +102,7 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let result = run_with(&(edit.concat() + limits));
     assert_eq!(lost(&result), 1.0);
     expectation(&result, "something is lost", Verdict::Pass);
-    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; it is 1, as saved at 00:08:";
+    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; the value is now 1, as saved at 00:08:";
     let failed = expectation(&result, "nothing is lost", Verdict::Fail);
     assert!(failed.detail.contains(text), "{}", failed.detail);
     assert!(timeline(&result).contains(&format!("node-1 loses {text}")), "{}", timeline(&result));
@@ -156,7 +156,7 @@ fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
     ];
     let result = run_with(&steps.concat());
     let script = timeline(&result);
-    assert_contains(&script, &["it is 7, as saved at 00:12:00"]);
+    assert_contains(&script, &["the value is now 7, as saved at 00:12:00"]);
 }
 
 /// An instantaneous fault has no end time, and much later events do not count toward its metrics.
@@ -177,27 +177,27 @@ fn a_fault_that_is_over_at_once_lasts_no_time() {
 }
 
 #[test]
-fn of_a_deleted_key_nothing_is_due_to_be_saved_and_its_checkpoint_brings_it_back() {
+fn a_deleted_key_is_not_saved_and_its_checkpoint_restores_it() {
     let delete = format!("delete_registry = {{ on = 'node-1', {KEY} }}");
     let steps =
         [step("00:10", &delete), step("00:20", "move_group = { group = 'stock', to = 'node-2' }")];
     let rules = format!(
-        "[[expect]]\nalways = 'no rule is broken'\nno_violation = true\n[[expect]]\n\
+        "[[expect]]\nalways = 'no invariant is violated'\nno_violation = true\n[[expect]]\n\
          goal = 'it is back'\nafter = '00:20'\nwithin = '1min'\n\
          registry_value = {{ on = 'node-2', {KEY}, value = 'Limit', data = 1 }}\n"
     );
     let result = run_with(&(steps.concat() + &rules));
-    expectation(&result, "no rule is broken", Verdict::Pass);
+    expectation(&result, "no invariant is violated", Verdict::Pass);
     expectation(&result, "it is back", Verdict::Pass);
     let script = timeline(&result);
-    assert!(script.contains(r"cannot save Software\Inventory: it is not there"), "{script}");
+    assert!(script.contains(r"cannot save Software\Inventory: it does not exist"), "{script}");
     assert!(script.contains(r"loses the deletion of Software\Inventory on node-1 at "), "{script}");
 }
 
 /// The owner's key is saved regardless of which node receives the request, so the owner's response
 /// is the outcome.
 #[test]
-fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
+fn a_checkpoint_requested_on_another_node_gets_the_owners_response() {
     let add = |key: &str| format!("add_checkpoint = {{ resource = \"other\", key = '{key}' }}");
     let make = |on: &str, key: &str| {
         format!("set_registry = {{ on = \"{on}\", key = '{key}', value = \"A\", data = 1 }}")
@@ -211,7 +211,7 @@ fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
     ];
     let result = run_with(&steps.concat());
     let refused = |key: &str| {
-        let asked = format!("gets a checkpoint of {key}");
+        let asked = format!("a checkpoint of {key} is added");
         let step = result.notable.iter().find(|moment| moment.what.contains(&asked));
         step.unwrap_or_else(|| panic!("{}", timeline(&result))).what.contains("; refused: ")
     };
@@ -230,19 +230,19 @@ fn groups_are_evaluated_by_their_current_resources() {
         step("00:21", "online_group = 'stock'"),
     ];
     let expect = "[[expect]]\ngoal = 'online without it'\nafter = '00:10'\nwithin = '10s'\n\
-                  group_online = 'stock'\n[[expect]]\nalways = 'away for two minutes'\n\
+                  group_online = 'stock'\n[[expect]]\nalways = 'offline for two minutes'\n\
                   from = '00:06'\n\
                   downtime = { group = 'stock', at_least = '2min', at_most = '2min 5s' }\n";
     let result = run_with(&(steps.concat() + expect));
     expectation(&result, "online without it", Verdict::Pass);
-    expectation(&result, "away for two minutes", Verdict::Pass);
+    expectation(&result, "offline for two minutes", Verdict::Pass);
     let downtime = result.metrics.iter().find(|m| m.name == "cluster.stock.downtime");
     let downtime = downtime.expect("it was away").max;
     assert!((120.0..125.0).contains(&downtime), "{downtime}\n{}", timeline(&result));
 }
 
 #[test]
-fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
+fn a_condition_on_the_owner_is_not_violated_between_two_owners() {
     let steps = [
         set("00:10", "node-1", 7),
         step("00:20", "move_group = { group = 'stock', to = 'node-2' }"),
@@ -259,7 +259,8 @@ fn a_condition_on_the_owner_is_not_broken_between_two_owners() {
     expectation(&result, "the owner has it", Verdict::Pass);
     expectation(&result, "and keeps it", Verdict::Pass);
     let failed = expectation(&result, "for ever", Verdict::Fail);
-    let text = "broken at 00:10:00.000, 1min later, for good (the registry of node-1 was changed)";
+    let text =
+        "false from 00:10:00.000 (1 min later) until the end (the registry of node-1 changes)";
     assert!(failed.detail.contains(text), "{}", failed.detail);
 }
 
@@ -269,9 +270,9 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
     let script = timeline(&result);
     let mut rest = script.as_str();
     for line in [
-        r"00:05:00.000 node-1 saves Software\Inventory: it is new on the list of inventory",
-        r"00:10:00.500 node-1 saves Software\Inventory: it has changed while inventory is online (Limit = 2)",
-        r"00:15:00.100 node-1 saves Software\Inventory: inventory goes offline (Stopped = 3)",
+        r"00:05:00.000 node-1 saves Software\Inventory: the key was added to the checkpoints of inventory",
+        r"00:10:00.500 node-1 saves Software\Inventory: the key changed while inventory was online (Limit = 2)",
+        r"00:15:00.100 node-1 saves Software\Inventory: inventory is going offline (Stopped = 3)",
         r"00:20:00.000 node-2 restores Software\Inventory before inventory goes online, as saved at 00:15:00.1",
     ] {
         // Compare only to a tenth of a second, because writing takes time.
@@ -286,31 +287,32 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
 #[test]
 fn a_group_that_stays_down_reports_which_node_gave_up_and_why() {
     let steps = (10..30).map(|minute| step(&format!("00:{minute}"), "fail_resource = 'inventory'"));
-    let expect = "[[expect]]\nalways = 'never long away'\n\
+    let expect = "[[expect]]\nalways = 'outages are short'\n\
                   downtime = { group = 'stock', at_most = '5min' }\n";
     let thresholds = "[cluster.mars.group.stock]\nfailover_threshold = 1\npreferred = ['node-1']\n";
     let base = BASE.replace("[cluster.mars.group.stock]\npreferred = [\"node-1\"]\n", thresholds);
     let text = format!("{base}{}{expect}", steps.collect::<String>());
     let result = lab::run(&text);
-    let failed = expectation(&result, "never long away", Verdict::Fail);
-    let text = "gave up inventory: the FailoverThreshold of its group, 1 within 6h, is used up";
-    assert_contains(&failed.detail, &["inventory has failed on node-"]);
+    let failed = expectation(&result, "outages are short", Verdict::Fail);
+    let text = "stopped restarting inventory: the FailoverThreshold of its group (1 within 6 h) has \
+                been reached";
+    assert_contains(&failed.detail, &["(inventory fails on node-"]);
     assert!(failed.detail.contains(text), "{}\n{}", failed.detail, timeline(&result));
 }
 
 #[test]
 fn a_step_without_effect_is_not_reported_as_done() {
     let cases = [
-        ("06", "move_group = { group = 'stock', to = 'node-1' }", "stock is there already"),
-        ("07", "online_group = 'stock'", "stock is online already"),
-        ("08", "online_resource = 'other'", "other is online already"),
+        ("06", "move_group = { group = 'stock', to = 'node-1' }", "stock is already on that node"),
+        ("07", "online_group = 'stock'", "stock is already online"),
+        ("08", "online_resource = 'other'", "other is already online"),
         ("09", "resume_node = 'node-2'", "node-2 is not paused"),
         ("10", "pause_node = 'node-2'", ""),
-        ("11", "pause_node = 'node-2'", "node-2 is paused already"),
+        ("11", "pause_node = 'node-2'", "node-2 is already paused"),
         ("12", "resume_node = 'node-2'", ""),
         ("13", "offline_group = 'stock'", ""),
-        ("14", "offline_group = 'stock'", "stock is offline already"),
-        ("15", "offline_resource = 'other'", "other is offline already"),
+        ("14", "offline_group = 'stock'", "stock is already offline"),
+        ("15", "offline_resource = 'other'", "other is already offline"),
         ("16", "online_resource = 'other'", ""),
     ];
     let steps = cases.map(|(minute, what, _)| step(&format!("00:{minute}"), what)).concat();
@@ -327,12 +329,17 @@ fn a_step_without_effect_is_not_reported_as_done() {
     let reported = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let reported: Vec<&str> = reported.map(|moment| moment.what.as_str()).skip(1).collect();
     for ((_, what, why), reported) in cases.iter().zip(&reported) {
-        let idle = reported.split_once("; nothing comes of it: ").map_or("", |(_, why)| why);
+        let idle = reported.split_once("; no effect: ").map_or("", |(_, why)| why);
         assert_eq!(idle, *why, "{what}: {reported}");
     }
     let hit: Vec<&str> = result.faults.iter().map(|fault| fault.hit.as_str()).collect();
-    let right =
-        ["node-2, where it does not run", "node-1", "node-2", "node-2, off already", "node-2"];
+    let right = [
+        "node-2, where the service is not running",
+        "node-1",
+        "node-2",
+        "node-2, already off",
+        "node-2",
+    ];
     assert_eq!(hit, right);
 }
 
@@ -342,10 +349,10 @@ fn a_dirty_volume_is_checked_by_its_new_owner() {
     let moves = step("00:20", "move_group = { group = 'cluster-group', to = 'node-2' }");
     let dirty = "[[fault]]\nat = '00:10'\ndirty_volume = 'quorum'\n";
     let checked =
-        |result: &RunResult| timeline(result).contains("volume checked: chkdsk ends with");
+        |result: &RunResult| timeline(result).contains("checks a volume: chkdsk exits with");
     assert!(!checked(&run_with(&moves)));
     let result = run_with(&(moves + dirty));
-    let order = ["owns Cluster Group", "volume checked", "Cluster Group is online"];
+    let order = ["owns Cluster Group", "checks a volume", "Cluster Group is online"];
     let [owned, check_ended, online] = order.map(|what| last_reported(&result, what));
     assert!(owned + 30.0 < check_ended && check_ended < online, "{}", timeline(&result));
 }

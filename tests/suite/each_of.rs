@@ -7,7 +7,7 @@ use winstorm_explore::RunOptions;
 use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain};
 
 /// A scenario with a client and a server. Each test adds two recurring faults in its own notation.
-const OFFICE: &str = r#"title = "an office with bad luck"
+const OFFICE: &str = r#"title = "an office with random faults"
 duration = "2h"
 subnet.office = "10.0.0.0/24"
 host.wins = { on = "office", wins = true }
@@ -37,7 +37,7 @@ boot = "client-1"
 
 const TOGETHER: &str = r#"
 [[fault]]
-label = "bad luck"
+label = "outages"
 every = "5min..20min"
 until = "1h"
 lasts = "1min..5min"
@@ -61,10 +61,10 @@ fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
 /// Asserts that the scenario is rejected with `message`, and with `hint` next to the underline.
 #[track_caller]
 fn refused(added: &str, message: &str, hint: &str) {
-    let output = loaded(added, &[]).expect_err("it is a mistake");
+    let output = loaded(added, &[]).expect_err("the scenario is invalid");
     assert_contains(&output, &[&format!("error: {message}\n")]);
     assert!(output.contains(&format!("^ {hint}\n")) || hint.is_empty(), "{output}");
-    assert_contains(&output, &["1 mistake in 1 file"]);
+    assert_contains(&output, &["1 error in 1 file"]);
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn together_or_apart_the_history_is_the_same() {
         plan.entries().iter().map(|&entry| plan.label_of(entry).to_string()).collect::<Vec<_>>()
     };
     assert_eq!(labels(&apart).len(), 4);
-    assert_eq!(labels(&together), ["bad luck", "shut_down at 20min and 1 more"]);
+    assert_eq!(labels(&together), ["outages", "shut_down at 20min and 1 more"]);
     let reported = explain(&together);
     assert_contains(&reported, &["crash one of client-*; power_cut wins"]);
 }
@@ -90,23 +90,23 @@ fn removing_an_entry_removes_all_its_parts() {
             run_plan(plan, RunOptions { without, ..RunOptions::default() }).notable.into_iter();
         moments.map(|moment| (moment.at, moment.who, moment.what)).collect::<Vec<_>>()
     };
-    let [luck, steps] = together.entries()[..] else { panic!("two entries") };
-    assert!(matches!(luck, EntryRef::Bundle(_)));
+    let [outages, steps] = together.entries()[..] else { panic!("two entries") };
+    assert!(matches!(outages, EntryRef::Bundle(_)));
     let quiet = loaded(&TOGETHER[TOGETHER.find("[[step]]").unwrap()..], &[]).unwrap();
-    assert_eq!(reported(&together, Some(luck)), reported(&quiet, None));
+    assert_eq!(reported(&together, Some(outages)), reported(&quiet, None));
     assert_eq!(reported(&quiet, Some(quiet.entries()[0])), reported(&nothing, None));
     assert_ne!(reported(&together, Some(steps)), reported(&nothing, None));
 }
 
 #[test]
 fn overrides_reach_the_entry_and_each_in_it() {
-    let plan = loaded(TOGETHER, &["fault.bad luck.until=40min"]).unwrap();
+    let plan = loaded(TOGETHER, &["fault.outages.until=40min"]).unwrap();
     let until = |plan: &Plan, fault: usize| match plan.faults[fault].schedule {
         FaultSchedule::Every { until, .. } => until.to_string(),
-        _ => panic!("it comes again and again"),
+        _ => panic!("the fault is not recurring"),
     };
     assert_eq!([until(&plan, 0), until(&plan, 1)], ["00:40:00.000", "01:30:00.000"]);
-    let plan = loaded(TOGETHER, &["fault.bad luck.each_of.2.until=50min"]).unwrap();
+    let plan = loaded(TOGETHER, &["fault.outages.each_of.2.until=50min"]).unwrap();
     assert_eq!([until(&plan, 0), until(&plan, 1)], ["01:00:00.000", "00:50:00.000"]);
 }
 
@@ -123,23 +123,23 @@ fn nested_errors_are_located() {
         "unknown key `background`",
         "",
     );
-    refused("[[fault]]\neach_of = []\n", "this entry stands for no fault", "");
-    refused("[[fault]]\neach_of = [{ crash = 'client-1' }]\n", "this fault has no time", "");
+    refused("[[fault]]\neach_of = []\n", "`each_of` must contain at least one fault", "");
+    refused("[[fault]]\neach_of = [{ crash = 'client-1' }]\n", "this fault has no start time", "");
     refused(
         "[[step]]\neach_of = [{ at = '1h', boot = 'wins' }, { shut_down = 'client-1' }]\n",
         "this step has no time",
-        "give `at` here, or once for all beside `each_of`",
+        "add `at` here, or next to `each_of` for all steps",
     );
     refused(
         "[[fault]]\nlasts = '1min'\n\
          each_of = [{ at = '1h', lasts = '2min', crash = 'client-1' }]\n",
-        "`lasts` counts for none of these faults",
-        "each of them says otherwise",
+        "`lasts` applies to none of these faults",
+        "each of them overrides this key",
     );
     refused(
         "[[fault]]\ncrash = 'wins'\neach_of = [{ at = '1h', crash = 'client-1' }]\n",
-        "a fault takes only one of `crash` and `each_of`",
-        "put it in an entry of its own",
+        "a fault cannot have both `crash` and `each_of`",
+        "move this key to a separate entry",
     );
 }
 
@@ -152,11 +152,11 @@ fn an_entry_with_several_parts_cannot_name_a_time() {
              within = '10min'\n"
         )
     };
-    for after in ["bad luck", "heal of bad luck"] {
+    for after in ["outages", "heal of outages"] {
         refused(
             &goal(after),
-            "`bad luck` stands for several, each with a time of its own",
-            "name one of them, or write a time",
+            "`outages` names several entries, each with its own time",
+            "name one of the entries, or write a time",
         );
     }
     for after in ["heal", "heal of power_cut wins", "crash one of client-*"] {
@@ -166,6 +166,6 @@ fn an_entry_with_several_parts_cannot_name_a_time() {
 
 #[test]
 fn the_label_of_an_entry_must_be_unique() {
-    let twice = TOGETHER.replace("at = \"20min\"", "label = 'bad luck'\nat = '20min'");
-    refused(&twice, "something else is labelled `bad luck` already", "choose another label");
+    let twice = TOGETHER.replace("at = \"20min\"", "label = 'outages'\nat = '20min'");
+    refused(&twice, "the label `outages` is already in use", "choose another label");
 }

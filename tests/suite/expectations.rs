@@ -42,9 +42,9 @@ every = "1min"
 distribution = "fixed"
 from = "10min"
 [[step]]
-label = "ask for nobody"
+label = "ask for a missing name"
 at = "35min"
-lookup = { host = "client-n2", name = "NOBODY#20" }
+lookup = { host = "client-n2", name = "MISSING#20" }
 "#;
 
 /// The test cases: the required verdict, the period, and the condition.
@@ -130,8 +130,8 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
     (Fail, "always", "lookup_time = { at_most = '1s' }"),
     (Fail, "reach", "lookup_time = { hosts = 'client-*', at_least = '1h' }"),
     (Pass, "always", "wrong_answers = { at_most = 0 }"),
-    (Pass, "always", "answer = { name = 'NOBODY#20', count = 0 }"),
-    (Fail, "always", "answer = { name = 'NOBODY#20', count = 1 }"),
+    (Pass, "always", "answer = { name = 'MISSING#20', count = 0 }"),
+    (Fail, "always", "answer = { name = 'MISSING#20', count = 1 }"),
     (
         Pass,
         "always",
@@ -199,7 +199,7 @@ fn every_condition_gets_the_expected_verdict() {
     check(&format!("{SITES}\n{ACTIONS}"), EXPECTATIONS);
 }
 
-/// Both sides of a partition register the same name, so it has two holders until they reach each
+/// Both sides of a partition register the same name, so it has two owners until they reach each
 /// other.
 const CLAIMED_TWICE: &str = r#"
 [[fault]]
@@ -216,7 +216,7 @@ register = { host = "client-s1", name = "KIOSK#20" }
 "#;
 
 #[test]
-fn two_holders_and_their_end_are_seen() {
+fn two_owners_and_the_end_of_their_conflict_are_detected() {
     check(
         &format!("{SITES}\n{CLAIMED_TWICE}"),
         &[
@@ -234,7 +234,7 @@ fn two_holders_and_their_end_are_seen() {
 }
 
 /// A static mapping with a mistyped address, so that the server does not know the name's real
-/// holder.
+/// owner.
 const MISTYPED: &str = r#"
 [[step]]
 at = "10s"

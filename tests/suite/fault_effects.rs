@@ -94,7 +94,7 @@ fn crash_leaves_a_stale_record() {
 }
 
 #[test]
-fn a_reboot_gives_names_up_and_a_crash_does_not() {
+fn a_reboot_releases_names_and_a_crash_does_not() {
     let expects = r#"
 [[expect]]
 reach = "the record is released"
@@ -107,7 +107,7 @@ server_knows = { server = "wins-a", name = "files", state = "released" }
     assert!(holds(&reboot, "the record is released"));
     assert!(!holds(&crash, "the record is released"));
     let names = |result| figure(result, "client.names_registered");
-    assert!(names(&reboot) > names(&calm), "the names are claimed again");
+    assert!(names(&reboot) > names(&calm), "the names are registered again");
     assert_eq!(names(&reboot), names(&crash));
 }
 
@@ -222,7 +222,7 @@ current_server = { hosts = "client-s*", server = "wins-b" }
 }
 
 #[test]
-fn loss_takes_datagrams_where_it_is_said() {
+fn loss_drops_datagrams_only_where_configured() {
     let (calm, hit) = without_and_with(SITES, "at = '1h'\nloss = { on = 'wan', odds = '1/3' }");
     assert_eq!(figure(&calm, "net.dropped"), 0.0);
     assert!(figure(&hit, "net.dropped") > 200.0, "a third of 720 requests and answers");
@@ -317,12 +317,12 @@ label = "claim"
 at = "40min"
 register = { host = "client", name = "NEW#20" }
 [[expect]]
-goal = "the claim is granted at once"
+goal = "the name is registered at once"
 registered = { hosts = "client" }
 after = "claim"
 within = "1s"
 [[expect]]
-goal = "the claim is granted"
+goal = "the name is registered"
 registered = { hosts = "client" }
 after = "claim"
 within = "2min"
@@ -331,11 +331,11 @@ within = "2min"
     let lazy = expecting(ONE_SERVER, script);
     let strict = lazy.replace("renewal_interval", "commit = 'strict', renewal_interval");
     let (calm, hit) = without_and_with(&strict, fault);
-    assert!(holds(&calm, "the claim is granted at once"));
-    assert!(!holds(&hit, "the claim is granted at once"));
-    assert!(holds(&hit, "the claim is granted"));
+    assert!(holds(&calm, "the name is registered at once"));
+    assert!(!holds(&hit, "the name is registered at once"));
+    assert!(holds(&hit, "the name is registered"));
     let (_, hit) = without_and_with(&lazy, fault);
-    assert!(holds(&hit, "the claim is granted at once"), "a lazy commit keeps nobody waiting");
+    assert!(holds(&hit, "the name is registered at once"), "a lazy commit delays no client");
 }
 
 /// A full disk rejects only writes that need more space; overwriting still works. The fault

@@ -71,7 +71,7 @@ fn each_harm_is_reported_in_order_of_urgency() {
     let (archive, worst) = (findings[2].1[0], findings[2].1[0].worst.as_ref().unwrap());
     assert_eq!(
         [&worst.named[0], &archive.before.way, &worst.way],
-        ["client-2", "WINS", "DNS lacks it"]
+        ["client-2", "WINS", "not in DNS"]
     );
     assert_eq!(archive.after.took_ns.unwrap() / 10_000_000, 675);
 }
@@ -146,7 +146,11 @@ fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
     let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', \
                 range = '10.2.0.99' }] }\n";
     let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
-    assert_eq!(impact_on_clients("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
+    assert_eq!(
+        impact_on_clients("'old'", &[dhcp, &option].concat()),
+        open,
+        "no client has renewed"
+    );
 }
 
 #[test]
@@ -159,8 +163,10 @@ fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
         impact_on_clients("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
         [(NotFound, 4)]
     );
+    // At a fixed pace, every client has the old address in its cache when the host moves.
+    let cached = "'SQL#20', distribution = 'fixed'";
     let moves = step("20min", "roam = { host = 'db', to = 'office' }");
-    assert_eq!(impact_on_clients("'SQL#20'", &(sql + &moves)), [(Interrupted, 4)]);
+    assert_eq!(impact_on_clients(cached, &(sql + &moves)), [(Interrupted, 4)]);
     let never = step("1min", "set_wins_servers = { hosts = 'client-1', servers = [] }");
     assert_eq!(impact_on_clients("'old'", &never), [(FailedBefore, 1)]);
     assert_eq!(

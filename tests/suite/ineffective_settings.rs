@@ -29,7 +29,7 @@ fn plan(more: &str, overrides: &[&str]) -> Plan {
 
 #[track_caller]
 fn refused(more: &str, overrides: &[&str]) -> String {
-    office_with(more, overrides, "").expect_err("it has a mistake")
+    office_with(more, overrides, "").expect_err("the scenario is invalid")
 }
 
 fn notes(more: &str, overrides: &[&str]) -> Vec<String> {
@@ -83,11 +83,11 @@ fn ineffective_host_table_lines_cause_warnings_and_bad_ones_are_counted() {
     let table = "10.0.0.21 BOX\n10.0.0.22 BOX\n10.0.0.23 DC1 #PRE #dom:CORP\n";
     let plan = office_with("", &import, table).expect("a scenario");
     let reported: Vec<_> = plan.notes.iter().map(|n| (&*n.file, n.line, &*n.message)).collect();
-    let replaced = "line 2 replaces it: BOX<20> is at 10.0.0.22";
-    let comment = "`#dom:CORP` begins a comment: the keyword is `#DOM:CORP`";
+    let replaced = "line 2 overrides this entry: it maps BOX<20> to 10.0.0.22";
+    let comment = "`#dom:CORP` is treated as a comment; the keyword is `#DOM:CORP`";
     assert_eq!(reported, [("table", 1, replaced), ("table", 3, comment)]);
     let reported = office_with("", &import, &"10.0.0.999 BOX\n".repeat(8)).expect_err("bad lines");
-    assert_contains(&reported, &["line 5: ", "and so would 3 more lines"]);
+    assert_contains(&reported, &["line 5: ", "would also skip 3 more lines"]);
 }
 
 #[test]
@@ -99,9 +99,9 @@ fn one_error_has_one_message_and_hides_no_other() {
         [(late, &[][..]), (event, &[]), (String::new(), &["host.wins.wins=false"])]
     {
         let reported = refused(&more, overrides);
-        assert!(reported.ends_with("1 mistake in 1 file"), "{reported}");
+        assert!(reported.ends_with("1 error in 1 file"), "{reported}");
     }
-    assert!(refused("", &["host.wins.wins=false"]).contains("the same in line 8, 9"));
+    assert!(refused("", &["host.wins.wins=false"]).contains("also in lines 8, 9"));
     // A goal that has no deadline and starts at an unknown moment.
     let goal = expect("goal", "registered = { hosts = 'client' }\nafter = 'heal of nothing'");
     let reported = refused(&goal, &[]);
@@ -119,7 +119,7 @@ fn a_message_leads_to_what_was_meant() {
     assert_contains(&reported, &["did you mean `node_type`?"]);
     let design = "[vary.design]\nas-it-is = {}\nfast = { 'link.wan.delay' = '1ms' }\n";
     let reported = refused(design, &["vary.desing=fast"]);
-    assert_contains(&reported, &["did you mean `design`?", "1 mistake"]);
+    assert_contains(&reported, &["did you mean `design`?", "1 error"]);
 }
 
 #[test]
@@ -149,10 +149,10 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
     let zone = |keys: &str| host(&format!("dns_server.zones = [{{ name = 'a.example', {keys} }}]"));
     let step = |what: &str| zone("ttl = '1h'") + &format!("[[step]]\nat = '1h'\n{what}");
     for (more, expected) in [
-        (host("dns.search = ['a.example']"), "it has no DNS server"),
+        (host("dns.search = ['a.example']"), "the host has no DNS server"),
         (host("dns.servers = ['10.0.0.99']"), "without `domain` or `search`"),
         (host("dns = { servers = ['files'], domain = 'a.example' }"), "has no `dns_server`"),
-        (host("dns.library = 'musl'"), "only a Samba host"),
+        (host("dns.library = 'musl'"), "only to Samba hosts"),
         (zone("wins_cache = '1h'"), "the zone has no `wins`"),
         (
             step("lookup = { host = 'client', name = 'files', by = 'sockets' }"),
@@ -163,15 +163,15 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         assert!(matches!(&notes[..], [one] if one.message.contains(expected)), "{more}{notes:?}");
     }
     for (more, expected) in [
-        (host("dns.hosts_file = ['files 10.0.0.9']"), "no line of a hosts file"),
-        (host("dns.order = ['sockets']"), "a stage of `smb_order`"),
-        (host("dns_server.global_names = {}"), "came with Server 2008"),
+        (host("dns.hosts_file = ['files 10.0.0.9']"), "not a valid hosts file line"),
+        (host("dns.order = ['sockets']"), "a separate element of `smb_order`"),
+        (host("dns_server.global_names = {}"), "introduced in Windows Server 2008"),
         (host("profile = 'w11', dns_server = {}"), "Windows 11 has no DNS server"),
         (zone("records.a = '10.0.0.300'"), "neither an address nor"),
-        (zone("records.'a b' = '10.0.0.3'"), "is no DNS name"),
+        (zone("records.'a b' = '10.0.0.3'"), "is not a valid DNS name"),
         (step("set_zone = { server = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
         (step("netbios_off = 'wins'"), "needs NetBIOS"),
-        (step("lookup = { host = 'client', name = 'files', by = 'locator' }"), "for names with 1C"),
+        (step("lookup = { host = 'client', name = 'files', by = 'locator' }"), "names with the suffix 1C"),
     ] {
         assert!(refused(&more, &[]).contains(expected), "{}", refused(&more, &[]));
     }

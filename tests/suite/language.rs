@@ -27,7 +27,7 @@ fn every_alias_resolves_to_an_existing_key() {
                 let mut keys = table.all_keys(vocabulary);
                 table.find(vocabulary, key).is_some() || keys.any(|k| is_word(&k.kind, key))
             });
-            assert!(there, "{words:?} lead to `{key}`, which is nothing");
+            assert!(there, "{words:?} lead to `{key}`, which does not exist");
         }
     }
 }
@@ -189,28 +189,28 @@ fn explains_the_smallest_scenario() {
     let plan = load_file(&plugins(), Path::new("scenarios/basics/two-hosts.toml"), &[]).unwrap();
     insta::assert_snapshot!(explain(&plan), @r"
     two hosts and a WINS server
-    10min of simulated time, 3 hosts, seed 1
+    10 min of simulated time, 3 hosts, seed 1
 
     subnets
       office  10.0.0.0/24  3 hosts  delay 100us
 
     WINS servers
-      wins  10.0.0.10  office  NT 4.0 SP6, on at 00:00
-                               has no partners
-                               H-node, asks wins, workstation
+      wins  10.0.0.10  office  NT 4.0 SP6, powered on at 00:00
+                               has no replication partners
+                               H-node, uses WINS on wins, workstation
 
     hosts
-      files      1  10.0.0.11  office  NT 4.0 SP6, on at 00:00
-                                       H-node, asks wins, workstation
-      client       1  10.0.0.12  office  NT 4.0 SP6, on at 00:00
-                                       H-node, asks wins, workstation
+      files       1  10.0.0.11  office  NT 4.0 SP6, powered on at 00:00
+                                        H-node, uses WINS on wins, workstation
+      client      1  10.0.0.12  office  NT 4.0 SP6, powered on at 00:00
+                                        H-node, uses WINS on wins, workstation
 
     workloads
-      work  client look up files, each host every 1min on average, 00:02..00:10
+      work  client looks up files, each host every 1min on average, 00:02..00:10
 
     expectations
       always  the client finds the file server
-              at least 100% of lookups by all clients succeed, and 2 lookups are made at least
+              at least 100% of lookups by all clients succeed, with at least 2 lookups
               from the start to the end
     ");
 }

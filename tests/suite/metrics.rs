@@ -32,7 +32,7 @@ fn domain(name: &str, before: &str, after: &str) -> RunResult {
 }
 
 #[test]
-fn a_name_without_a_holder_fails_in_every_metric() {
+fn a_name_without_an_owner_fails_in_every_metric() {
     for name in ["CORP#1C", "CORP#1B", "FALSE#20"] {
         let result = domain(name, "", "");
         assert_eq!(verdict(&result, "it is found"), Verdict::Fail, "{name}");
@@ -82,30 +82,35 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
 #[test]
 fn a_name_that_is_never_held_is_reported_before_the_run() {
     let asks = |name: &str| DOMAIN.replace("{name}", name);
-    let reported = warnings_of(&asks("DEKS#20"));
+    let reported = warnings_of(&asks("CLEINT#20"));
     assert_contains(
         &reported,
-        &["note: nobody in this scenario ever holds `DEKS#20`", "laboratory:8:", "`CLIENT#20`?"],
+        &[
+            "warning: no host in this scenario ever owns `CLEINT#20`",
+            "laboratory:8:",
+            "`CLIENT#20`?",
+        ],
     );
     let reported = warnings_of(&asks("CORP#1C"));
-    assert_contains(&reported, &["ever holds", "pdc"]);
+    assert_contains(&reported, &["ever owns", "pdc"]);
     assert!(!reported.contains("CORP#1E"), "elections are something else:\n{reported}");
     // Names that resemble no known name share one warning, while a likely typo gets its own.
     let reported =
-        warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"DEKS#20\", \"ARC3#20\", \"ARC4#20"));
-    assert_eq!(reported.matches("note: ").count(), 3, "{reported}");
-    assert_contains(&reported, &["ever holds `ARC1#20` or `ARC2#20`"]);
+        warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"CLEINT#20\", \"ARC3#20\", \"ARC4#20"));
+    assert_eq!(reported.matches("warning: ").count(), 3, "{reported}");
+    assert_contains(&reported, &["ever owns `ARC1#20` or `ARC2#20`"]);
     let reported = warnings_of(&asks("ARC1#20\", \"ARC2#20\", \"ARC3#20"));
-    assert_contains(&reported, &["ever holds any of the 3 names `ARC1#20` to `ARC3#20`"]);
+    assert_contains(&reported, &["ever owns any of the 3 names `ARC1#20` to `ARC3#20`"]);
     assert_eq!(warnings_of(&asks("CORP#1E")), "", "every member of the domain holds it");
-    let one = "[[expect]]\nalways = 'it'\none_holder = 'DEKS#20'\n";
+    let one = "[[expect]]\nalways = 'it'\none_holder = 'CLEINT#20'\n";
     let reported = warnings_of(&(asks("CORP#1E") + one));
     assert!(
-        reported.contains("how many hold it cannot be judged") && !reported.contains("lookup"),
+        reported.contains("the number of its owners cannot be checked")
+            && !reported.contains("lookup"),
         "{reported}"
     );
-    let late = "[[step]]\nat = '50min'\nregister = { host = 'client', name = 'DEKS#20' }\n";
-    assert_eq!(warnings_of(&(asks("DEKS#20") + late)), "");
+    let late = "[[step]]\nat = '50min'\nregister = { host = 'client', name = 'CLEINT#20' }\n";
+    assert_eq!(warnings_of(&(asks("CLEINT#20") + late)), "");
 }
 
 /// Invalid metric limits, each with the expected diagnostic.
@@ -114,12 +119,12 @@ const REFUSED: &[(&str, &str)] = &[
     ("name = 'lookup.time', at_most = 5", "write \"5s\""),
     ("name = 'lookup.success', at_least = 99", "write \"99%\""),
     ("name = 'lookup.failed', at_most = '5s'", "without a unit"),
-    ("name = 'lookup.failed', at_most = 5, figure = 'p90'", "`lookup.failed` is one number"),
+    ("name = 'lookup.failed', at_most = 5, figure = 'p90'", "`lookup.failed` is a single number"),
     ("name = 'lookup.time', at_most = '5s', figure = 'count'", "without a unit"),
     ("name = 'replication.lag', at_most = '5s'", "needs at least two WINS servers"),
-    ("name = 'fault.outage.detection_time', at_most = '5s'", "the scenario has none"),
+    ("name = 'fault.outage.detection_time', at_most = '5s'", "not defined in this scenario"),
     ("name = 'server.wisn.queue_peak', at_most = 5", "did you mean `server.wins.queue_peak`?"),
-    ("name = 'cluster.formed', at_most = 5", "unknown measure `cluster.formed`"),
+    ("name = 'cluster.formed', at_most = 5", "unknown metric `cluster.formed`"),
     ("name = 'events.many', at_most = 5", "a number"),
 ];
 
@@ -130,13 +135,13 @@ fn an_unknown_or_unrecorded_metric_is_an_error() {
         let reported =
             errors_of(&format!("{text}[[expect]]\nalways = 'it'\nmetric = {{ {metric} }}\n"));
         assert!(
-            reported.contains(expected) && reported.contains("1 mistake in"),
+            reported.contains(expected) && reported.contains("1 error in"),
             "{metric}:\n{reported}"
         );
     }
     let part = "[[expect]]\nalways = 'it'\nfrom = '5min'\n\
                 metric = { name = 'net.packets', at_most = 5 }\n";
-    assert!(errors_of(&(text + part)).contains("a measure is of the whole run"));
+    assert!(errors_of(&(text + part)).contains("a metric covers the whole run"));
 }
 
 /// Additions to a one-hour scenario that could never happen or be evaluated, each with the expected
@@ -150,19 +155,19 @@ const NEVER: &[(&str, &str)] = &[
     (
         "[[fault]]\nlabel = 'late'\nbetween = '50min..55min'\nlasts = '30min'\ncrash = 'wins'\n\
          [[expect]]\nalways = 'back'\nfrom = 'heal of late'\none_holder = true\n",
-        "nothing of the run is left after 01:20:00.000",
+        "the period starts at 01:20:00.000, when the run is over",
     ),
     (
         "[[step]]\nlabel = 'first'\nat = '10min'\nrelease_refresh = 'client'\n[[expect]]\n\
          always = 'it'\nfrom = '20min'\nuntil = 'first'\none_holder = true\n",
-        "it ends before it begins",
+        "the period ends before it starts",
     ),
-    ("[[expect]]\nalways = 'it'\nfrom = '1h'\none_holder = true\n", "nothing of the run is left"),
+    ("[[expect]]\nalways = 'it'\nfrom = '1h'\none_holder = true\n", "when the run is over"),
     ("[[probe]]\nname = 'p'\nevery = '2h'\nrecords = 'wins'\n", "is longer than the run"),
-    ("[[step]]\nat = '1h'\nrelease_refresh = 'client'\n", "the run is over when this begins"),
+    ("[[step]]\nat = '1h'\nrelease_refresh = 'client'\n", "is at the very end of the run"),
     (
         "workload.x.churn = { hosts = 'client', every = '5min', off_for = '1min', from = '1h' }\n",
-        "the run is over when this begins",
+        "is at the very end of the run",
     ),
 ];
 
@@ -180,7 +185,7 @@ fn what_can_never_happen_or_be_evaluated_is_an_error() {
         assert!(reported.contains(expected), "{more}:\n{reported}");
     }
     let outlives = "[[fault]]\nat = '50min'\nlasts = '30min'\ncrash = 'wins'\n";
-    assert!(warnings_of(&(text + outlives)).contains("this fault outlives the run"));
+    assert!(warnings_of(&(text + outlives)).contains("this fault lasts beyond the end of the run"));
 }
 
 #[test]
@@ -202,18 +207,26 @@ fn what_is_gone_is_reported_as_gone() {
                 delete_resource = 'inventory'\n[[expect]]\nalways = 'it'\nfrom = '01:20'\n\
                 resource_state = { resource = 'inventory', state = 'online' }\n";
     let result = run(&(shipped + more));
-    let it = result.expectations.iter().find(|it| it.name == "it").expect("it is judged");
-    assert!(it.detail.ends_with(": inventory is deleted"), "{}", it.detail);
+    let it = result
+        .expectations
+        .iter()
+        .find(|it| it.name == "it")
+        .expect("the expectation is evaluated");
+    assert!(it.detail.ends_with(": inventory has been deleted"), "{}", it.detail);
 }
 
 #[test]
-fn a_goal_that_held_before_its_clock_started_says_so() {
+fn a_goal_that_is_already_true_at_its_start_says_so() {
     let late = "[[expect]]\ngoal = 'one holder'\nafter = '30min'\nwithin = '1min'\n\
                 one_holder = true\n";
     let result = domain("wins", "", late);
-    let goal = result.expectations.iter().find(|e| e.name == "one holder").expect("it is judged");
+    let goal = result
+        .expectations
+        .iter()
+        .find(|e| e.name == "one holder")
+        .expect("the expectation is evaluated");
     assert_eq!(goal.verdict, Verdict::Pass);
-    assert!(goal.detail.starts_with("held already when the clock started"), "{}", goal.detail);
+    assert!(goal.detail.starts_with("already true at 00:30:00"), "{}", goal.detail);
 }
 
 #[test]

@@ -212,7 +212,10 @@ fn long_payloads_cross_and_too_long_ones_are_refused() {
         datagram(network, kernel, from, to, 1, PAYLOAD_MAX);
         let at = std::net::SocketAddrV4::new(to, 137);
         let error = network.send(from, &PacketHeader::udp(at, at), &[0; PAYLOAD_MAX + 1], kernel);
-        assert_eq!(error.unwrap_err().to_string(), "a payload of 1473 bytes is longer than 1472");
+        assert_eq!(
+            error.unwrap_err().to_string(),
+            "a payload of 1473 bytes exceeds the limit of 1472 bytes"
+        );
     });
     net.lab.run();
     assert_eq!(net.lab.numbers(net.hosts[3]), [1]);

@@ -39,7 +39,7 @@ registry = "{registry}"
 fn expect(host: &str, key: &str, value: &str, data: &str) -> String {
     let value = format!("on = '{host}', key = '{key}', value = '{value}', data = {data}");
     format!(
-        "[[expect]]\nalways = 'the file counts'\nfrom = '00:01'\nregistry_value = {{ {value} }}\n"
+        "[[expect]]\nalways = 'the file takes effect'\nfrom = '00:01'\nregistry_value = {{ {value} }}\n"
     )
 }
 
@@ -61,7 +61,7 @@ impl Folder {
 
     fn errors(&self) -> String {
         load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[])
-            .expect_err("mistakes")
+            .expect_err("the scenario is invalid")
             .to_string()
     }
 
@@ -89,7 +89,7 @@ fn utf16(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn what_a_file_sets_counts_at_a_wins_server() {
+fn a_registry_file_configures_a_wins_server() {
     let text = format!(
         "Windows Registry Editor Version 5.00\r\n\r\n[{PARAMETERS}]\r\n\
          \"RefreshInterval\"=dword:00000960\r\n\"BackupDirPath\"=\"D:\\\\wins\"\r\n\
@@ -122,9 +122,9 @@ fn what_a_file_sets_counts_at_a_wins_server() {
     assert_eq!(
         notes(&plan),
         [
-            "case.toml:5: wins pulls from other, which does not know it as a partner",
-            "wins.reg:8: the files of `Datafiles` are not at hand: none is imported",
-            "wins.reg:14: no other WINS server of the scenario has the address 10.0.0.9",
+            "case.toml:5: wins pulls from other, which does not list it as a partner",
+            "wins.reg:8: the files listed in `Datafiles` are not available, so they are not imported",
+            "wins.reg:14: no other WINS server in the scenario has the address 10.0.0.9",
         ]
     );
     folder.holds();
@@ -161,18 +161,22 @@ fn unusable_values_are_reported_with_their_line() {
     assert_eq!(
         found,
         [
-            "a.reg:4: `RefreshInterval` is the text `2400`, where a REG_DWORD is expected",
-            "a.reg:5: `DbFileNm` is not modelled: it is kept, and nothing follows it",
-            "a.reg:6: `VerifyIntervall` is not modelled: it is kept, and nothing follows it",
-            "a.reg:7: `OTHER` is no address, where a key named after an address is expected",
-            "a.reg:9: keys below HKEY_CURRENT_USER are passed over: it belongs to no machine",
+            "a.reg:4: expected a REG_DWORD for `RefreshInterval`, found the string `2400`",
+            "a.reg:5: `DbFileNm` is not simulated: it is stored but has no effect",
+            "a.reg:6: `VerifyIntervall` is not simulated: it is stored but has no effect",
+            "a.reg:7: the name of the key `OTHER` is not an IP address",
+            "a.reg:9: keys below HKEY_CURRENT_USER are ignored, because they are not machine \
+             settings",
         ]
     );
     // Values in the file have the same limits as the scenario's own keys.
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000001\n");
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
     let errors = folder.errors();
-    assert!(errors.contains("`RefreshInterval` is 1s, below its minimum of 40min\n  a.reg:3:1\n"));
+    assert_contains(
+        &errors,
+        &["`RefreshInterval` is 1 s, below its minimum of 40 min\n --> a.reg:3:1\n"],
+    );
     // A scenario key takes precedence over the file, and this is reported.
     let more = "renewal_interval = '2h'";
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000960\n");
@@ -180,13 +184,12 @@ fn unusable_values_are_reported_with_their_line() {
     let plan = folder.plan();
     let wins = plan.own_wins(HostRef(0)).expect("a server");
     assert_eq!(wins.profile.renewal_interval.secs(), 7200);
-    let why =
-        "case.toml:10: `renewal_interval` goes before `RefreshInterval` of the host's registry";
+    let why = "case.toml:10: `renewal_interval` overrides `RefreshInterval` in the host's registry";
     assert_eq!(notes(&plan), [why]);
 }
 
 #[test]
-fn what_a_file_sets_counts_at_a_client() {
+fn a_registry_file_configures_a_client() {
     let key = r"HKEY_LOCAL_MACHINE\SYSTEM\ControlSet001\Services\NetBT";
     let text = format!(
         "Windows Registry Editor Version 5.00\n\n[{key}\\Parameters]\n\
@@ -203,7 +206,7 @@ fn what_a_file_sets_counts_at_a_client() {
     assert_eq!(nbt.profile.broadcast_tries, 5);
     assert_eq!(nbt.node_type, winstorm_wire::name_service::NodeType::P);
     assert_eq!(nbt.server_addresses, ["10.0.0.2".parse::<std::net::Ipv4Addr>().unwrap()]);
-    let note = "client.reg:6: `EnableDns` is not modelled: it is kept, and nothing follows it";
+    let note = "client.reg:6: `EnableDns` is not simulated: it is stored but has no effect";
     assert_eq!(notes(&plan), [note]);
 }
 
@@ -295,7 +298,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     };
     let (code, printed) = run(&["--registry", "app"]);
     assert_eq!(code, Some(0), "{printed}");
-    assert_contains(&printed, &["note: `LogFilePath` is not modelled"]);
+    assert_contains(&printed, &["warning: `LogFilePath` is not simulated"]);
     let out = folder.0.path().join("out");
     assert!(out.join("registry/app.reg").exists() && !out.join("registry/client.reg").exists());
     let mut registry = Registry::new();
@@ -310,7 +313,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     assert_eq!(again, registry);
     let (code, printed) = run(&["--registry", "client"]);
     assert_eq!(code, Some(2));
-    assert_contains(&printed, &["--registry client: nothing is installed there"]);
+    assert_contains(&printed, &["--registry client: the host has no registry"]);
     // The notes are included in the machine-readable output.
     let summary = read_file(out.join("summary.json"));
     let summary: serde_json::Value = serde_json::from_str(&summary).expect("JSON");
@@ -341,10 +344,10 @@ fn what_a_step_writes_is_checked_against_the_same_limits() {
     assert_eq!(
         found,
         [
-            "case.toml:12: `RefreshInterval` is 1min, below its minimum of 40min",
-            "case.toml:15: `NodeType` is 3",
-            "case.toml:18: `NameSrvQueryCount` is the text `often`, where a REG_DWORD is expected",
-            "later.reg:4: `BurstQueSize` is 1, allowed are 50 to 5000",
+            "case.toml:12: `RefreshInterval` is 1 min, below its minimum of 40 min",
+            "case.toml:15: `NodeType` has the invalid value 3",
+            "case.toml:18: expected a REG_DWORD for `NameSrvQueryCount`, found the string `often`",
+            "later.reg:4: `BurstQueSize` is 1, but must be from 50 to 5000",
         ]
     );
 }
@@ -382,11 +385,11 @@ fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     let files: [(&str, &[u8]); 2] = [("a.reg", text.as_bytes()), ("none.reg", b"REGEDIT4\n")];
     let plan = Folder::new(&server("a.reg", &more.concat()), &files).plan();
     let unread = [
-        "a.reg:3: `Start` disables the service Wins, which runs here",
-        "a.reg:7: nothing reads the key `Parameter`: what is in it is kept, and has no effect",
-        "a.reg:9: nothing reads the key `Partner`: what is in it is kept, and has no effect",
+        "a.reg:3: `Start` disables the service Wins, but the scenario runs it on this host",
+        "a.reg:7: the key `Parameter` is not simulated: its contents are stored but have no effect",
+        "a.reg:9: the key `Partner` is not simulated: its contents are stored but have no effect",
         "a.reg:12: `PersonaNonGrata` has no effect in the key `Pull`",
-        "a.reg:14: `TimeIntervall` is not modelled: it is kept, and nothing follows it",
+        "a.reg:14: `TimeIntervall` is not simulated: it is stored but has no effect",
         "a.reg:15: `OnlyDynRecs` has no effect in the key `10.0.0.3`",
     ];
     let found = notes(&plan);
@@ -399,22 +402,22 @@ fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     assert_eq!(
         steps,
         [
-            "19: `Start` disables the service Wins, which runs here",
-            "22: nothing reads the key `Parameter`: what is in it is kept, and has no effect",
-            "25: `MigrateOnn` is not modelled: it is kept, and nothing follows it",
+            "19: `Start` disables the service Wins, but the scenario runs it on this host",
+            "22: the key `Parameter` is not simulated: its contents are stored but have no effect",
+            "25: `MigrateOnn` is not simulated: it is stored but has no effect",
             "28: `UpdateCount` has no effect in the key `Parameters`",
-            "31: what is set for the service Wins has no effect",
+            "31: the settings of the service Wins have no effect",
         ]
     );
     let hints: String = plan.notes.iter().map(|note| note.rendered.as_str()).collect();
-    assert!(hints.contains(r"it belongs in `Partners\Push\<address>`"), "{hints}");
+    assert!(hints.contains(r"this value belongs in `Partners\Push\<address>`"), "{hints}");
     assert_contains(&hints, &["did you mean `Parameters`?"]);
 }
 
 /// An administrator configures a WINS server on a client that has none, and the client uses it from
 /// the next boot.
 #[test]
-fn what_a_step_sets_counts_at_a_client_from_its_next_boot() {
+fn a_value_set_by_a_step_applies_to_a_client_from_its_next_boot() {
     let more = r#"
 [host.client]
 on = "office"
@@ -443,7 +446,7 @@ within = "4min"
 /// Deleting the values restores the defaults: the client's 10 s timeout returns to normal, and the
 /// server's 40-minute renewal interval returns to six days.
 #[test]
-fn what_a_step_deletes_no_longer_counts_from_the_next_boot() {
+fn a_value_deleted_by_a_step_no_longer_applies_from_the_next_boot() {
     let services = r"System\CurrentControlSet\Services";
     let text = format!(
         "REGEDIT4\n[HKLM\\{services}\\NetBT\\Parameters]\n\"NameSrvQueryTimeout\"=dword:2710\n\
@@ -473,14 +476,14 @@ at = "100min"
 crash = "wins"
 [workload.asks.lookups]
 hosts = "client"
-names = ["NOBODY#20"]
+names = ["MISSING#20"]
 every = "5min"
 from = "105min"
 [[expect]]
-always = "the server is given up after three times 1.5 s"
+always = "the client gives up after three attempts of 1.5 s"
 metric = { name = "lookup.time", at_least = "6s", at_most = "7s" }
 [[expect]]
-always = "nobody refreshes every 20 minutes"
+always = "no client refreshes every 20 minutes"
 metric = { name = "server.wins.refreshes", at_most = 0 }
 "#;
     let scenario = server("a.reg", &more.replace("SERVICES", services)).replace("15min", "2h");

@@ -341,9 +341,9 @@ fn a_pending_file_appears_only_when_committed() {
 fn the_timeline_lists_faults_and_events_in_order() {
     insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
     00:00:30      client-1   first name registered
-    09:00:00      fault      power cut of wins-a: begins
+    09:00:00      fault      power cut of wins-a: starts
     09:00:04.500  client-17  gives wins-a up, asks wins-b
-    09:30:00      fault      power cut of wins-a: over, 1,234 packets dropped
+    09:30:00      fault      power cut of wins-a: ends, 1,234 packets dropped
     09:30:20      wins-a     database recovered, 800 records
     23:59:00      wins-b     agrees with wins-a
     ");

@@ -39,7 +39,7 @@ fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
             assert!(text.contains(&victim), "{victim} is not in the {where_}:\n{text}");
         }
         let chart = winstorm_report::charts(&result).remove(0).svg();
-        assert!(chart.contains(&format!("outage ({victim})")), "the shade says whom it hit");
+        assert!(chart.contains(&format!("outage ({victim})")), "the shaded area names the host");
         assert!(result.metrics.iter().any(|m| m.name == "fault.outage.packets_sent"));
         hit.push(victim);
     }
@@ -61,7 +61,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     let idle = fault("client-n1", "client-s1");
     assert_eq!(idle.faults[0].packets.expect("counted").count, 0);
     for (place, text) in &shown(&idle)[..3] {
-        assert!(text.contains(" 0 packets dropped"), "the {place} does not remark on it:\n{text}");
+        assert!(text.contains(" 0 packets dropped"), "the {place} does not report it:\n{text}");
     }
     assert!(shown(&idle)[3].1.contains(r#""packets":{"how":"dropped","count":0}"#));
 }
@@ -136,7 +136,7 @@ at = "10min"
 lookup = { host = "client", name = "ghost" }
 [[step]]
 at = "20min"
-delete_record = { server = "wins", name = "NOBODY#20" }
+delete_record = { server = "wins", name = "MISSING#20" }
 [[step]]
 label = "the end of WINS"
 at = "30min"
@@ -149,10 +149,10 @@ scavenge = { server = "wins" }
     let result = run(&text);
     let reported = steps(&result);
     let ends = [
-        "client finds 10.1.0.12",
-        "there is no such record",
+        "client resolves the name to 10.1.0.12",
+        "the server has no such record",
         "the end of WINS: WINS stopped on wins",
-        "WINS does not run there",
+        "WINS is not running on that host",
     ];
     assert_eq!(reported.len(), ends.len(), "{reported:#?}");
     for (step, end) in reported.iter().zip(ends) {
@@ -247,7 +247,7 @@ fn the_epoch_moves_captures_and_timeline_together() {
 }
 
 #[test]
-fn databases_that_do_not_agree_name_the_record_that_keeps_them_apart() {
+fn databases_that_do_not_agree_name_the_record_that_differs() {
     let text = format!(
         "{SITES}{}",
         r#"
@@ -266,7 +266,7 @@ databases_agree = ["wins-a", "wins-b"]
     let detail = &result.expectations[0].detail;
     assert_contains(
         detail,
-        &["CLIENT-N1<00> keeps them apart", "wins-a has 10.1.0.", "of wins-a)"],
+        &["the servers disagree on CLIENT-N1<00>", "wins-a has 10.1.0.", "owner wins-a)"],
     );
     assert_contains(detail, &["wins-b has no such record"]);
 }
@@ -335,10 +335,10 @@ host.client = { on = "office", nbt = { servers = ["wins"] } }
     let step = |what: &str| reported(&format!("[[step]]\nat = '5min'\n{what}\n"));
     let fault = |what: &str| reported(&format!("[[fault]]\nat = '5min'\nlasts = '1min'\n{what}\n"));
     let release = step("release = { host = 'client', name = 'SERVICE' }");
-    assert_contains(&release, &["`client` never holds SERVICE"]);
+    assert_contains(&release, &["`client` never owns SERVICE"]);
     assert_eq!(step("release = { host = 'client', name = 'CLIENT' }"), "");
     let slow = fault("slow_disk = { hosts = 'client', factor = 10 }");
-    assert_contains(&slow, &["write nothing to a disk"]);
+    assert_contains(&slow, &["never write to a disk"]);
     let cut = fault("link_down = 'cable'");
-    assert_contains(&cut, &["no host stands behind the link"]);
+    assert_contains(&cut, &["one side of the link has no hosts"]);
 }

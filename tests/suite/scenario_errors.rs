@@ -63,8 +63,13 @@ fn an_endless_file_is_an_error() {
         std::fs::write(&path, format!("{BASE}{added}")).expect("written");
         assert!(output(&path).contains("it is a device or a pipe"), "{}", output(&path));
     }
+    let large = std::fs::File::create(folder.path().join("large.reg")).expect("created");
+    large.set_len(winstorm_base::NAMED_BYTES_MAX + 1).expect("a sparse file");
+    let host = "host.more = { on = 'office', registry = 'large.reg' }";
+    std::fs::write(&path, format!("{BASE}{host}")).expect("written");
+    assert!(output(&path).contains("; export only the relevant keys"), "{}", output(&path));
     // The scenario itself may come through a pipe.
-    assert!(output("/dev/zero".as_ref()).contains("no end after 16777216 bytes"));
+    assert!(output("/dev/zero".as_ref()).contains("exceeds the limit of 16777216 bytes"));
 }
 
 #[test]

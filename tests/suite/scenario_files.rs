@@ -26,9 +26,9 @@ fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
         .expect_err("it is refused")
         .to_string();
     let reported = [
-        "WINS is no resource of an NT 4.0 cluster",
+        "WINS cannot be a resource in an NT 4.0 cluster",
         "does not support WINS, DHCP or DNS (Q174956)",
-        "two WINS servers as push and pull partners, and clients with both,",
+        "two WINS servers as push and pull partners and configure clients with both,",
         "type = \"wins\"",
     ];
     for text in reported {
@@ -52,14 +52,17 @@ fn violations_are_excused_only_by_articles_that_invariants_name() {
         .map(|file| read_file(format!("src/cluster/model/oracle/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);
-    assert!(named.len() >= 4, "rules name {named:?}");
+    assert!(named.len() >= 4, "the invariants name {named:?}");
     let mut excused = 0;
     for path in shipped_scenarios() {
         let text = read_file(&path);
         let of_violations = |line: &&str| line.trim_start().starts_with("violation_");
         for article in text.lines().filter(of_violations).flat_map(quoted_articles) {
             let file = path.display();
-            assert!(named.contains(article), "{file}: no rule names {article}, only {named:?}");
+            assert!(
+                named.contains(article),
+                "{file}: no invariant names {article}, only {named:?}"
+            );
             excused += 1;
         }
     }

@@ -56,10 +56,10 @@ fn periods_without_lookups_do_not_pass() {
     };
     let (open, why) = window("20min");
     assert_eq!(open, Verdict::Inconclusive);
-    assert!(why.ends_with("no lookup could be judged in 6 of 8 windows"), "{why}");
+    assert!(why.ends_with("6 of 8 windows had no lookups to check"), "{why}");
     let (most, why) = window("80min");
     assert_eq!(most, Verdict::Pass);
-    assert!(why.ends_with("no lookup could be judged in 2 of 8 windows"), "{why}");
+    assert!(why.ends_with("2 of 8 windows had no lookups to check"), "{why}");
     assert!(!window("2h").1.contains("windows"));
 }
 
@@ -115,7 +115,7 @@ metric = { name = "lookup.count", at_most = 50 }
 }
 
 #[test]
-fn a_group_needs_a_member_that_lives() {
+fn a_group_needs_a_running_member() {
     let text = |address: &str| {
         format!(
             r#"
@@ -137,18 +137,18 @@ lookup_success = {{ at_least = "100%" }}
     };
     assert_eq!(verdict(&run(&text("10.1.0.100")), "it"), Verdict::Pass);
     assert_eq!(warnings_of(&text("10.1.0.100")), "");
-    let nobody = run(&text("10.1.0.200"));
-    assert_eq!(verdict(&nobody, "it"), Verdict::Fail);
-    assert_eq!(figure(&nobody, "lookup.success"), 0.0);
+    let absent = run(&text("10.1.0.200"));
+    assert_eq!(verdict(&absent, "it"), Verdict::Fail);
+    assert_eq!(figure(&absent, "lookup.success"), 0.0);
     let reported = warnings_of(&text("10.1.0.200"));
-    assert_contains(&reported, &["no host of this scenario is a member of `CORP#1C`"]);
+    assert_contains(&reported, &["no host in this scenario is a member of `CORP#1C`"]);
 }
 
 #[test]
-fn lookups_of_a_host_that_never_runs_fail_as_the_note_says() {
+fn lookups_of_a_host_that_never_runs_fail_as_the_warning_says() {
     let off =
         OFFICE.replace("host.files = { on = \"a\",", "host.files = { on = 'a', boot = 'off',");
-    assert!(warnings_of(&off).contains("every lookup of it fails"));
+    assert!(warnings_of(&off).contains("every lookup of this name will fail"));
     let result = run(&off);
     assert_eq!(figure(&result, "lookup.failed"), figure(&result, "lookup.count"));
     assert!(figure(&result, "loss.unresolved_time") > 6000.0);
@@ -166,7 +166,7 @@ fn conditions_on_hosts_that_are_never_on_are_inconclusive() {
         let text = format!("{off}{}", expect(kind, condition));
         let result = office(&text);
         assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "{condition}");
-        assert_eq!(result.expectations[0].detail, "never on: spare", "{condition}");
+        assert_eq!(result.expectations[0].detail, "never powered on: spare", "{condition}");
         let later = office(&format!("{text}[[step]]\nat = '6min'\nboot = 'spare'\n"));
         assert_eq!(verdict(&later, "it"), Verdict::Pass, "{condition}");
     }
@@ -183,7 +183,7 @@ fn a_stale_answer_counts_as_stale_in_every_metric() {
     assert_eq!(stale, figure(&result, "loss.stale_answers"));
     let detail = &result.expectations[0].detail;
     assert!(
-        detail.ends_with(&format!("; {stale} more answers led to a machine that was down")),
+        detail.ends_with(&format!("; excludes {stale} that resolved to a host that was down")),
         "{detail}"
     );
 }
@@ -193,8 +193,8 @@ fn an_event_that_no_host_logs_is_an_error() {
     let refused =
         |condition: &str| errors_of(&format!("{OFFICE}[[expect]]\nnever = 'it'\n{condition}\n"));
     let reported = refused("event_logged = { id = 9999 }");
-    assert_contains(&reported, &["no machine here ever logs event 9999"]);
-    assert!(refused("event_logged = { id = 4312 }").contains("ever logs event 4312"));
+    assert_contains(&reported, &["no host in this scenario can log event 9999"]);
+    assert!(refused("event_logged = { id = 4312 }").contains("can log event 4312"));
     assert!(refused("metric = { name = 'events.9999', at_most = 0 }").contains("events.9999"));
     for id in [26, 1069, 4102, 4319, 4320, 7023] {
         office(&format!("[[expect]]\nnever = 'it'\nevent_logged = {{ id = {id} }}\n"));
@@ -206,8 +206,8 @@ fn what_cannot_happen_is_not_reported_as_done() {
     let cases = [
         ("lookup = { host = 'spare', name = 'files' }", "spare is off"),
         ("register = { host = 'spare', name = 'EXTRA#20' }", "spare is off"),
-        ("start_wins = 'wins'", "wins runs WINS already"),
-        ("boot = 'files'", "files is on already"),
+        ("start_wins = 'wins'", "wins is already running WINS"),
+        ("boot = 'files'", "files is already on"),
         ("shut_down = 'spare'", "spare is off"),
         ("release = { host = 'late', name = 'late' }", "late is off"),
         ("release_refresh = ['client', 'spare']", "spare is off"),
@@ -220,27 +220,30 @@ fn what_cannot_happen_is_not_reported_as_done() {
     let reported: Vec<&str> = result.notable.iter().map(|moment| moment.what.as_str()).collect();
     for (step, why) in cases {
         let end = format!(": {why}");
-        let idle = |what: &&&str| what.contains("nothing comes of it") && what.ends_with(&end);
+        let idle = |what: &&&str| what.contains("no effect") && what.ends_with(&end);
         assert!(reported.iter().any(|what| idle(&what)), "{step}: {reported:#?}");
     }
-    assert!(reported.iter().any(|what| what.contains("at 1 of 2: spare is off")), "{reported:#?}");
-    assert!(terminal(&result).contains("(spare, off already)"), "{}", terminal(&result));
+    assert!(
+        reported.iter().any(|what| what.contains("on 1 of 2 hosts: spare is off")),
+        "{reported:#?}"
+    );
+    assert!(terminal(&result).contains("(spare, already off)"), "{}", terminal(&result));
     // A step that does happen gets no such warning.
     let done = office("[[step]]\nat = '30min'\nlookup = { host = 'client', name = 'files' }\n");
-    assert!(!terminal(&done).contains("nothing comes of it"));
+    assert!(!terminal(&done).contains("no effect"));
 }
 
 #[test]
 fn impossible_names_and_lookups_are_reported() {
     let mute = "[host.mute]\non = 'a'\nnbt = false\nnames = ['FOO#20']\n";
     let reported = warnings_of(&format!("{OFFICE}{mute}"));
-    assert_contains(&reported, &["`names` has no effect: `mute` has no NetBIOS"]);
+    assert_contains(&reported, &["`names` has no effect: NetBIOS is disabled on `mute`"]);
     let off =
         OFFICE.replace("host.client = { on = \"a\",", "host.client = { on = 'a', boot = 'off',");
     let step = "[[step]]\nat = '1h'\nlookup = { host = 'client', name = 'files' }\n";
     let reported = warnings_of(&format!("{off}{step}"));
-    assert_contains(&reported, &["nobody makes these lookups"]);
-    assert_contains(&reported, &["this step does nothing: `client` is never on"]);
+    assert_contains(&reported, &["these lookups never happen"]);
+    assert_contains(&reported, &["this step has no effect: `client` is never powered on"]);
     assert_eq!(warnings_of(OFFICE), "");
 }
 
@@ -254,7 +257,7 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
         |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
     let result = run_plan(&lab::plan(&text), options);
-    for moment in ["again (files): begins", "again (files): over"] {
+    for moment in ["again (files): starts", "again (files): ends"] {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
     let shown = terminal(&result);
@@ -268,7 +271,7 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
 }
 
 #[test]
-fn a_broken_condition_says_what_was_found() {
+fn a_violated_condition_says_what_was_found() {
     let knows =
         detail("server_knows = { server = 'wins', name = 'files', addresses = ['client'] }");
     assert_contains(&knows, &[": wins has 10.1.0.", "(active, version"]);
@@ -284,12 +287,13 @@ fn a_broken_condition_says_what_was_found() {
         "[[expect]]\nalways = 'it'\nmetric = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(
-        metric.starts_with("wins.positive_responses: ") && metric.ends_with(", wanted at most 3")
+        metric.starts_with("wins.positive_responses: ")
+            && metric.ends_with(" (expected at most 3)")
     );
     let metric =
         "[[expect]]\nnever = 'it'\nmetric = { name = 'wins.positive_responses', at_least = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
-    assert!(metric.ends_with(", must never be at least 3"), "{metric}");
+    assert!(metric.ends_with(" (must never be at least 3)"), "{metric}");
 }
 
 /// A registry condition on a host without a registry is rejected, instead of being evaluated as if
@@ -303,7 +307,7 @@ fn values_of_a_host_without_a_registry_are_an_error() {
 }
 
 #[test]
-fn a_name_held_twice_is_named_with_its_holders() {
+fn a_name_with_two_owners_is_reported_with_both() {
     let result = run(r#"
 title = "two controllers of one domain"
 duration = "20min"
@@ -318,7 +322,7 @@ one_holder = true
 from = "5min"
 "#);
     let detail = &result.expectations[0].detail;
-    assert!(detail.ends_with(": CORP<1B> is held by m1 and m2"), "{detail}");
+    assert!(detail.ends_with(": CORP<1B> is owned by m1 and m2"), "{detail}");
 }
 
 #[test]
@@ -332,5 +336,5 @@ fn more_members_than_a_list_holds_are_always_reported() {
     };
     assert_eq!(printers(25), "");
     let reported = printers(26);
-    assert_contains(&reported, &["PRINT has 26 members, and its list in WINS holds 25"]);
+    assert_contains(&reported, &["PRINT has 26 members, but WINS stores at most 25 addresses"]);
 }

@@ -76,7 +76,7 @@ until = "30min"
 
 /// Returns the boot times of the hosts in a 100 s storm that starts at 00:10, in seconds from its
 /// start.
-fn storm(law: &str) -> Vec<f64> {
+fn storm(distribution: &str) -> Vec<f64> {
     let text = format!(
         r#"
 title = "a storm"
@@ -88,7 +88,7 @@ host."client-{{1..1000}}" = {{ on = "office", nbt = {{ servers = ["wins"] }} }}
 hosts = "client-*"
 at = "10min"
 within = "100s"
-distribution = "{law}"
+distribution = "{distribution}"
 "#
     );
     let seen = events(&text, 1, &["boot"]);
@@ -101,11 +101,14 @@ distribution = "{law}"
     debug_assertions,
     ignore = "the statistical bounds need a thousand hosts; use --release"
 )]
-fn boot_storms_follow_their_law() {
-    let early = |law: &str, until: f64| {
-        let boots = storm(law);
-        assert_eq!(boots.len(), 1000, "{law}: each host once");
-        assert!(boots.iter().all(|at| (0.0..=100.0).contains(at)), "{law}: within its time");
+fn boot_storms_follow_their_distribution() {
+    let early = |distribution: &str, until: f64| {
+        let boots = storm(distribution);
+        assert_eq!(boots.len(), 1000, "{distribution}: each host once");
+        assert!(
+            boots.iter().all(|at| (0.0..=100.0).contains(at)),
+            "{distribution}: within its time"
+        );
         boots.iter().filter(|at| **at <= until).count()
     };
     // The bounds are three standard deviations wide on each side, so 1 in 400 seeds would fail; the
@@ -121,10 +124,10 @@ fn boot_storms_follow_their_law() {
 }
 
 /// Returns the gaps between the client's lookups, and the times of the first and last lookup.
-fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
+fn lookups(distribution: &str) -> (Vec<f64>, f64, f64) {
     let text = format!(
         "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'client'\nnames = ['ghost']\n\
-         every = '10s'\nfrom = '1h'\nuntil = '2h'\nlaw = '{law}'\n"
+         every = '10s'\nfrom = '1h'\nuntil = '2h'\ndistribution = '{distribution}'\n"
     );
     let seen = events(&text, 1, &["workload"]);
     // Exclude the last event, which only finds that the workload has ended.
@@ -134,14 +137,14 @@ fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
 }
 
 #[test]
-fn lookups_come_at_their_law_within_their_time() {
-    for law in ["fixed", "uniform", "exponential"] {
-        let (gaps, first, last) = lookups(law);
-        assert!(first >= 3600.0 && last < 7200.0, "{law}: {first} to {last}");
-        assert!((300..=420).contains(&gaps.len()), "{law}: {} in an hour", gaps.len());
+fn lookups_follow_their_distribution_within_their_period() {
+    for distribution in ["fixed", "uniform", "exponential"] {
+        let (gaps, first, last) = lookups(distribution);
+        assert!(first >= 3600.0 && last < 7200.0, "{distribution}: {first} to {last}");
+        assert!((300..=420).contains(&gaps.len()), "{distribution}: {} in an hour", gaps.len());
         let longest = gaps.iter().copied().fold(0.0, f64::max);
         let shortest = gaps.iter().copied().fold(f64::MAX, f64::min);
-        match law {
+        match distribution {
             "fixed" => assert!(longest - shortest < 1e-6, "always the same: {longest}"),
             "uniform" => assert!(longest <= 20.0 && longest > 18.0 && shortest < 2.0),
             _ => assert!(longest > 30.0 && shortest < 1.0, "{shortest} to {longest}"),
@@ -154,7 +157,7 @@ fn lookups_ask_the_server_or_the_cache() {
     let text = |cache: &str| {
         format!(
             "{ONE_SERVER}\n[workload.work.lookups]\nhosts = 'client'\nnames = ['ghost']\n\
-             every = '10s'\nlaw = 'fixed'\nfrom = '1h'\nuntil = '2h'\ncache = {cache}\n"
+             every = '10s'\ndistribution = 'fixed'\nfrom = '1h'\nuntil = '2h'\ncache = {cache}\n"
         )
     };
     let (cached, asked) = (run(&text("true")), run(&text("false")));
@@ -205,7 +208,7 @@ stays = "50min"
             assert!(holds(&churned, "before, all are there"));
             assert!(!holds(&churned, "meanwhile, all are there"));
             assert!(holds(&churned, "afterwards, all are there"));
-            let back = events(&churn(clean), seed, &["back from outage"]).len() as u64;
+            let back = events(&churn(clean), seed, &["outage ends"]).len() as u64;
             let registered = count(&churned, "client.register_time");
             // A host that is switched off again before its last name is registered is not counted.
             assert!((back - 2..=back).contains(&(registered - calm)), "{registered} of {back}");
@@ -231,6 +234,9 @@ fn clean_churn_releases_names_and_dirty_churn_does_not() {
     assert!(!churn("false"));
 }
 
+/// The start of the timeline entry for a host that roams.
+const MOVES: &str = "changes its IP address from";
+
 #[test]
 fn roaming_moves_hosts_between_subnets() {
     let roaming = format!(
@@ -241,16 +247,14 @@ fn roaming_moves_hosts_between_subnets() {
     );
     let result = run(&roaming);
     let moves: Vec<&str> = result.notable.iter().map(|n| n.what.as_str()).collect();
-    let moves: Vec<&str> = moves.into_iter().filter(|what| what.starts_with("moves")).collect();
+    let moves: Vec<&str> = moves.into_iter().filter(|what| what.starts_with(MOVES)).collect();
     assert!((1..=9).contains(&moves.len()), "{moves:?}");
     assert!(moves[0].contains("to 10.2.0."), "{moves:?}");
     let stale_or_failed = figure(&result, "lookup.stale") + figure(&result, "lookup.failed");
     assert!(figure(&run(SITES), "lookup.stale") == 0.0 && stale_or_failed >= 0.0);
     let all = &result.notable;
     let in_time = |at: f64| (3600.0..=7200.0).contains(&at);
-    assert!(
-        all.iter().filter(|n| n.what.starts_with("moves")).all(|n| in_time(n.at.as_secs_f64()))
-    );
+    assert!(all.iter().filter(|n| n.what.starts_with(MOVES)).all(|n| in_time(n.at.as_secs_f64())));
 }
 
 /// The subnet has room for one host, so a later arrival finds no free address.
@@ -265,7 +269,7 @@ fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
         )
     };
     let moved = |result: &RunResult| -> Vec<String> {
-        let moves = result.notable.iter().filter(|moment| moment.what.starts_with("moves from"));
+        let moves = result.notable.iter().filter(|moment| moment.what.starts_with(MOVES));
         moves.map(|moment| moment.who.clone()).collect()
     };
     let step = r#"
@@ -280,7 +284,7 @@ lookup_success = { at_least = "100%" }
 "#;
     let result = run(&(cabin("\"ghost\"") + step));
     assert_eq!(moved(&result), ["ghost"]);
-    let stays = "client stays where it is: 10.2.0.2 is taken";
+    let stays = "client was not moved because 10.2.0.2 is in use";
     assert!(result.notable.iter().any(|m| m.what.ends_with(stays)), "{:#?}", result.notable);
     assert!(holds(&result, "the client is found where it stayed"));
     // A workload also finds no free address, and continues.
@@ -397,7 +401,7 @@ fn roam_gives_a_host_another_address() {
 }
 
 #[test]
-fn shut_down_releases_and_boot_claims_again() {
+fn shut_down_releases_and_boot_registers_again() {
     let released = "server_knows = { server = 'wins', name = 'client', state = 'released' }";
     step_decides(ONE_SERVER, "at = '1h'\nshut_down = 'client'", released);
     let off = ONE_SERVER.replace("boot = \"1min\"", "boot = 'off'");
@@ -420,7 +424,7 @@ fn register_and_release_are_about_one_name() {
 }
 
 #[test]
-fn log_on_claims_the_name_of_the_user() {
+fn log_on_registers_the_name_of_the_user() {
     step_decides(
         ONE_SERVER,
         "at = '1h'\nlog_on = { host = 'client', user = 'ALICE' }",
@@ -554,7 +558,7 @@ fn release_refresh_gives_every_name_a_new_version() {
 }
 
 #[test]
-fn a_malformed_packet_is_logged_and_stops_what_dies_of_it() {
+fn a_malformed_packet_is_logged_and_stops_a_vulnerable_server() {
     let step = "at = '1h'\nmalformed_packet = { host = 'client', to = 'wins' }";
     let logged = "event_logged = { hosts = 'wins', id = 4119 }";
     step_decides(ONE_SERVER, step, logged);

@@ -43,7 +43,7 @@ pub fn of_cases(
             text = text.replace(from, to);
         }
         let loaded = load(plugins, "case.toml", &(text + &case.append), &case.set, read_file);
-        let found = loaded.map_or_else(|errors| errors.to_string(), |_| "no mistake".to_string());
+        let found = loaded.map_or_else(|errors| errors.to_string(), |_| "no errors".to_string());
         format!("## {name}\n{}\n", found.trim())
     });
     sections.collect::<Vec<_>>().join("\n")
