@@ -43,6 +43,9 @@ pub(super) fn manpages(command: Command, arguments: &ManpagesArguments) -> Resul
     let description = command.get_about().cloned().unwrap_or_default();
     let command = command.long_about(description).about(env!("CARGO_PKG_DESCRIPTION"));
     let folder = &arguments.folder;
+    if folder.is_file() {
+        return Err(usage_error!("{} is a file; specify a folder", folder.display()));
+    }
     std::fs::create_dir_all(folder)
         .and_then(|()| clap_mangen::generate_to(command, folder))
         .map_err(cannot_write(folder))?;

@@ -1,6 +1,6 @@
 //! `winstorm metrics`: lists every metric, using the definitions of the code that records it.
 
-use super::exit::{Exit, print};
+use super::exit::{Exit, print, print_json_text};
 use super::run::SummaryFormat;
 use clap::Args;
 use serde::Serialize;
@@ -77,11 +77,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Ex
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         return Err(usage_error!("unknown metric `{name}`{near}\n{LIST_HINT}"));
     }
-    let text = match arguments.format {
-        SummaryFormat::Text => chosen.into_iter().map(describe_metric).collect(),
-        SummaryFormat::Json => json(&chosen),
-    };
-    print(&text).map(|()| Exit::Success)
+    match arguments.format {
+        SummaryFormat::Text => print(&String::from_iter(chosen.into_iter().map(describe_metric)))?,
+        SummaryFormat::Json => print_json_text(&json(&chosen))?,
+    }
+    Ok(Exit::Success)
 }
 
 /// Returns the current name of the metric `name`, with a warning if `name` is from version 0.2.

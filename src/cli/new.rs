@@ -3,8 +3,11 @@
 //! The templates are embedded in the program, so the command needs no other file.
 
 use super::exit::{Exit, cannot_write, print};
-use clap::{Args, ValueEnum};
+use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::error::{ContextKind, ContextValue};
+use clap::{Arg, Args, Command, ValueEnum};
 use serde_json::Value;
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -21,7 +24,7 @@ const SCHEMA_FILE: &str = "winstorm.schema.json";
 ))]
 pub(super) struct NewArguments {
     /// The template to start from.
-    #[arg(value_enum, default_value_t = Template::Failover)]
+    #[arg(value_enum, value_parser = TemplateParser, default_value_t = Template::Failover)]
     template: Template,
     /// The scenario file to create [default: TEMPLATE.toml].
     #[arg(long, value_name = "FILE")]
@@ -60,6 +63,31 @@ impl Template {
     fn name_and_description(self) -> (String, String) {
         let value = self.to_possible_value().expect("no template is hidden");
         (value.get_name().into(), value.get_help().map(ToString::to_string).unwrap_or_default())
+    }
+}
+
+/// Parses the name of a template, and points to `--out` if the argument is something else.
+#[derive(Clone)]
+struct TemplateParser;
+
+impl TypedValueParser for TemplateParser {
+    type Value = Template;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<Template, clap::Error> {
+        EnumValueParser::new().parse_ref(command, arg, value).map_err(|mut error| {
+            let tip = "to choose the name of the new file, use `--out FILE`";
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+            error
+        })
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(Template::value_variants().iter().filter_map(Template::to_possible_value)))
     }
 }
 
@@ -106,7 +134,8 @@ fn check_destination(file: &Path, schema_file: &Path) -> Result<(), Exit> {
             file.display()
         ));
     }
-    if file.file_name().is_none_or(|name| name.eq_ignore_ascii_case(SCHEMA_FILE)) {
+    let is_folder = file.to_string_lossy().trim_end_matches('.').ends_with(std::path::is_separator);
+    if is_folder || file.file_name().is_none_or(|name| name.eq_ignore_ascii_case(SCHEMA_FILE)) {
         return Err(usage_error!("--out {}: choose a name such as office.toml", file.display()));
     }
     let is_schema = |bytes: Vec<u8>| {

@@ -1,8 +1,8 @@
 //! `winstorm schema`: prints the JSON schema of the scenario language.
 
-use super::exit::{Exit, print};
+use super::exit::{Exit, print_json_text};
 use winstorm_scenario::{Plugins, schema};
 
 pub(super) fn main(plugins: &Plugins) -> Result<Exit, Exit> {
-    print(&schema(plugins)).map(|()| Exit::Success)
+    print_json_text(&schema(plugins)).map(|()| Exit::Success)
 }

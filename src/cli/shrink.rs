@@ -116,7 +116,9 @@ fn relocate_scenario(
     let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
     let text = shrunk.text(|file| {
         included.retain(|other| other != file);
-        relative_path(file, folder).unwrap_or_else(|_| file.to_path_buf()).display().to_string()
+        let path = relative_path(file, folder).unwrap_or_else(|_| file.to_path_buf());
+        let text = path.display().to_string();
+        if path.is_relative() { text.replace(std::path::MAIN_SEPARATOR, "/") } else { text }
     });
     for file in included.iter().filter(|file| file.is_file()) {
         let copy = folder.join(file.strip_prefix(folder_of(original)).unwrap_or(file));

@@ -47,8 +47,9 @@ pub(super) struct SweepArguments {
     /// Stop after the first seed that fails.
     #[arg(long, conflicts_with = "shard")]
     until_failure: bool,
-    /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms`, or select some
-    /// of the file's named alternatives, as in `design=pair,both`.
+    /// Try these values instead of those in the file, as in `link.wan.delay=5ms,50ms` or
+    /// `"link.wan.delay=5ms..50ms step 5ms"`, or select some of the file's named alternatives, as in
+    /// `design=pair,both`.
     #[arg(long, value_name = "PATH=V1,V2")]
     vary: Vec<String>,
     /// Override a value of the file in every run, as in `host.wins-a.wins.pull_interval=15min`.

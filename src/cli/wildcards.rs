@@ -6,8 +6,8 @@
 use super::exit::Exit;
 use clap::CommandFactory;
 use glob::{MatchOptions, glob_with};
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::ffi::{OsStr, OsString};
+use std::path::{Component, Path, PathBuf};
 use winstorm_report::{is_desktop_file, unescape_arguments};
 
 /// Returns the program's arguments, with `--escaped` decoded and the wildcards in positional paths
@@ -21,10 +21,22 @@ pub(super) fn expand_arguments<C: CommandFactory>(
         return Ok(arguments);
     }
     let (paths, mut expanded) = (positional_paths(C::command(), &arguments), Vec::new());
-    for word in arguments {
-        match word.to_str().filter(|text| is_pattern(text) && paths.contains(&text.into())) {
-            Some(pattern) => expanded.extend(expand(pattern)?.into_iter().map(OsString::from)),
-            None => expanded.push(word),
+    for (index, word) in arguments.iter().enumerate() {
+        let pattern = word.to_str().filter(|text| is_pattern(text) && paths.contains(&text.into()));
+        let Some(pattern) = pattern else {
+            expanded.push(word.clone());
+            continue;
+        };
+        let files = expand(pattern)?;
+        let count = files.len();
+        expanded.extend(files.into_iter().map(OsString::from));
+        if C::command()
+            .try_get_matches_from(expanded.iter().chain(&arguments[index + 1..]))
+            .is_err()
+        {
+            return Err(usage_error!(
+                "`{pattern}` matches {count} files, which is too many for this command"
+            ));
         }
     }
     Ok(expanded)
@@ -45,7 +57,7 @@ fn expand(pattern: &str) -> Result<Vec<PathBuf>, Exit> {
     let options = MatchOptions {
         case_sensitive: !cfg!(windows),
         require_literal_separator: true,
-        require_literal_leading_dot: true,
+        require_literal_leading_dot: false,
     };
     // Brackets are ordinary characters in Windows file names.
     let matches = glob_with(&pattern.replace('[', "[[]"), options)
@@ -53,6 +65,14 @@ fn expand(pattern: &str) -> Result<Vec<PathBuf>, Exit> {
     let paths: Result<Vec<_>, _> = matches.collect();
     let mut paths = paths.map_err(|error| usage_error!("cannot expand `{pattern}`: {error}"))?;
     paths.retain(|path| !is_desktop_file(&path.file_name().unwrap_or_default().to_string_lossy()));
+    // As in a POSIX shell, a leading dot must be written in the pattern.
+    let hidden_parts = |path: &Path| {
+        let is_hidden = |name: &OsStr| name.as_encoded_bytes().starts_with(b".");
+        path.components()
+            .filter(|it| matches!(it, Component::Normal(name) if is_hidden(name)))
+            .count()
+    };
+    paths.retain(|path| hidden_parts(path) <= hidden_parts(Path::new(pattern)));
     if paths.is_empty() {
         return Err(usage_error!("no file matches `{pattern}`"));
     }

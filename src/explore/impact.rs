@@ -118,9 +118,8 @@ impl ImpactCollector {
         let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
         for ((group, name), mut tracked) in self.needs {
             let (hosts, worst) = (entries[&group], tracked.worst(plan));
-            let template = &plan.groups[group.index()].template;
             let need = NameNeed {
-                who: if let [one] = hosts { &one.name } else { template }.clone(),
+                who: plan.groups[group.index()].name.clone(),
                 of: hosts.len() as u64,
                 name: name.to_string(),
                 is_of_domain: name.suffix().is_domain_suffix(),

@@ -101,7 +101,7 @@ fn network(plan: &Plan, topologies: &[Topology]) -> Graph {
         }
         for (subnet, (id, count)) in on {
             let name =
-                if count == 1 { plan.name_of(HostRef(id)) } else { &plan.group_of(first).template };
+                if count == 1 { plan.name_of(HostRef(id)) } else { &plan.group_of(first).name };
             let size = (count > 1).then(|| pluralize(count, "host"));
             let facts = roles.get(&id).map(|roles| roles.join(", "));
             let label = match Vec::from_iter(size.into_iter().chain(facts)).join(", ") {

@@ -6,12 +6,13 @@
 use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
+use super::include::INCLUDE;
 use super::language::{
     AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of,
 };
-use super::lower::template_of;
+use super::lower::enclosing_template;
 use super::values::{self, ParseError};
-use winstorm_base::parse::parse_error;
+use winstorm_base::parse::{parse_error, split_unit};
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
 
 /// The maximum number of allowed keys or keywords listed in a message.
@@ -29,7 +30,7 @@ pub(crate) fn check_scenario(
 ) {
     let page = code_page(root).unwrap_or_default();
     Checker { vocabulary, page, hosts: root.inner("host"), out }
-        .check_table(root, &SCENARIO, start);
+        .check_table(root, &SCENARIO, "", start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
         let span = root.span_or("code_page", start);
@@ -82,6 +83,9 @@ fn unknown_key(
     let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
     let names = || spec.all_keys(vocabulary).map(|key| key.name);
     let takes = |near| format!("{} accepts: {}", spec.what, listed(near, names(), KEYS_LISTED));
+    if key == INCLUDE {
+        return (diagnostic.hint("move `include` above the first [table] of the file"), None);
+    }
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
         return (diagnostic.hint(format!("this key belongs in `{inner}`")).note(takes(None)), None);
     }
@@ -133,8 +137,9 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Checks a table against its specification. Missing keys are reported at `span`.
-    fn check_table(&mut self, table: &Table, spec: &'static Spec, span: Span) {
+    /// Checks the table called `name` against its specification. Missing keys are reported at
+    /// `span`.
+    fn check_table(&mut self, table: &Table, spec: &'static Spec, name: &str, span: Span) {
         let vocabulary = self.vocabulary;
         // Keys that were probably misspelled are not also reported as missing.
         let mut meant = Vec::new();
@@ -152,10 +157,9 @@ impl Checker<'_> {
         }
         let may_be_meant = |key: &Key| is_unclear || meant.contains(&key.name);
         // An entry for some members of a template inherits the template's required keys.
-        let inherits = std::ptr::eq(spec, &HOST) && table.get("on").is_none() && {
-            let entry = self.hosts.entries.iter().find(|it| std::ptr::eq(it.node.keys(), table));
-            entry.is_some_and(|entry| template_of(self.hosts, &entry.key).is_some())
-        };
+        let inherits = std::ptr::eq(spec, &HOST)
+            && table.get("on").is_none()
+            && enclosing_template(self.hosts, name).is_some();
         let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
         for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
             let error = Diagnostic::new(
@@ -185,7 +189,7 @@ impl Checker<'_> {
     fn check(&mut self, node: &Item, kind: &Kind, key: &str, key_span: Span) {
         match (kind, &node.value) {
             (Kind::Any | Kind::Vary, _) => {}
-            (Kind::Table(spec), Toml::Table(table)) => self.check_table(table, spec, key_span),
+            (Kind::Table(spec), Toml::Table(table)) => self.check_table(table, spec, key, key_span),
             (Kind::List(item), Toml::List(items)) => {
                 items.iter().for_each(|node| self.check(node, item, key, node.span))
             }
@@ -252,7 +256,7 @@ impl Checker<'_> {
             let message = format!("expected {} for `{key}`, found `{on}`", describe(kind));
             return Diagnostic { hint, ..Diagnostic::new(node.span, message) };
         }
-        let ParseError { why, meant } = error;
+        let ParseError { why, meant } = self.range_error(node, kind, key).unwrap_or(error);
         let is_blank = node.text().is_some_and(|text| text.trim().is_empty());
         let message = match node.text() {
             _ if is_blank => format!("`{key}` is empty"),
@@ -280,6 +284,27 @@ impl Checker<'_> {
         };
         let suggestion = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
         diagnostic.hint(why + &suggestion).note(format!("write {allowed}"))
+    }
+
+    /// Explains a rejected value that is a range: either `key` takes no range, or the range is
+    /// written with a hyphen.
+    fn range_error(&self, node: &Item, kind: &Kind, key: &str) -> Option<ParseError> {
+        let text = node.text()?;
+        let accepts = |text: &str| self.accepts(&text_node(text, node.span), kind);
+        let (low, high) = text.split_once("..").or_else(|| text.split_once('-'))?;
+        let (low, high) = (low.trim(), high.trim());
+        // In `5-10ms`, the unit applies to both ends.
+        let low = [low.to_string(), format!("{low}{}", split_unit(high).1)];
+        let low = low.into_iter().find(|low| accepts(low) && accepts(high))?;
+        let range = format!("{low}..{high}");
+        let (why, meant) = if !kind.is_range() {
+            (format!("`{key}` takes a single value, not a range"), low)
+        } else if accepts(&range) {
+            ("a range has two dots, and a unit at each end".to_string(), range)
+        } else {
+            return None;
+        };
+        Some(ParseError { why, meant: Some(meant) })
     }
 
     /// Suggests a correction for a plain value that was given where a list or table is expected.
@@ -323,7 +348,10 @@ pub fn check_scalar(
             return if fits { Ok(()) } else { parse_error("out of range") };
         }
         (Toml::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
-        (Toml::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
+        (
+            Toml::Integer(Some(n)),
+            Kind::Duration | Kind::Interval | Kind::Range | Kind::Time | Kind::TimeRange,
+        ) => {
             let why = "a duration is a string with a unit".to_string();
             return Err(ParseError { why, meant: Some(format!("\"{n}s\"")) });
         }
@@ -427,7 +455,7 @@ pub(crate) fn describe(kind: &Kind) -> String {
         Kind::Moment => "a time, the label of a fault or step, or \"heal\"".into(),
         Kind::List(Kind::Table(_)) => "an array of tables".into(),
         Kind::List(item) => format!("an array (each item {})", describe(item)),
-        Kind::Table(spec) => format!("a table ({})", spec.what),
+        Kind::Table(_) => "a table".into(),
         Kind::Named(what, _) => format!("a table of {what}s"),
         Kind::Either(kinds) => describe_any(kinds),
         Kind::Any => "anything".into(),

@@ -6,11 +6,11 @@
 //! ([`Diagnostics::warn`]), after which commands continue. The format is that of rustc, so tools
 //! may parse `--> path:line:column` from the second line.
 
+use super::sources::Sources;
 use super::types::Span;
 use crate::metrics::Note;
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use std::fmt::{self, Write};
-use std::path::Path;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_wire::CodePage;
@@ -75,38 +75,9 @@ pub struct FileLine {
 /// The errors and warnings for one scenario file and its overrides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Diagnostics {
-    sources: Box<Sources>,
+    pub(crate) sources: Box<Sources>,
     list: Vec<Diagnostic>,
     warnings: Vec<Diagnostic>,
-}
-
-/// The texts that spans point into. `Span::source` numbers them in the order of the fields.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Sources {
-    scenario: SourceFile,
-    overrides: Vec<String>,
-    varied: Vec<String>,
-    /// The included files, each with its path relative to the scenario's folder.
-    included: Vec<(String, SourceFile)>,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct SourceFile {
-    /// The path to show in messages.
-    path: String,
-    text: String,
-}
-
-impl Sources {
-    fn included_file(&self, source: u32) -> Option<&(String, SourceFile)> {
-        self.included
-            .get((source as usize).checked_sub(1 + self.overrides.len() + self.varied.len())?)
-    }
-
-    /// Returns the file with the number `source`, or `None` for a command-line option.
-    fn file(&self, source: u32) -> Option<&SourceFile> {
-        if source == 0 { Some(&self.scenario) } else { Some(&self.included_file(source)?.1) }
-    }
 }
 
 /// A diagnostic's location, resolved for display.
@@ -195,38 +166,8 @@ impl Diagnostics {
     /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
     /// `--vary` arguments.
     pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Diagnostics {
-        let scenario = SourceFile { path: path.into(), text: text.into() };
-        let (overrides, varied) = (overrides.to_vec(), varied.to_vec());
-        let sources = Box::new(Sources { scenario, overrides, varied, included: Vec::new() });
+        let sources = Box::new(Sources::new(path, text, overrides, varied));
         Diagnostics { sources, ..Diagnostics::default() }
-    }
-
-    /// Registers an included file, given its path relative to the scenario's folder. Returns the
-    /// source number for spans in that file.
-    pub(crate) fn include(&mut self, relative: &str, text: &str) -> u32 {
-        let Sources { scenario, overrides, varied, included } = &mut *self.sources;
-        let path = Path::new(&scenario.path).with_file_name(relative).display().to_string();
-        included.push((relative.into(), SourceFile { path, text: text.into() }));
-        (overrides.len() + varied.len() + included.len()) as u32
-    }
-
-    /// Iterates over the relative paths and the texts of the included files.
-    pub(crate) fn included(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.sources.included.iter().map(|(relative, file)| (&**relative, &*file.text))
-    }
-
-    /// Returns the folder of the file that contains `span`, relative to the scenario's folder.
-    pub(crate) fn folder_of(&self, span: Span) -> &str {
-        let file = self.sources.included_file(span.source);
-        file.and_then(|(path, _)| path.rsplit_once('/')).map_or("", |(folder, _)| folder)
-    }
-
-    /// Converts the file name `path`, written at `span`, to one relative to the scenario's folder.
-    pub(crate) fn resolve(&self, span: Span, path: &str) -> String {
-        match self.folder_of(span) {
-            folder if folder.is_empty() || Path::new(path).is_absolute() => path.to_string(),
-            folder => format!("{folder}/{path}"),
-        }
     }
 
     /// Returns the number of the line in which `span` starts.

@@ -260,6 +260,11 @@ impl Table {
     pub fn inner(&self, key: &str) -> &Table {
         self.get(key).map_or(&EMPTY, Item::keys)
     }
+    /// Returns the nested table at `key` mutably, if there is one.
+    pub(crate) fn inner_mut(&mut self, key: &str) -> Option<&mut Table> {
+        let entry = self.entries.iter_mut().find(|entry| entry.key == key)?;
+        if let Toml::Table(table) = &mut entry.node.value { Some(table) } else { None }
+    }
     /// Returns the location of the value of `key`, or the default span if it is absent.
     pub fn span(&self, key: &str) -> Span {
         self.span_or(key, Span::default())

@@ -78,6 +78,13 @@ pub enum Kind {
     Vary,
 }
 
+impl Kind {
+    /// Returns `true` if a value may be a range, from which each run draws at random.
+    pub(crate) fn is_range(&self) -> bool {
+        matches!(self, Kind::Range | Kind::SignedRange | Kind::Drift | Kind::TimeRange)
+    }
+}
+
 /// The specification of one key of a table.
 #[derive(Copy, Clone)]
 pub struct Key {

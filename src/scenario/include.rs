@@ -2,12 +2,19 @@
 //!
 //! The files are merged into one document whose spans still point into the original files. Tables
 //! merge key by key, the arrays in [`APPENDED`] are concatenated, and any other value of the
-//! including file replaces the included one.
+//! including file replaces the included one. A host template that contains a template of an earlier
+//! file takes its place and inherits its keys.
 
 use crate::diagnose::{Diagnostic, Diagnostics};
-use crate::document::{self, Entry, Item, Table, Toml};
+use crate::document::{self, Entry, Item, Span, Table, Toml};
+use crate::expand::{covers, expand, size};
+use crate::lower::enclosing_template;
 use crate::normalize::Normalizer;
+use crate::paths::split_path;
 use crate::plugins::Plugins;
+use crate::sources::Sources;
+use crate::vary::{REMOVE, pin};
+use std::path::PathBuf;
 
 /// The key that names the included files.
 pub(crate) const INCLUDE: &str = "include";
@@ -21,30 +28,55 @@ const FILES_MAX: usize = 64;
 /// The reason given for a path that leads out of the scenario's folder.
 pub(crate) const OUTSIDE: &str = "included files must be in the scenario's folder or below it";
 
+/// Reads an included file, given its path relative to the scenario's folder. Returns a path that is
+/// the same for all names of the file, and the file's text.
+pub(crate) type ReadIncluded<'a> = dyn Fn(&str) -> Result<(PathBuf, String), String> + 'a;
+
 /// Reads a scenario and the files that it includes.
 pub(crate) struct Includer<'a> {
-    pub plugins: &'a Plugins,
-    /// Reads a file, given its path relative to the scenario's folder.
-    pub read: &'a dyn Fn(&str) -> Result<String, String>,
-    pub out: &'a mut Diagnostics,
+    plugins: &'a Plugins,
+    read: &'a ReadIncluded<'a>,
+    out: &'a mut Diagnostics,
     /// The files that are being read, outermost first.
-    pub open: Vec<String>,
+    open: Vec<String>,
+    /// The canonical paths of the files that have been included.
+    seen: Vec<PathBuf>,
     /// Whether a syntax error or an unreadable file has left a gap in the document.
     pub has_gaps: bool,
+    /// The first syntax error of each file that has one.
+    pub syntax_errors: Vec<Span>,
 }
 
-impl Includer<'_> {
+impl<'a> Includer<'a> {
+    /// Creates an includer for the scenario file called `name`.
+    pub(crate) fn new(
+        plugins: &'a Plugins,
+        name: String,
+        read: &'a ReadIncluded<'a>,
+        out: &'a mut Diagnostics,
+    ) -> Includer<'a> {
+        let (seen, has_gaps, syntax_errors) = Default::default();
+        Includer { plugins, read, out, open: vec![name], seen, has_gaps, syntax_errors }
+    }
+
     /// Parses the text of source number `source`, and merges it onto the files that it includes.
     pub(crate) fn document(&mut self, source: u32, text: &str) -> Table {
-        let before = self.out.len();
-        let mut own = document::parse_source(source, text, self.out);
-        self.has_gaps |= self.out.len() > before;
+        let mut found = Diagnostics::default();
+        let mut own = document::parse_source(source, text, &mut found);
+        let mut errors = found.sorted().into_iter().cloned();
+        if let Some(first) = errors.next() {
+            self.has_gaps = true;
+            self.syntax_errors.push(first.span);
+            self.out
+                .add(first.note("the keys and values in the rest of the file were not checked"));
+        }
+        errors.for_each(|error| self.out.add(error));
         Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
         let Some(include) = own.remove(INCLUDE) else { return own };
         let mut merged = Table::default();
         for item in include.node.items() {
             match self.included(item) {
-                Ok(table) => merge_files(&mut merged, table),
+                Ok(table) => merge_files(&mut merged, table, self.out),
                 Err(error) => {
                     self.has_gaps = true;
                     self.out.add(error);
@@ -53,7 +85,7 @@ impl Includer<'_> {
         }
         // `kb` describes what one particular file demonstrates.
         merged.remove("kb");
-        merge_files(&mut merged, own);
+        merge_files(&mut merged, own, self.out);
         merged
     }
 
@@ -64,19 +96,22 @@ impl Includer<'_> {
         };
         let error =
             |why: &str| Diagnostic::new(item.span, format!("cannot include `{name}`")).hint(why);
-        let path = confined(self.out.folder_of(item.span), name).ok_or_else(|| error(OUTSIDE))?;
+        let path =
+            confined(self.out.sources.folder_of(item.span), name).ok_or_else(|| error(OUTSIDE))?;
         if let Some(first) = self.open.iter().position(|open| *open == path) {
             let cycle = format!("the cycle is {} -> {path}", self.open[first..].join(" -> "));
             return Err(error("the file includes itself").note(cycle));
         }
-        if self.out.included().any(|(other, _)| other == path) {
+        let (canonical, text) = (self.read)(&path).map_err(|why| error(&why))?;
+        if self.seen.contains(&canonical) {
             return Ok(Table::default());
         }
-        if self.out.included().count() == FILES_MAX {
+        if self.seen.len() == FILES_MAX {
             return Err(error(&format!("a scenario can include at most {FILES_MAX} files")));
         }
-        let text = document::with_unix_lines(&(self.read)(&path).map_err(|why| error(&why))?);
-        let source = self.out.include(&path, &text);
+        self.seen.push(canonical);
+        let text = document::with_unix_lines(&text);
+        let source = self.out.sources.include(&path, &text);
         self.open.push(path);
         let table = self.document(source, &text);
         self.open.pop();
@@ -102,7 +137,17 @@ fn confined(folder: &str, name: &str) -> Option<String> {
 }
 
 /// Merges the top-level table of a later file into `base`.
-fn merge_files(base: &mut Table, later: Table) {
+fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
+    for key in Vec::from_iter(later.inner("host").entries.iter().map(|it| it.key.clone())) {
+        extend_template(base, &mut later, &key).unwrap_or_else(|error| out.add(error));
+    }
+    // Like `--set`, a value in the later file stops its path from varying.
+    for path in Vec::from_iter(base.inner("vary").entries.iter().map(|it| it.key.clone())) {
+        let mut keys = split_path(0, &path).into_iter();
+        if keys.try_fold(&later, |table, (key, _)| table.get(&key).map(Item::keys)).is_some() {
+            pin(base, &path);
+        }
+    }
     for mut entry in later.entries {
         let key = entry.key.as_str();
         let old = base.entries.iter_mut().find(|old| old.key == key).map(|old| &mut old.node.value);
@@ -126,6 +171,83 @@ fn merge_files(base: &mut Table, later: Table) {
     }
 }
 
+/// Handles the host entry `key` of `later` if it is a template that contains hosts of `base`.
+/// Left alone, their entries would count as overrides of the template, and the earlier file would
+/// win.
+///
+/// # Errors
+///
+/// Fails if the template adds hosts, and `base` has no single template for them to inherit from.
+fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(), Diagnostic> {
+    let (old, new) = (base.inner("host"), later.inner("host"));
+    let is_outermost = |hosts, key| enclosing_template(hosts, key).is_none();
+    if !key.contains('{') || old.get(key).is_some() {
+        return Ok(());
+    }
+    let Some(own_size) = size(key).filter(|_| is_outermost(old, key) && is_outermost(new, key))
+    else {
+        return Ok(());
+    };
+    // An entry without `on` defines no hosts, and is meant as an override.
+    let contained = old.entries.iter().filter(|it| {
+        it.node.keys().get("on").is_some()
+            && expand(&it.key).is_ok_and(|names| names.iter().all(|it| covers(key, &it.name)))
+            && is_outermost(old, &it.key)
+    });
+    let contained = Vec::from_iter(contained.map(|it| it.key.clone()));
+    let span = new.key_span(key).unwrap_or_default();
+    let (Some(old), Some(new)) = (base.inner_mut("host"), later.inner_mut("host")) else {
+        return Ok(());
+    };
+    match &contained[..] {
+        [] => {}
+        [template] if template.contains('{') => {
+            for entry in old.entries.iter_mut().filter(|it| it.key == *template) {
+                (entry.key, entry.key_span) = (key.to_string(), span);
+                if let Toml::Table(keys) = &mut entry.node.value {
+                    // The old count would exclude the added hosts.
+                    keys.remove("count");
+                }
+            }
+            let variants =
+                base.entries.iter_mut().filter(|it| it.key == "vary" || it.key == "small");
+            variants.for_each(|it| rename_host(&mut it.node, template, key));
+        }
+        several => {
+            let entry = new.remove(key).expect("`key` is a key of the later file");
+            if several.iter().filter_map(|it| size(it)).sum::<usize>() < own_size {
+                let message = format!("`{key}` contains both new hosts and hosts of another file");
+                let hint = "give the new hosts a table of their own";
+                let note = format!("the other file defines `{}`", several.join("`, `"));
+                return Err(Diagnostic::new(span, message).hint(hint).note(note));
+            }
+            let copies = several.iter().map(|key| Entry { key: key.clone(), ..entry.clone() });
+            old.merge(Table { entries: copies.collect() });
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the host entry `old` by `new` in the paths of a `vary` or `small` table.
+fn rename_host(node: &mut Item, old: &str, new: &str) {
+    let rename = |path: &mut String| {
+        if matches!(&split_path(0, path)[..], [(top, _), (name, _), ..] if top == "host" && name == old)
+        {
+            *path = path.replacen(old, new, 1);
+        }
+    };
+    let Toml::Table(table) = &mut node.value else { return };
+    for entry in &mut table.entries {
+        rename(&mut entry.key);
+        rename_host(&mut entry.node, old, new);
+        for item in entry.node.items_mut().iter_mut().filter(|_| entry.key == REMOVE) {
+            if let Toml::Text(path) = &mut item.value {
+                rename(path);
+            }
+        }
+    }
+}
+
 /// Rewrites each string in `table` as `{ key = string }` if `other` has a table of the same name.
 fn spell_out(table: &mut Table, other: &Table, key: &str) {
     for entry in &mut table.entries {
@@ -140,7 +262,7 @@ fn spell_out(table: &mut Table, other: &Table, key: &str) {
 /// keeps its meaning when it is written out as one file. `was_read` identifies the file names.
 pub(crate) fn rebase_file_names(
     node: &mut Item,
-    sources: &Diagnostics,
+    sources: &Sources,
     was_read: &dyn Fn(&str) -> bool,
 ) {
     let rebase = |item| rebase_file_names(item, sources, was_read);

@@ -69,6 +69,7 @@ mod registry_file;
 mod required_plugins;
 mod schema;
 mod setup;
+mod sources;
 mod step;
 mod swarm;
 mod target;

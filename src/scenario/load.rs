@@ -4,7 +4,7 @@ use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Basis, Diagnostic, Diagnostics};
 use super::document::{Span, Table, span_of, with_unix_lines};
-use super::include::{Includer, OUTSIDE, rebase_file_names};
+use super::include::{Includer, OUTSIDE, ReadIncluded, rebase_file_names};
 use super::lower::ReadFile;
 use super::overrides::apply_options;
 use super::plan::Plan;
@@ -36,7 +36,8 @@ pub fn load(
     read_file: &dyn Fn(&str) -> Result<String, String>,
 ) -> Result<Plan, Diagnostics> {
     let read_bytes = |file: &str| read_file(file).map(String::into_bytes);
-    let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, read_file);
+    let read_included = |file: &str| Ok((file.into(), read_file(file)?));
+    let loaded = load_checked(plugins, path, text, overrides, &[], &read_bytes, &read_included);
     loaded.map(|(plan, ..)| plan)
 }
 
@@ -49,25 +50,25 @@ fn load_checked(
     overrides: &[String],
     varied: &[String],
     read_file: &ReadFile<'_>,
-    read_included: &dyn Fn(&str) -> Result<String, String>,
+    read_included: &ReadIncluded<'_>,
 ) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
     let text = with_unix_lines(text);
     let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
-    let open = Vec::from_iter(Path::new(path).file_name().map(|it| it.to_string_lossy().into()));
-    let out = &mut diagnostics;
-    let mut includer = Includer { plugins, read: read_included, out, open, has_gaps: false };
+    let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy().into();
+    let mut includer = Includer::new(plugins, name, read_included, &mut diagnostics);
     let mut root = includer.document(0, &text);
     let start = span_of(0, 0..text.lines().next().map_or(0, str::len));
     if includer.has_gaps {
-        check_incomplete(plugins, &root, start, &mut diagnostics);
+        let syntax_errors = includer.syntax_errors;
+        check_incomplete(plugins, &root, start, &syntax_errors, &mut diagnostics);
         return Err(diagnostics);
     }
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
     check_required_plugins(plugins, &root, &mut diagnostics)?;
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
-    let included =
-        diagnostics.included().map(|(path, text)| format!("\n# Included: {path}\n{text}"));
+    let included = diagnostics.sources.included.iter();
+    let included = included.map(|(path, file)| format!("\n# Included: {path}\n{}", file.text));
     (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
     let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
@@ -79,16 +80,21 @@ fn load_checked(
 /// Checks a document in which a syntax error or an unreadable included file has left gaps.
 ///
 /// Adds only the errors that no gap can have caused: unknown keys and invalid values above the
-/// first error of their file.
-fn check_incomplete(plugins: &Plugins, root: &Table, start: Span, out: &mut Diagnostics) {
+/// first syntax error of their file. `syntax_errors` holds the locations of those errors.
+fn check_incomplete(
+    plugins: &Plugins,
+    root: &Table,
+    start: Span,
+    syntax_errors: &[Span],
+    out: &mut Diagnostics,
+) {
     if check_required_plugins(plugins, root, &mut out.emptied()).is_err() {
         return;
     }
     let mut found = out.emptied();
     check_scenario(plugins.vocabulary(), root, start, &mut found);
-    let gaps = Vec::from_iter(out.sorted().iter().map(|error| error.span));
     for error in found.sorted() {
-        let gap = gaps.iter().find(|gap| gap.source == error.span.source);
+        let gap = syntax_errors.iter().find(|gap| gap.source == error.span.source);
         let is_above = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
         if is_above && matches!(error.basis, Basis::Value | Basis::Name) {
             out.add(error.clone());
@@ -183,7 +189,7 @@ impl SweepPlan {
         let was_read = |file: &str| self.plan.files.contains(&self.folder.join(file));
         let mut root = self.base.clone();
         for entry in &mut root.entries {
-            rebase_file_names(&mut entry.node, &self.sources, &was_read);
+            rebase_file_names(&mut entry.node, &self.sources.sources, &was_read);
         }
         root
     }
@@ -241,14 +247,14 @@ fn read_text(path: &Path) -> Result<String, String> {
 }
 
 /// Reads an included file, which must lie within `folder` even after symbolic links are resolved.
-fn read_included(folder: &Path, path: &Path) -> Result<String, String> {
+fn read_included(folder: &Path, path: &Path) -> Result<(PathBuf, String), String> {
     if let (Ok(folder), Ok(path)) = (folder.join(".").canonicalize(), path.canonicalize())
         && !path.starts_with(folder)
     {
         return Err(format!("the path leads through a symbolic link; {OUTSIDE}"));
     }
     refuse_special_file(path)?;
-    read_text(path)
+    Ok((path.canonicalize().unwrap_or_else(|_| path.into()), read_text(path)?))
 }
 
 /// Fails for a pipe or terminal, which would block the loader when the file is read again.
@@ -321,7 +327,7 @@ mod tests {
     #[test]
     fn a_boolean_in_place_of_a_table_gets_a_hint() {
         let error = only_error("host.h.clock = true", &[]);
-        assert_eq!(error.message, "expected a table (a clock) for `clock`, found `true`");
+        assert_eq!(error.message, "expected a table for `clock`, found `true`");
         assert_eq!(error.hint.as_deref(), Some("write {} to use the defaults"));
         assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
         assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");

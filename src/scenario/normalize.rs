@@ -12,6 +12,7 @@ use crate::language::SCENARIO;
 use crate::metrics::renamed::current_name;
 use crate::paths::split_path;
 use crate::plugins::Plugins;
+use crate::values::{address, address_range};
 use crate::vary::REMOVE;
 use crate::vary_ranges::expand_ranges;
 
@@ -30,6 +31,10 @@ const RENAMED_KEYS: [(&str, &str); 8] = [
 
 /// The old and the new name of the set of alternatives that selects a bug in the shipped swarms.
 const RENAMED_AXIS: (&str, &str) = ("planted", "bug");
+
+/// The NetBIOS node types as `ipconfig /all` prints them, and their keywords.
+const NODE_TYPES: [(&str, &str); 4] =
+    [("Broadcast", "B"), ("Peer-Peer", "P"), ("Mixed", "M"), ("Hybrid", "H")];
 
 /// The kinds of value that the grammar expects at one position of a document.
 #[derive(Default)]
@@ -163,9 +168,14 @@ impl Normalizer<'_> {
     }
 
     fn value(&mut self, node: &mut Item, position: &Position) {
-        if let (Toml::Text(_), [Kind::List(item)]) = (&node.value, &position.kinds[..])
-            && !matches!(item, Kind::Table(_) | Kind::List(_))
-        {
+        let is_item = node.text().is_some_and(|text| match position.kinds[..] {
+            [Kind::List(item)] => !matches!(item, Kind::Table(_) | Kind::List(_)),
+            [Kind::Address, Kind::List(_)] => {
+                address(text).is_err() && address_range(text).is_some()
+            }
+            _ => false,
+        });
+        if is_item {
             node.value = Toml::List(vec![node.clone()]);
         }
         match (&mut node.value, &position.kinds[..]) {
@@ -183,7 +193,10 @@ impl Normalizer<'_> {
                 }
             }
             (Toml::Text(text), [Kind::Keyword(words)]) if !words.contains(&text.as_str()) => {
-                if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(text)) {
+                let long = NODE_TYPES.iter().find(|it| it.0.eq_ignore_ascii_case(text));
+                let meant =
+                    long.filter(|_| position.keys[1] == "node_type").map_or(&**text, |it| it.1);
+                if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(meant)) {
                     *text = (*word).to_string();
                 }
             }

@@ -5,7 +5,8 @@ use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 use crate::grammar::Vocabulary;
-use crate::lower::template_of;
+use crate::lower::enclosing_template;
+use std::iter::successors;
 
 /// A segment of a path, with its source location.
 type PathSegment = (String, Span);
@@ -40,9 +41,25 @@ pub(crate) fn put(
 ///
 /// # Errors
 ///
-/// Fails if there is no value at `path`.
+/// Fails if there is no value at `path`, or if `path` names members of a host template.
 pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
-    take_from(root, &path_at(path, span))
+    let path = path_at(path, span);
+    if let ([(top, _), (name, _)], Some(hosts)) = (&path[..], root.inner_mut("host"))
+        && top == "host"
+    {
+        if let Some(index) = enclosing_template(hosts, name) {
+            let template = &hosts.entries[index].key;
+            let message = format!("cannot remove `{name}`, because it is part of `{template}`");
+            let hint = "set its `boot` to \"off\", or lower the template's `count`";
+            let note = "to remove a key that the member overrides, add the key to the path";
+            return Err(Diagnostic::new(span, message).hint(hint).note(note));
+        }
+        // The overrides of a template are removed with it.
+        let all = hosts.clone();
+        let parent = |key: &&str| Some(&*all.entries[enclosing_template(&all, key)?].key);
+        hosts.entries.retain(|it| successors(parent(&&*it.key), parent).all(|key| key != name));
+    }
+    take_from(root, &path)
 }
 
 /// Removes the placeholders that [`take`] left in lists.
@@ -172,7 +189,7 @@ pub(crate) fn set(
     if let [(hosts, _), (name, span), _, ..] = path
         && hosts == "host"
         && root.inner(hosts).get(name).is_none()
-        && template_of(root.inner(hosts), name).is_some()
+        && enclosing_template(root.inner(hosts), name).is_some()
     {
         // A member of a template gets an entry of its own when one of its keys is first set.
         let entry = Item { span: *span, value: Toml::Table(Table::default()) };

@@ -123,6 +123,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
     if !text.contains(':') {
         return Ok(SimTime::ZERO + duration(text)?);
     }
+    refuse_12_hour_clock(text)?;
     let (days, clock) = match text.rsplit_once(' ') {
         None => (SimDuration::ZERO, text),
         Some((days, clock)) => match days.trim().strip_suffix('d').map(|n| n.trim().parse::<u64>())
@@ -149,6 +150,7 @@ pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
 ///
 /// Returns an error if a field is not a number or is out of range.
 pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
+    refuse_12_hour_clock(text)?;
     let mut parts = text.trim().splitn(3, ':');
     let mut field = |name: &str, limit: u128| -> Parsed<u128> {
         let part = parts.next().unwrap_or("0");
@@ -167,6 +169,19 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
         }
         _ => parse_error(format!("`{seconds}` is not a valid number of seconds")),
     }
+}
+
+/// Fails for a time such as `2:00 PM`, and suggests the same time on the 24-hour clock.
+fn refuse_12_hour_clock(text: &str) -> Parsed<()> {
+    let lower = text.trim().to_ascii_lowercase();
+    let half = |(suffix, offset)| Some((lower.strip_suffix(suffix)?.trim(), offset));
+    let Some((clock, offset)) = [("am", 0), ("pm", 12)].into_iter().find_map(half) else {
+        return Ok(());
+    };
+    let meant = clock.split_once(':').and_then(|(hour, rest)| {
+        Some(format!("{:02}:{rest}", hour.parse::<u8>().ok()? % 12 + offset))
+    });
+    Err(ParseError { why: "times use the 24-hour clock".into(), meant })
 }
 
 /// Parses a probability such as `1/200` or `0.5%`.
@@ -289,7 +304,7 @@ pub fn size(text: &str) -> Parsed<u64> {
     else {
         return parse_error(format!("unknown unit of size `{unit}`"));
     };
-    if matches!(unit, "Kb" | "Mb" | "Gb" | "b") {
+    if unit.len() <= 2 && unit.ends_with('b') {
         let meant = Some(format!("{number}{name}"));
         return Err(ParseError { why: format!("`{unit}` could mean bits"), meant });
     }
@@ -461,10 +476,13 @@ mod tests {
         for text in ["1000000kbps", "1000Mbps", "1 Gbit", "1Gb/s", "1 Gbits/sec"] {
             assert_eq!(bandwidth(text), Ok(1_000_000_000), "{text}");
         }
-        for text in ["64KB", "64kb", "64 KiB", "64K", "65536 bytes"] {
+        for text in ["64KB", "64kB", "64 KiB", "64K", "65536 bytes"] {
             assert_eq!(size(text), Ok(65_536), "{text}");
         }
-        assert!(bandwidth("1MB/s").is_err() && size("64Kb").is_err() && size("64").is_err());
+        assert!(
+            bandwidth("1MB/s").is_err()
+                && ["64Kb", "64kb", "64"].iter().all(|it| size(it).is_err())
+        );
         assert_eq!(cidr("10.1.0.0/255.255.255.0"), cidr("10.1.0.0/24"));
         assert_eq!(cidr("10.1.0.0 255.255.0.0"), cidr("10.1.0.0/16"));
         assert!(cidr("10.0.0.0/255.0.255.0").is_err());

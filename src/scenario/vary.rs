@@ -344,9 +344,7 @@ pub(crate) fn pin(root: &mut Table, path: &str) {
 }
 
 fn keep_axes(root: &mut Table, keep: impl Fn(&Entry) -> bool) {
-    if let Some(entry) = root.entries.iter_mut().find(|entry| entry.key == "vary")
-        && let Toml::Table(table) = &mut entry.node.value
-    {
+    if let Some(table) = root.inner_mut("vary") {
         table.entries.retain(keep);
     }
 }
@@ -361,15 +359,14 @@ pub(crate) fn check_options(
     paths: &[String],
     out: &mut Diagnostics,
 ) {
-    let path = |text: &String| {
-        let index = overrides.iter().chain(varied).position(|other| other == text)?;
+    let path = |index: usize| {
         let path = Some(paths[index].trim()).filter(|path| !path.is_empty())?;
-        Some(path.strip_prefix("vary.").unwrap_or(path).to_string())
+        Some(path.strip_prefix("vary.").unwrap_or(path))
     };
     let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
     for (n, text) in overrides.iter().enumerate() {
-        let Some(name) = path(text) else { continue };
-        let lost = overrides[..n].iter().filter_map(path).find(|p| is_within(p, &name));
+        let Some(name) = path(n) else { continue };
+        let lost = (0..n).filter_map(path).find(|p| is_within(p, name));
         if let Some(lost) = lost {
             let message = match lost == name {
                 true => format!("`{name}` is set twice"),
@@ -381,14 +378,14 @@ pub(crate) fn check_options(
         }
     }
     for (n, text) in varied.iter().enumerate() {
-        let Some(name) = path(text) else { continue };
+        let Some(name) = path(overrides.len() + n) else { continue };
         let span = span(overrides.len() + n, text);
-        if let Some(first) = varied[..n].iter().find(|other| path(other).as_ref() == Some(&name)) {
+        if let Some(first) = (0..n).find(|other| path(overrides.len() + other) == Some(name)) {
             let values = text.split_once('=').map_or("", |(_, values)| values);
-            let hint = format!("write --vary {first},{values}");
+            let hint = format!("write --vary {},{values}", varied[first]);
             out.refuse(span, format!("`{name}` is varied twice"), hint);
         }
-        let lost = overrides.iter().filter_map(path).find(|set| is_within(set, &name));
+        let lost = (0..overrides.len()).filter_map(path).find(|set| is_within(set, name));
         if let Some(lost) = lost {
             let message = match lost == name {
                 true => format!("`{name}` is both set and varied"),

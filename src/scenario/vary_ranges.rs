@@ -57,6 +57,10 @@ pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnosti
         has_range = true;
         match range {
             Ok(values) => {
+                if values.len() == 1 {
+                    let warning = Diagnostic::new(item.span, "this range has only one value");
+                    out.warn(warning.hint("the step is larger than the range"));
+                }
                 all.extend(values.into_iter().map(|value| Item { span: item.span, value }))
             }
             Err(why) => {
@@ -74,6 +78,7 @@ pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnosti
     } else if let ([only], true) = (&all[..], is_array)
         && let Some(text) = only.text().filter(|text| text.contains(".."))
         && values::quantity(text).is_some()
+        && kinds.iter().any(Kind::is_range)
     {
         let message = format!("`{text}` is a single value: a range from which each run draws");
         let hint = format!("to try several values, write \"{text} step SIZE\"");
@@ -83,7 +88,10 @@ pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnosti
 
 /// Returns the values of the range `text`, or `None` if `text` is an ordinary value.
 fn values_of(text: &str, kinds: &[Kind]) -> Option<Result<Vec<Toml>, String>> {
-    let (range, step) = text.split_once(" step ").map_or((text, None), |(a, b)| (a, Some(b)));
+    let lower = text.to_ascii_lowercase();
+    let split =
+        |word: &str| lower.find(word).map(|at| (&text[..at], Some(&text[at + word.len()..])));
+    let (range, step) = split(" step ").or(split(" by ")).unwrap_or((text, None));
     let (first, last) = range.split_once("..")?;
     let is_count = |kind: &Kind| matches!(kind, Kind::Number(..) | Kind::Amount | Kind::Limit);
     let scales: &[Scale] = match step {

@@ -166,6 +166,9 @@ impl std::fmt::Display for HostProfile {
 pub struct GroupPlan {
     /// The name of the entry as written, such as `client-{1..200}`.
     pub template: String,
+    /// The name that describes exactly these hosts: the only host's name, the template, or a part
+    /// of the template such as `client-1..client-6`.
+    pub name: String,
     /// The name without its number range, for chart legends, such as `client`.
     pub label: String,
     /// The operating system that the hosts emulate.

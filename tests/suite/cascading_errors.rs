@@ -35,7 +35,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"router.gate = { on = ["office", "branch"], addresses = { office = "10.1.0.1" } }"#,
         r#"router.gate = "office""#,
-        "expected a table (a router) for `gate`",
+        "expected a table for `gate`",
     ),
     (
         r#"link.wan = { joins = ["branch", "far"], "#,
@@ -120,7 +120,7 @@ const CASES: &[(&str, &str, &str)] = &[
         "[host.\"client-{1..4}\"]\non = \"branch\"\n\
          nbt = { servers = [\"wins-a\", \"wins-b\"], domain = \"corp\" }",
         "[host]\n\"client-{1..4}\" = \"branch\"",
-        "expected a table (a host) for `client-{1..4}`",
+        "expected a table for `client-{1..4}`",
     ),
     (
         "[host.pdc]\non = \"far\"",
@@ -226,7 +226,7 @@ const CASES: &[(&str, &str, &str)] = &[
     (
         r#"inventory = { type = "generic-service", service = "Inventory", depends_on = ["name", "data"], possible_owners = ["node-1", "node-2"], checkpoints = ['Software\Inventory'] }"#,
         r#"inventory = "generic-service""#,
-        "expected a table (a resource) for `inventory`",
+        "expected a table for `inventory`",
     ),
     (
         r#"database_path = 'F:\wins\'"#,

@@ -1,7 +1,8 @@
 //! Tests old names, alternative spellings, template overrides, `include` and ranges in `vary`.
 
 use crate::support::assert_contains;
-use crate::support::files::temp_dir;
+use crate::support::files::{temp_dir, temp_file};
+use crate::support::program::{CommandExt, winstorm};
 use std::path::Path;
 use std::sync::Arc;
 use winstorm::plugins;
@@ -243,4 +244,192 @@ fn line_endings_and_a_byte_order_mark_do_not_change_the_plan() {
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     let [unix, windows] = [text, windows].map(|it| load_at(Path::new("t.toml"), &it, &[], &[]));
     assert!(identity(unix.unwrap().plan) == identity(windows.unwrap().plan));
+}
+
+/// Loads `text` as `top.toml` in a folder that also contains `files`.
+fn load_with_files(files: &[(&str, &[u8])], text: &str) -> Result<SweepPlan, String> {
+    let folder = temp_dir();
+    for (name, contents) in files {
+        let path = folder.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, contents).unwrap();
+    }
+    load_at(&folder.path().join("top.toml"), text, &[], &[])
+}
+
+/// Loads a scenario `top` that includes [`BASE`] followed by `more`.
+fn including(more: &str, top: &str) -> Result<SweepPlan, String> {
+    let base = format!("{BASE}{more}");
+    load_with_files(&[("base.toml", base.as_bytes())], &format!("include = 'base.toml'\n{top}"))
+}
+
+/// Returns all addresses of the host `name`, the primary one first.
+fn addresses(plan: &Plan, name: &str) -> String {
+    let host = plan.hosts.iter().find(|host| host.name == name).expect(name);
+    let all = [host.address].into_iter().chain(host.interfaces.iter().map(|it| it.address));
+    Vec::from_iter(all.map(|it| it.to_string())).join(" ")
+}
+
+#[test]
+fn a_larger_template_inherits_from_an_included_one_and_wins() {
+    let member = "host.client-2.boot = '5s'\nsmall = { 'host.\"client-{1..5}\".count' = 2 }";
+    let top = "host.'client-{1..9}' = { on = 'lab', profile = 'xp' }";
+    let found = including(member, top).unwrap().plan;
+    let whole = format!("{BASE}{member}")
+        .replace("{1..5}", "{1..9}")
+        .replace(r#"{ on = "office", nbt"#, "{ on = 'lab', profile = 'xp', nbt");
+    assert!(identity(found) == identity(load_at(Path::new("t"), &whole, &[], &[]).unwrap().plan));
+
+    let pair = "host.n-a.on = 'lab'\nhost.n-b.on = 'lab'";
+    let found = including(pair, "host.'n-{a,b}'.on = 'office'").unwrap().plan;
+    assert!(addresses(&found, "n-b").starts_with("10.1."));
+    let found = including(pair, "host.'n-{a,b,c}'.on = 'office'").err().unwrap();
+    assert_contains(&found, &["both new hosts and", "1 error in 1 file"]);
+}
+
+#[test]
+fn a_value_of_the_including_file_stops_an_included_variation() {
+    let vary = "vary.'link.wan.delay' = ['1ms', '2ms']";
+    let settings = |top| including(vary, top).unwrap().combinations.len();
+    assert_eq!([settings("link.wan.delay = '9ms'"), settings("link.wan.loss = '1%'")], [1, 2]);
+}
+
+#[test]
+#[cfg(unix)]
+fn a_file_with_two_names_is_included_once() {
+    let folder = temp_dir();
+    let text = format!("{BASE}[[fault]]\nat = '1min'\ncrash = 'last'");
+    std::fs::write(folder.path().join("a.toml"), text).unwrap();
+    std::os::unix::fs::symlink("a.toml", folder.path().join("b.toml")).unwrap();
+    let loaded = load_at(&folder.path().join("t.toml"), "include = ['a.toml', 'b.toml']", &[], &[]);
+    assert_eq!(loaded.unwrap().plan.faults.len(), 1);
+}
+
+#[test]
+fn line_endings_and_separators_of_named_files_do_not_change_the_plan() {
+    let load = |newline: &str, separator: &str, is_wide: bool| {
+        let [registry, lmhosts] = [
+            "REGEDIT4\n[HKEY_LOCAL_MACHINE\\Software\\A]\n\"B\"=\"1\"\n",
+            "10.1.0.200 PRINTER #PRE\n10.1.0.201 PLOTTER\n",
+        ]
+        .map(|text| match text.replace('\n', newline) {
+            text if is_wide => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            text => text.into_bytes(),
+        });
+        let text = format!(
+            "{BASE}host.x = {{ on = 'lab', registry = 'p{separator}a.reg', nbt.lmhosts = 'h' }}\n\
+             [[step]]\nat = '1min'\nimport_lmhosts = {{ server = 'wins', file = 'h' }}"
+        );
+        let files = [("p/a.reg", &registry[..]), ("h", &lmhosts[..])];
+        identity(load_with_files(&files, &text).unwrap().plan)
+    };
+    for is_wide in [false, true] {
+        assert!(load("\n", "/", is_wide) == load("\r\n", "\\", is_wide));
+    }
+}
+
+#[test]
+fn a_member_changes_only_the_addresses_that_it_overrides() {
+    let load = |more: &str| {
+        let base = BASE.replace("{ office =", "{ hb = '10.9.0.0/24', office =");
+        let loaded = load_at(Path::new("t"), &format!("{base}{more}"), &[], &[]);
+        loaded.unwrap_or_else(|errors| panic!("{errors}")).plan
+    };
+    for (template, member, expected) in [
+        (
+            "on = 'lab', also_on.hb = '10.9.0.1'",
+            "also_on.office = '10.1.0.77'",
+            "10.9.0.2 10.1.0.77",
+        ),
+        ("on = ['lab', 'hb']", "on = ['office', 'hb']", "10.1.0.16 10.9.0.11"),
+        ("on = 'lab', dhcp = true", "address = '10.2.0.99'", "10.2.0.99"),
+    ] {
+        let found = load(&format!("host.'n-{{1..2}}' = {{ {template} }}\nhost.n-2.{member}"));
+        assert!(addresses(&found, "n-2").ends_with(expected), "{}", addresses(&found, "n-2"));
+    }
+    let swapped = load("host.client-1.address = '10.1.0.12'\nhost.client-2.address = '10.1.0.11'");
+    assert_eq!(addresses(&swapped, "client-1"), "10.1.0.12");
+    let only = load("host.'n-{1..1}'.on = 'lab'\nhost.n-1.address = '10.2.0.9'");
+    assert_eq!(addresses(&only, "n-1"), "10.2.0.9");
+    let range = load("host.'n-{1..3}' = { on = 'lab', address = '10.2.0.50-10.2.0.52' }");
+    assert_eq!(addresses(&range, "n-3"), "10.2.0.52");
+}
+
+#[test]
+fn members_are_described_and_removed_correctly() {
+    let split = plan("host.client-3.service.z = {}");
+    let names = Vec::from_iter(split.groups.iter().map(|group| &*group.name));
+    assert_eq!(names, ["wins", "client-1..client-2", "client-3", "client-4..client-5", "last"]);
+    let (folder, _) = temp_file("a.toml", &format!("{BASE}host.client-3.service.zz = {{}}"));
+    let text = winstorm(&["explain", "a.toml"]).current_dir(&folder).finish().text();
+    let row = text.lines().find(|line| line.trim_start().starts_with("zz ")).expect(&text);
+    assert_contains(row, &["client-3"]);
+    let without = "host.client-2.boot = '1s'\nvary.a.b.remove = ['host.client-{1..5}']";
+    assert_eq!(sweep(without, &[], &[]).combination(0).unwrap().hosts.len(), 2);
+}
+
+#[test]
+fn a_range_in_the_at_of_a_fault_means_between() {
+    let fault = |key| identity(plan(&format!("[[fault]]\ncrash = 'last'\n{key} = '00:30..00:31'")));
+    assert!(fault("at") == fault("between"));
+}
+
+#[test]
+fn pasted_values_are_accepted() {
+    let world = |more: &str| format!("{:?}", plan(&format!("[host.x]\non = 'lab'\n{more}")).world);
+    assert!(world("nbt.node_type = 'Broadcast'") == world("nbt.node_type = 'B'"));
+    let key = |key: &str| world(&format!("service.s.keeps_open = ['{key}Software\\X']"));
+    for root in [r"Registry::HKEY_LOCAL_MACHINE\", r"\REGISTRY\MACHINE\"] {
+        assert!(key(root) == key(""), "{root}");
+    }
+    assert_eq!(sweep("", &[], &["link.wan.delay=1ms..3ms BY 1ms"]).combinations.len(), 3);
+}
+
+#[test]
+fn errors_say_what_to_write() {
+    for (more, message) in [
+        ("[[step]]\nboot = 'last'\nat = '00:30..00:31'", "not a range; did you mean `00:30`?"),
+        ("link.wan.loss = '1%..2%'", "`loss` takes a single value"),
+        ("link.wan.delay = '5-10ms'", "did you mean `5ms..10ms`?"),
+        ("[[step]]\nboot = 'last'\nat = '2:00 PM'", "did you mean `14:00`?"),
+        ("[[fault]]\ncrash = 'last'\nat = '1s..2s'\nevery = '9min'", "give `at` one time"),
+        ("[[fault]]\ncrash = 'last'\nbetween = '1s..2s'\nevery = '9min'", "give `at` one time"),
+        ("[[fault]]\ncrash = 'last, wins'\nat = '1s'", r#"["last", "wins"]"#),
+        ("host.client-2.boot = '1s'\nvary.a.b.remove = ['host.client-2']", "is part of"),
+        ("host.client-2.address = '10.1.0.13'", "assigned automatically"),
+        ("host.'client-{4..8}'.on = 'lab'", "overlaps partly with `client-{1..5}`"),
+        ("host.x = { on = 'lab', nbt.domain = 'A-NAME-THAT-IS-TOO-LONG' }", "15"),
+        ("domain.c = 'CORP'\nhost.x = { on = 'lab', nbt.domain = 'corp.com' }", "unknown domain"),
+        ("host.x = { on = 'lab', service.s.keeps_open = ['HKLM/A'] }", "has an unknown root"),
+        ("[host.x]\non = 'lab'\ninclude = 'a.toml'", "move `include` above"),
+        ("[host.x]\non = lab\nprofle = 'xp'", "the rest of the file were not checked"),
+    ] {
+        assert_contains(&errors(more), &[message, "1 error in 1 file"]);
+    }
+    let host = errors("host.x = { on = 'lab', bot = '1min', address = '10.1.0.1' }");
+    assert_contains(&host, &["`bot`", "outside subnet"]);
+    let missing = load_with_files(&[], "include = 'no.toml'\nseed = 'x'").err().unwrap();
+    assert_contains(&missing, &["cannot include", "for `seed`"]);
+}
+
+#[test]
+fn likely_errors_cause_one_warning() {
+    let host = |name, domain| format!("host.{name} = {{ on = 'lab', nbt.domain = '{domain}' }}\n");
+    let group =
+        |name| format!("{{ name = '{name}', kind = 'internet-group', addresses = ['10.1.0.99'] }}");
+    let groups = format!(
+        "host.x = {{ on = 'lab', wins.statics = [{}, {}] }}\n\
+         workload.w.lookups = {{ hosts = 'client-1', names = ['A#20', 'B#20'], every = '1min' }}",
+        group("A#20"),
+        group("B#20")
+    );
+    for (more, message) in [
+        (&*(host("a", "CORP") + &host("b", "CROP")), "two different domains"),
+        ("vary.'link.wan.delay' = '5ms..50ms step 100ms'", "only one value"),
+        (&groups, "a member of any of `A#20`, `B#20`"),
+    ] {
+        let notes = plan(more).notes;
+        assert_eq!(notes.iter().filter(|it| it.message.contains(message)).count(), 1, "{notes:?}");
+    }
+    assert_eq!(plan("vary.title = ['1..3']").notes, []);
 }

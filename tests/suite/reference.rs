@@ -19,13 +19,19 @@ fn descriptions_of(page: &str, name: &str) -> Vec<String> {
     described.map(|line| line.replace('\\', "")).collect()
 }
 
-/// Returns `true` if `help` has five words or more, not counting its default and the article numbers
-/// and registry value names in parentheses.
+/// Returns `true` if `help` is written as a sentence: it is capitalized, ends with a period, joins
+/// its words with an article, a preposition or the like, and has five words or more. Its default and
+/// the article numbers and registry value names in parentheses do not count.
 fn is_sentence(help: &str) -> bool {
     let meaning = help.split("Default:").next().unwrap_or_default();
     let outside = meaning.split('(').map(|part| part.split_once(')').map_or(part, |it| it.1));
-    let words = outside.flat_map(str::split_whitespace);
-    words.filter(|word| word.contains(char::is_alphanumeric)).count() >= 5 && help.ends_with('.')
+    let words = outside.flat_map(str::split_whitespace).map(str::to_lowercase);
+    let words = Vec::from_iter(words.filter(|word| word.contains(char::is_alphanumeric)));
+    let joiners = "a an the of to for in on at by with from as and or that whether is are its each";
+    words.len() >= 5
+        && words.iter().any(|word| joiners.split(' ').any(|joiner| joiner == word))
+        && !help.starts_with(char::is_lowercase)
+        && help.ends_with('.')
 }
 
 /// Returns `false` for keys whose absence needs no explanation: required keys, the alternatives of

@@ -158,3 +158,31 @@ fn the_old_name_of_metrics_works_with_a_warning() {
     assert_contains(&old.stderr, &["warning", "`metrics`"]);
     assert!(!expect_code(0, &["--help"]).stdout.contains("measures"));
 }
+
+#[test]
+fn a_wrong_kind_of_argument_is_a_usage_error() {
+    let folder = temp_dir();
+    fs::write(folder.path().join("file"), "").unwrap();
+    for (arguments, message) in [
+        (&["new", "office.toml"][..], "--out FILE"),
+        (&["new", "--out", "folder/"], "choose a name such as"),
+        (&["manpages", "file"], "specify a folder"),
+    ] {
+        let output = winstorm(arguments).current_dir(&folder).finish().expect_code(2).text();
+        assert_contains(&output, &[message]);
+    }
+}
+
+#[test]
+fn the_cluster_template_reports_a_missing_checkpoint() {
+    let folder = temp_dir();
+    let output = |arguments: &[&str]| winstorm(arguments).current_dir(&folder).finish().text();
+    output(&["new", "cluster"]);
+    let run = |keys: &str| {
+        let set = format!("cluster.mars.group.files.resource.inventory.checkpoints={keys}");
+        output(&["run", "cluster.toml", "--set", &set])
+    };
+    let warning = r"no checkpoint contains `Software\Inventory`";
+    assert_contains(&run(r"['Software\Inventroy']"), &[warning]);
+    assert_contains(&run("[]"), &[warning, "the resource has no checkpoints"]);
+}

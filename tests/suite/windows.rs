@@ -30,6 +30,22 @@ fn wildcards_in_paths_are_expanded_in_sorted_order() {
 }
 
 #[test]
+fn wildcards_skip_hidden_and_unrelated_files() {
+    let (folder, _) = temp_file("a.toml", SCENARIO);
+    fs::write(folder.path().join(".b.toml"), SCENARIO).expect("a new file");
+    #[cfg(target_os = "linux")]
+    {
+        // Files copied from an old Windows share often have names in code page 1252.
+        let name: &std::ffi::OsStr = std::os::unix::ffi::OsStrExt::from_bytes(b"caf\xe9.txt");
+        fs::write(folder.path().join(name), "").expect("a new file");
+    }
+    assert!(!output_in(&folder, 0, &["check", "*.toml"]).contains(".b.toml"));
+    assert_contains(&output_in(&folder, 0, &["check", ".*.toml"]), &[".b.toml"]);
+    fs::write(folder.path().join("c.toml"), SCENARIO).expect("a new file");
+    assert_contains(&output_in(&folder, 2, &["run", "?.toml"]), &["matches 2 files"]);
+}
+
+#[test]
 fn a_missing_input_is_a_usage_error() {
     let (folder, _) = temp_file("a.toml", SCENARIO);
     for command in ["audit", "chart", "check", "import", "replay", "run"] {

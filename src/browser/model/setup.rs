@@ -137,8 +137,8 @@ impl Setup for BrowserSetup {
     }
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
-        let rows = plan.by_group().filter_map(|(host, hosts)| {
-            let who = if hosts.len() > 1 { &plan.group_of(host).template } else { &hosts[0].name };
+        let rows = plan.by_group().filter_map(|(host, _)| {
+            let who = &plan.group_of(host).name;
             let own = plan.browser_of(host)?;
             Some(vec![who.clone(), own.config.domain.text(), describe(plan, host, own)])
         });

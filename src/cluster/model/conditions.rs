@@ -10,12 +10,13 @@ use super::lowering::refs::{
 };
 use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::steps::checkpointed_key;
+use super::steps::{AddedKey, checkpointed_key};
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{GroupId, NodeId, ResourceId, ResourceState};
+use crate::{GroupId, NodeId, ResourceId, ResourceKind, ResourceState};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
@@ -585,17 +586,62 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let many = amounts::limits(range, "change");
     let description = format!("{many} lost from the checkpointed keys of {of}");
     let is_final = move |holds| range.is_final(holds);
-    Some(on_interval(builder, cluster, description, is_final, move |seen, within| {
-        let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
-        let mut losses = seen.lost(id, within);
-        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
-        let rest: u64 = losses.map(|loss| loss.count).sum();
-        let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
-        let why = named.join("; ") + &rest;
-        let why = if why.is_empty() { why } else { format!(": {why}") };
-        let text = during(&format!("{} lost", pluralize(lost, "change")), within);
-        (range.holds(lost), text + &why)
-    }))
+    let has_checkpoints =
+        id.is_none_or(|id| check_checkpoints(builder, cluster, id, table.span("resource")));
+    let mut condition =
+        on_interval(builder, cluster, description, is_final, move |seen, within| {
+            let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
+            let mut losses = seen.lost(id, within);
+            let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
+            let rest: u64 = losses.map(|loss| loss.count).sum();
+            let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
+            let why = named.join("; ") + &rest;
+            let why = if why.is_empty() { why } else { format!(": {why}") };
+            let text = during(&format!("{} lost", pluralize(lost, "change")), within);
+            (range.holds(lost), text + &why)
+        });
+    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation
+        && !has_checkpoints
+    {
+        interval.inconclusive_reason = Box::new(|_| Some("the resource has no checkpoints"));
+    }
+    Some(condition)
+}
+
+/// Warns if `lost_changes` cannot see the changes of a resource, because no checkpoint contains
+/// them. Returns `false` if the resource never has a checkpoint.
+fn check_checkpoints(
+    builder: &mut PlanBuilder<'_>,
+    cluster: ClusterRef,
+    id: ResourceId,
+    span: Span,
+) -> bool {
+    let plan = builder.plan.cluster(cluster);
+    let resource = &plan.config.resources[usize::from(id.0)];
+    let listed = resource.checkpoints.iter().filter_map(|key| KeyPath::parse(key).ok());
+    let added = builder.plan.facts::<AddedKey>().map(|(_, key)| key.0.clone());
+    let keys = Vec::from_iter(listed.chain(added));
+    let programs = plan.hosts.iter().flat_map(|host| &builder.plan.group_of(*host).programs);
+    let own = programs.filter(|program| {
+        matches!(&resource.kind, ResourceKind::GenericService { service, .. }
+            if service.eq_ignore_ascii_case(&program.name))
+    });
+    let own = own.filter(|program| program.hive.is_none());
+    let written = Vec::from_iter(own.flat_map(|program| &program.writes).map(|write| &write.key));
+    let is_saved = |key: &&KeyPath| keys.iter().any(|saved| key.is_within(saved));
+    let message = match written.first() {
+        Some(key) if !written.iter().any(is_saved) => {
+            format!("no checkpoint contains `{key}`, which the resource's service writes")
+        }
+        _ if keys.is_empty() => "this resource has no checkpoints".to_string(),
+        _ => return true,
+    };
+    let warning =
+        Diagnostic::new(span, message).hint("add the key to the resource's `checkpoints`");
+    builder.out.warn(warning.note(
+        "a key without a checkpoint does not fail over, and `lost_changes` does not count its changes",
+    ));
+    !keys.is_empty()
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {

@@ -213,7 +213,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 
 /// Records in the plan that some step adds this registry key as a checkpoint, so that other steps
 /// and conditions may refer to the key.
-struct AddedKey(KeyPath);
+pub(super) struct AddedKey(pub KeyPath);
 
 static MOVE_GROUP: Spec = spec(
     "a group move",

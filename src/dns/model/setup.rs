@@ -54,8 +54,8 @@ impl Setup for DnsSetup {
 
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
         let (describer, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
-        for (host, hosts) in plan.by_group() {
-            let who = if let [one] = hosts { &one.name } else { &plan.group_of(host).template };
+        for (host, _) in plan.by_group() {
+            let who = &plan.group_of(host).name;
             let row = |description| vec![who.clone(), description];
             servers.extend(plan.dns_server_of(host).map(|it| row(describe_server(&describer, it))));
             resolvers

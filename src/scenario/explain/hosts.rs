@@ -36,14 +36,7 @@ pub(super) fn groups(plan: &Plan, mut text: SortedMap<GroupRef, Vec<String>>) ->
             let gaps = if together as usize == hosts.len() - 1 { "" } else { " (with gaps)" };
             row[1] += &format!("..{}{gaps}", last.address);
         }
-        let is_whole = crate::expand::size(&group.template).is_none_or(|size| size == hosts.len())
-            || plan.groups.iter().filter(|other| other.template == group.template).count() == 1;
-        let name = match hosts {
-            [only] if !is_whole => only.name.clone(),
-            [first, .., last] if !is_whole => format!("{}..{}", first.name, last.name),
-            _ => group.template.clone(),
-        };
-        row.splice(..1, [name, format!("{:>5}", hosts.len())]);
+        row.splice(..1, [group.name.clone(), format!("{:>5}", hosts.len())]);
         rows.push(row);
     }
     rows

@@ -8,12 +8,18 @@ use winstorm_sim::{ProgramSpec, ProgramWrite};
 
 /// Returns one row for each scenario-defined service.
 pub(super) fn services(describer: &Describer<'_>) -> Vec<Cells> {
-    let groups = describer.plan.groups.iter();
-    let programs = groups.flat_map(|group| group.programs.iter().map(|it| (&group.template, it)));
-    let mut rows = Vec::from_iter(
-        programs.map(|(hosts, it)| vec![it.name.clone(), hosts.clone(), behaviour(it)]),
-    );
-    rows.dedup();
+    let mut rows = Vec::new();
+    for groups in describer.plan.groups.chunk_by(|a, b| a.template == b.template) {
+        for (index, group) in groups.iter().enumerate() {
+            for program in &group.programs {
+                let is_common = groups.iter().all(|other| other.programs.contains(program));
+                if !is_common || index == 0 {
+                    let hosts = if is_common { &group.template } else { &group.name };
+                    rows.push(vec![program.name.clone(), hosts.clone(), behaviour(program)]);
+                }
+            }
+        }
+    }
     rows
 }
 

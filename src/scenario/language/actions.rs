@@ -54,9 +54,9 @@ const FAULT_KEYS: &[Key] = &[
     ),
     key(
         "at",
-        Time,
-        "The time at which the fault starts; with `every`, the first such time. A fault needs \
-         `at`, `between` or `every`. Default: with `every`, after the shortest interval.",
+        TimeRange,
+        "The time at which the fault starts; with `every`, the first such time. A range means the \
+         same as `between`. A fault needs `at`, `between` or `every`. Default: with `every`, after the shortest interval.",
     ),
     key(
         "between",

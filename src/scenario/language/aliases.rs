@@ -62,7 +62,10 @@ const ALIASES: Synonyms = &[
         ],
         &["profile"],
     ),
-    (&["hostname", "host_name", "computer_name", "netbios_name", "name"], &["computer", "title"]),
+    (
+        &["hostname", "host_name", "computer_name", "netbios_name", "name"],
+        &["computer", "title", "value"],
+    ),
     (&["replicas", "scale", "instances", "number", "amount"], &["count"]),
     (&["cores", "cpus", "processor"], &["cpu"]),
     (&["size", "space"], &["capacity"]),

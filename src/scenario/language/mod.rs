@@ -76,7 +76,8 @@ pub static SCENARIO: Spec = spec(
             "include",
             Either(&[Text, List(&Text)]),
             "Scenario files that this file builds on, in its folder or below. Tables merge and \
-             this file wins; faults, steps, expectations and probes are appended. \
+             this file wins; faults, steps, expectations and probes are appended. A value set in \
+             this file is no longer varied by an included `vary`. \
              Default: none.",
         ),
         key("vary", Vary, VARY_DOC),

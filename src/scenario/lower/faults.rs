@@ -105,7 +105,9 @@ impl PlanBuilder<'_> {
 
     fn schedule(&mut self, node: &Item, table: &Table) -> Option<FaultSchedule> {
         let at = self.start(table, "at");
-        let between = table.get("between").and_then(|n| {
+        let at_range = table.get("at").filter(|it| it.text().is_some_and(|it| it.contains("..")));
+        let start_range = table.get("between").or(at_range);
+        let between = start_range.and_then(|n| {
             let range = n.parse(values::time_range)?;
             self.check_within_run(range.1, n.span);
             Some(range)
@@ -128,10 +130,15 @@ impl PlanBuilder<'_> {
             );
         }
         if let (Some(node), Some(every)) = (table.get("every"), every) {
+            if let Some(range) = start_range {
+                let message = "a repeating fault cannot start within a range of times";
+                let hint = "give `at` one time, and write `until` for the end of the repetition";
+                self.out.refuse_literal(range.span, message, hint);
+            }
             if every.low.is_zero() {
                 self.out.refuse_literal(
                     node.span,
-                    "`every` can be zero",
+                    "`every` must be greater than zero",
                     "write a longer interval",
                 );
             }

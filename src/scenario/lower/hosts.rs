@@ -2,20 +2,20 @@
 //! an entry share into groups.
 
 use super::PlanBuilder;
+use super::interfaces::extra_adapters;
 use super::names::netbios_uppercase;
-use crate::diagnose::Diagnostic;
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Entry, Item, Table, Toml};
-use crate::expand::{ExpandedName, covers, label, size};
+use crate::expand::{ExpandedName, covers, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
 use crate::types::{GroupRef, HostRef, Span};
 use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
-use std::cmp::Reverse;
 use std::iter::successors;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap, sort_by_key};
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -56,6 +56,9 @@ impl PlanBuilder<'_> {
             let subnet = self.primary_subnet(table);
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
+            self.drop_overlapping_names(entry, &mut names);
+            let first_group = self.plan.groups.len();
+            let first_host = self.plan.hosts.len();
             for made in &names {
                 let own = self.innermost_entry(&members, index, &made.name);
                 let merged = self.host_entry(own).expect("the index is that of an entry");
@@ -67,6 +70,31 @@ impl PlanBuilder<'_> {
                 }
                 self.add_host(merged, made, names.len(), subnet);
             }
+            let is_split = self.plan.groups.len() > first_group + 1;
+            for hosts in self.plan.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
+                let name = &mut self.plan.groups[hosts[0].group.index()].name;
+                match hosts {
+                    [only] => name.clone_from(&only.name),
+                    [first, .., last] if is_split => {
+                        *name = format!("{}..{}", first.name, last.name)
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Reports a template that shares only some of its `names` with an earlier template, and
+    /// removes the shared names.
+    fn drop_overlapping_names(&mut self, entry: &Entry, names: &mut Vec<ExpandedName>) {
+        let known = |made: &ExpandedName| self.hosts_by_name.get(&made.name).copied();
+        let Some(host) = names.iter().find_map(known) else { return };
+        let other = &self.plan.group_of(host).template;
+        if other.contains('{') && names.iter().any(|made| known(made).is_none()) {
+            let message = format!("`{}` overlaps partly with `{other}`", entry.key);
+            let hint = "to override members of a template, name only hosts of that template";
+            self.out.refuse_literal(entry.key_span, message, hint);
+            names.retain(|made| known(made).is_none());
         }
     }
 
@@ -151,23 +179,20 @@ impl PlanBuilder<'_> {
             successors(Some(own), |&it| self.host_entries[it].parent)
                 .for_each(|it| covered[it].push(host));
         }
-        let (mut templates, mut members) = (Vec::new(), Vec::new());
+        let (mut templates, mut members) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
         for (index, (entry, hosts)) in self.host_entries.iter().zip(covered).enumerate() {
+            let depth = successors(entry.parent, |&it| self.host_entries[it].parent).count();
             match entry.parent {
                 None => templates.push((entry.own, hosts)),
-                Some(parent) => members.push((index, parent, hosts)),
+                Some(parent) => members.entry(depth).or_default().push((index, parent, hosts)),
             }
         }
         templates.iter().for_each(|(table, hosts)| self.assign_written_addresses(table, hosts));
-        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, true));
+        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, true, &[]));
         self.assign_router_addresses();
         self.assign_remaining_addresses(&templates);
-        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, false));
-        sort_by_key(&mut members, |(index, ..)| Reverse(size(&self.named("host")[*index].key)));
-        for (index, parent, hosts) in members {
-            self.check_member(index, hosts.is_empty());
-            self.readdress_members(index, parent, &hosts);
-        }
+        templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, false, &[]));
+        members.values().for_each(|level| self.readdress_members(level));
     }
 
     fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostRef]) {
@@ -175,7 +200,11 @@ impl PlanBuilder<'_> {
         let addresses = self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
         for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
             let (subnet, owner) = self.owner_of(host);
-            if !self.take_address(subnet, address, &owner, node.span) {
+            // If `on` names the host's subnet, no other key of the host can have caused an error.
+            let on = table.items("on").first().and_then(Item::text);
+            let is_certain = on.is_some_and(|name| self.subnet_named(name) == Some(subnet));
+            let basis = if is_certain { Basis::Nearby } else { Basis::Around };
+            if !self.take_address_based_on(subnet, address, &owner, node.span, basis) {
                 break;
             }
             self.plan.hosts[host].address = address;
@@ -195,50 +224,72 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Applies the subnets and addresses of the entry `index` to `hosts`, which so far have those
-    /// of the entry `parent`.
-    fn readdress_members(&mut self, index: usize, parent: usize, hosts: &[HostRef]) {
-        let [merged, inherited] =
-            [index, parent].map(|it| self.host_entry(it).expect("both are entries").node.keys());
-        let (own, span) = (self.host_entries[index].own, self.named("host")[index].key_span);
+    /// Applies the subnets and addresses of overrides that are nested equally deeply. Each is given
+    /// by its index, the index of its parent, and its hosts, which so far follow the parent.
+    ///
+    /// All replaced addresses are released first, so that members can swap their addresses.
+    fn readdress_members(&mut self, members: &[(usize, usize, Vec<HostRef>)]) {
+        let mut changes = Vec::new();
+        for (index, parent, hosts) in members {
+            self.check_member(*index, hosts.is_empty());
+            let [merged, inherited] =
+                [index, parent].map(|it| self.host_entry(*it).expect("both are entries"));
+            let (own, inherited) =
+                (self.host_entries[*index].own, extra_adapters(inherited.node.keys()));
+            let adapters = extra_adapters(merged.node.keys()).into_iter().map(|(name, ..)| name);
+            let kept = Vec::from_iter(adapters.filter(|name| {
+                own.inner("also_on").get(name).is_none() && inherited.iter().any(|it| it.0 == *name)
+            }));
+            self.release_addresses(own, merged, hosts, &kept);
+            changes.extend((!hosts.is_empty()).then_some((own, merged, hosts, kept)));
+        }
+        for (own, merged, hosts, kept) in &changes {
+            self.assign_written_addresses(own, hosts);
+            self.interfaces(merged.node.keys(), hosts, true, kept);
+        }
+        for (own, merged, hosts, kept) in &changes {
+            let is_automatic = own.get("address").is_none() && !self.is_leased(merged.node.keys());
+            for host in hosts.iter().map(|host| host.index()).filter(|_| is_automatic) {
+                let (subnet, owner) = self.owner_of(host);
+                if self.plan.hosts[host].address.is_unspecified()
+                    && let Some(free) = self.require_free_address(subnet, &owner, merged.key_span)
+                {
+                    self.plan.hosts[host].address = free;
+                }
+            }
+            self.interfaces(merged.node.keys(), hosts, false, kept);
+        }
+    }
+
+    /// Moves `hosts` to the subnet of the override `own`, and releases the addresses that the
+    /// override replaces. `kept` names the subnets of the additional adapters that do not change.
+    fn release_addresses(&mut self, own: &Table, merged: &Entry, hosts: &[HostRef], kept: &[&str]) {
         let subnet = self.primary_subnet(own);
-        let is_leased = self.obtains_address(merged) && merged.get("address").is_none();
-        let lists_subnets = merged.items("on").len().max(inherited.items("on").len()) > 1;
-        let has_own_adapters = own.get("also_on").is_some() || subnet.is_some() && lists_subnets;
+        let kept = Vec::from_iter(kept.iter().filter_map(|name| self.subnet_named(name)));
+        let is_replaced = own.get("address").is_some() || self.is_leased(merged.node.keys());
         for host in hosts {
             let plan = &mut self.plan.hosts[host.index()];
-            let mut released = Vec::new();
-            if has_own_adapters {
-                released.extend(plan.interfaces.drain(..).map(|adapter| adapter.address));
-            }
+            let removed = plan.interfaces.extract_if(.., |it| !kept.contains(&it.subnet));
+            let mut released = Vec::from_iter(removed.map(|adapter| adapter.address));
             let moves_to = subnet.filter(|subnet| *subnet != plan.subnet);
-            if moves_to.is_some() || is_leased || own.get("address").is_some() {
+            if moves_to.is_some() || is_replaced {
                 released.push(std::mem::replace(&mut plan.address, Ipv4Addr::UNSPECIFIED));
             }
             plan.subnet = moves_to.unwrap_or(plan.subnet);
             if plan.interfaces.iter().any(|adapter| adapter.subnet == plan.subnet) {
                 let message = format!("host `{}` is already attached to this subnet", plan.name);
-                self.out.refuse(own.span_or("on", span), message, "override `also_on` as well");
+                let span = own.span_or("on", merged.key_span);
+                self.out.refuse(span, message, "override `also_on` as well");
             }
             for address in released {
                 self.addresses.remove(&address);
                 self.reserved.insert(address);
             }
-            let is_automatic = !is_leased && own.get("address").is_none();
-            if is_automatic && plan.address.is_unspecified() {
-                let (subnet, owner) = self.owner_of(host.index());
-                if let Some(address) = self.require_free_address(subnet, &owner, span) {
-                    self.plan.hosts[host.index()].address = address;
-                }
-            }
         }
-        if !hosts.is_empty() {
-            self.assign_written_addresses(own, hosts);
-        }
-        if has_own_adapters {
-            self.interfaces(merged, hosts, true);
-            self.interfaces(merged, hosts, false);
-        }
+    }
+
+    fn is_leased(&self, host: &Table) -> bool {
+        self.obtains_address(host) && host.get("address").is_none()
     }
 
     fn obtains_address(&self, host: &Table) -> bool {
@@ -329,6 +380,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
     let clock = table.inner("clock");
     GroupPlan {
         template: entry.key.clone(),
+        name: entry.key.clone(),
         label: label(&entry.key),
         profile: profile(table.text("profile").unwrap_or("nt40")),
         clock: ClockPlan {

@@ -4,6 +4,8 @@
 use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table};
+use crate::expand::{ExpandedName, covers, expand};
+use crate::paths::split_path;
 use crate::types::HostRef;
 use crate::world_plan::HostPlan;
 
@@ -48,7 +50,14 @@ impl<'a> PlanBuilder<'a> {
     pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
-            !self.is_varied(&format!("host.{}", self.plan.group_of(*host).template))
+            let template = &self.plan.group_of(*host).template;
+            let names_member = |text: &str| {
+                let path = split_path(0, text.split_once('=').map_or(text, |(path, _)| path));
+                let [(top, _), (name, _), ..] = &path[..] else { return false };
+                let is_member = |made: &ExpandedName| covers(template, &made.name);
+                top == "host" && expand(name).is_ok_and(|names| names.iter().any(is_member))
+            };
+            !self.any_varied_path(&names_member)
         });
         all
     }
@@ -59,10 +68,14 @@ impl<'a> PlanBuilder<'a> {
     /// Callers use this to suppress "no effect" warnings, because the key may have an effect in
     /// that variant.
     pub fn is_varied(&self, path: &str) -> bool {
-        let is_within = |text: &str| text.replace('"', "").starts_with(path);
+        self.any_varied_path(&|text| text.replace('"', "").starts_with(path))
+    }
+
+    /// Returns `true` if `wanted` accepts a path, or a `path=value` string, of any variant.
+    fn any_varied_path(&self, wanted: &dyn Fn(&str) -> bool) -> bool {
         let kb = ["cure", "harm"].into_iter().flat_map(|key| self.root.inner("kb").items(key));
-        ["vary", "small"].iter().any(|key| has_key(self.root.inner(key), &is_within))
-            || kb.filter_map(Item::text).any(is_within)
+        ["vary", "small"].iter().any(|key| has_key(self.root.inner(key), wanted))
+            || kb.filter_map(Item::text).any(wanted)
     }
 }
 

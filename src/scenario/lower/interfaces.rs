@@ -17,17 +17,16 @@ impl PlanBuilder<'_> {
     ///
     /// If `given` is `true`, only adapters with an explicit address are added, and the hosts of a
     /// name template get consecutive addresses starting at that address. If `given` is `false`,
-    /// only adapters without an address are added, and each gets the next free address.
-    pub(super) fn interfaces(&mut self, table: &Table, hosts: &[HostRef], given: bool) {
-        let addressed = table.inner("also_on");
-        let further = table.items("on").iter().skip(1);
-        let further =
-            further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
-        let named = further
-            .chain(table.items("also_on"))
-            .filter_map(|it| Some((it.text()?, it.span, None)));
-        let addressed = addressed.entries.iter().map(|it| (&*it.key, it.key_span, Some(&it.node)));
-        let wanted: Vec<(&str, Span, Option<&Item>)> = named.chain(addressed).collect();
+    /// only adapters without an address are added, and each gets the next free address. The
+    /// hosts already have their adapters on the subnets in `kept`.
+    pub(super) fn interfaces(
+        &mut self,
+        table: &Table,
+        hosts: &[HostRef],
+        given: bool,
+        kept: &[&str],
+    ) {
+        let wanted = extra_adapters(table);
         if wanted.len() > INTERFACES_MAX {
             let message = format!("a host cannot have {} adapters", wanted.len() + 1);
             let span = table.span_or("also_on", table.span("on"));
@@ -39,7 +38,7 @@ impl PlanBuilder<'_> {
             return;
         }
         for (name, span, address) in wanted {
-            if address.is_some() == given {
+            if address.is_some() == given && !kept.contains(&name) {
                 self.interface(hosts, name, span, address);
             }
         }
@@ -69,4 +68,16 @@ impl PlanBuilder<'_> {
             self.plan.hosts[host].interfaces.push(AdapterSpec { subnet, address, bound: true });
         }
     }
+}
+
+/// Returns the additional adapters of a host entry: the name of the subnet, the location of that
+/// name, and the address if one is given.
+pub(super) fn extra_adapters(table: &Table) -> Vec<(&str, Span, Option<&Item>)> {
+    let addressed = table.inner("also_on");
+    let further = table.items("on").iter().skip(1);
+    let further = further.filter(|it| it.text().is_none_or(|name| addressed.get(name).is_none()));
+    let named =
+        further.chain(table.items("also_on")).filter_map(|it| Some((it.text()?, it.span, None)));
+    let addressed = addressed.entries.iter().map(|it| (&*it.key, it.key_span, Some(&it.node)));
+    named.chain(addressed).collect()
 }

@@ -10,7 +10,8 @@ use crate::expand::{covers, expand, size};
 use crate::plugins::Plugins;
 
 /// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
-pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
+/// A plain name also belongs to a template that has no other name.
+pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
     let (own_size, names) =
         (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
     let prefix = |template: &str| template.find('{').unwrap_or(template.len());
@@ -21,7 +22,7 @@ pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
             other.contains('{') && other.as_bytes()[..common] == key.as_bytes()[..common]
         });
     let larger = templates.filter_map(|(index, other)| {
-        let size = size(other).filter(|size| *size > own_size)?;
+        let size = size(other).filter(|size| *size > own_size || !key.contains('{'))?;
         names.iter().all(|made| covers(other, &made.name)).then_some((size, index))
     });
     larger.min().map(|(_, index)| index)
@@ -29,7 +30,7 @@ pub(crate) fn template_of(hosts: &Table, key: &str) -> Option<usize> {
 
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {
-    let parents = Vec::from_iter(hosts.entries.iter().map(|it| template_of(hosts, &it.key)));
+    let parents = Vec::from_iter(hosts.entries.iter().map(|it| enclosing_template(hosts, &it.key)));
     let entry = |(index, entry): (usize, &'a Entry)| {
         let merged = parents[index].map(|_| {
             let mut merged = entry.clone();
@@ -45,8 +46,12 @@ fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index:
     let own = hosts.entries[index].node.keys();
     let Some(parent) = parents[index] else { return own.clone() };
     let mut table = inherited(plugins, hosts, parents, parent);
-    if plugins.setups().any(|setup| setup.obtains_address(own)) {
+    // A member's way of getting an address replaces the template's.
+    let obtains_address = |host: &Table| plugins.setups().any(|setup| setup.obtains_address(host));
+    if obtains_address(own) {
         table.remove("address");
+    } else if own.get("address").is_some() {
+        table.entries.retain(|entry| !obtains_address(&Table { entries: vec![entry.clone()] }));
     }
     table.merge(own.clone());
     table

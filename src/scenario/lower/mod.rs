@@ -28,7 +28,7 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
-pub(crate) use members::template_of;
+pub(crate) use members::enclosing_template;
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
 pub(crate) use plan_builder::ReadFile;
@@ -85,6 +85,7 @@ pub(crate) fn lower(
         hosts_by_name: SortedMap::new(),
         hosts_by_computer: SortedMap::new(),
         addresses: SortedMap::new(),
+        written_addresses: SortedSet::new(),
         reserved: SortedSet::new(),
         address_pools: Vec::new(),
         next_address: Vec::new(),

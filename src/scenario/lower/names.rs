@@ -161,7 +161,11 @@ impl PlanBuilder<'_> {
                 self.plan.groups.iter().map(|g| format!("{}-*", g.label)).collect();
             nearest(text, patterns.iter().map(String::as_str)).map(str::to_string)
         });
-        let diagnostic = Diagnostic::new(span, message).suggest(near.as_deref());
+        let mut diagnostic = Diagnostic::new(span, message).suggest(near.as_deref());
+        let parts = Vec::from_iter(text.split(',').map(str::trim));
+        if parts.len() > 1 && parts.iter().all(|part| self.hosts_by_name.contains_key(*part)) {
+            diagnostic = diagnostic.hint(format!("for several hosts, write an array: {parts:?}"));
+        }
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
         let sets =
             format!("sets of hosts: {}, or a pattern with *", self.host_selectors().join(", "));

@@ -200,7 +200,7 @@ impl PlanBuilder<'_> {
     pub fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
         self.subnet_named(node.text()?).or_else(|| {
             let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
-            self.one_of(node, "subnet", &names, "subnets: ").map(SubnetId)
+            self.one_of(node, "subnet", &names, "the scenario has no subnets").map(SubnetId)
         })
     }
 
@@ -213,6 +213,18 @@ impl PlanBuilder<'_> {
         owner: &str,
         span: Span,
     ) -> bool {
+        self.take_address_based_on(subnet, address, owner, span, Basis::Around)
+    }
+
+    /// Like [`Self::take_address`], with the `basis` of the error.
+    pub(super) fn take_address_based_on(
+        &mut self,
+        subnet: SubnetId,
+        address: Ipv4Addr,
+        owner: &str,
+        span: Span,
+        basis: Basis,
+    ) -> bool {
         let SubnetPlan { name, prefix, .. } = &self.plan.subnets[subnet.index()];
         let message = if !prefix.contains(address) {
             format!("{address} is outside subnet `{name}` ({prefix})")
@@ -223,15 +235,19 @@ impl PlanBuilder<'_> {
             format!("{address} already belongs to {other}")
         } else {
             self.addresses.insert(address, owner.to_string());
+            self.written_addresses.insert(address);
             return true;
         };
         let first = Ipv4Addr::from_bits(prefix.network().to_bits() + 1);
         let last = Ipv4Addr::from_bits(prefix.broadcast().to_bits() - 1);
         let hint = match self.addresses.contains_key(&address) {
+            true if !self.written_addresses.contains(&address) => {
+                "that address was assigned automatically; choose another one".to_string()
+            }
             true => "choose another address, or omit it to get a free one".to_string(),
             false => format!("host addresses in this subnet range from {first} to {last}"),
         };
-        self.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Around));
+        self.out.add(Diagnostic::new(span, message).hint(hint).based_on(basis));
         false
     }
 

@@ -47,6 +47,8 @@ pub struct PlanBuilder<'a> {
     pub hosts_by_computer: SortedMap<String, HostRef>,
     /// The owner of each assigned address.
     pub(super) addresses: SortedMap<Ipv4Addr, String>,
+    /// The addresses that the scenario assigns explicitly.
+    pub(super) written_addresses: SortedSet<Ipv4Addr>,
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: SortedSet<Ipv4Addr>,
     /// The address ranges that servers lease to clients, each given by its first and last address.
@@ -98,18 +100,40 @@ impl<'a> PlanBuilder<'a> {
     /// Reads the file that `node` names, or reports an error. The error has a note that says where
     /// files are searched for, and `more` is appended to that note.
     pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
-        let path = self.out.resolve(node.span, node.text()?);
+        self.read_undigested(node, more).inspect(|bytes| self.source_digest.fold_bytes(bytes))
+    }
+
+    /// Like [`Self::read_file`], for a text file whose line endings have no meaning. CRLF is
+    /// converted to LF, so that a Windows and a Linux copy of the file give the same plan.
+    pub fn read_lines(&mut self, node: &Item) -> Option<Vec<u8>> {
+        let bytes = self.read_undigested(node, "")?;
+        let crlf: &[u8] = match bytes[..] {
+            [0xFF, 0xFE, ..] | [1..=0xFF, 0, ..] => b"\r\0\n\0",
+            [0xFE, 0xFF, ..] | [0, 1..=0xFF, ..] => b"\0\r\0\n",
+            _ => b"\r\n",
+        };
+        let width = crlf.len() / 2;
+        let units = (0..).step_by(width).zip(bytes.chunks(width));
+        let units = units.filter(|(at, _)| !bytes[*at..].starts_with(crlf));
+        let text = Vec::from_iter(units.flat_map(|(_, unit)| unit).copied());
+        self.source_digest.fold_bytes(&text);
+        Some(text)
+    }
+
+    /// Reads a file, and leaves it to the caller to add the contents to the plan's digest.
+    pub(super) fn read_undigested(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
+        let path = self.out.sources.resolve(node.span, node.text()?);
         let read = (self.files)(&path).map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
             let note = format!("paths are relative to the folder of the scenario file{more}");
             self.out.add(diagnostic.note(note));
         });
-        read.ok().inspect(|bytes| self.source_digest.fold_bytes(bytes))
+        read.ok()
     }
 
     /// Returns whether `path`, relative to the scenario file that contains `span`, is readable.
     pub fn has_file(&self, path: &str, span: Span) -> bool {
-        (self.files)(&self.out.resolve(span, path)).is_ok()
+        (self.files)(&self.out.sources.resolve(span, path)).is_ok()
     }
 
     /// Returns the file entry that defines `host`, or `None` if the host is part of a router. For

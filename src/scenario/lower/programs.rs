@@ -52,7 +52,11 @@ impl PlanBuilder<'_> {
         // Structural validation reports an empty string.
         let text = node.text().filter(|text| !text.trim().is_empty())?;
         let path = relative_to_hklm(text);
+        let first = path.split('\\').next().unwrap_or_default().to_ascii_uppercase();
         let error = match KeyPath::parse(&path) {
+            Ok(_) if ["HKLM", "HKEY_"].iter().any(|root| first.contains(root)) => {
+                format!(r"`{text}` has an unknown root; write HKLM\Software\Name, for example")
+            }
             Ok(key) => return Some(key.in_current_control_set()),
             Err(PathError::Empty) => {
                 format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE")
@@ -119,11 +123,17 @@ impl PlanBuilder<'_> {
             true => (String::new(), own.to_string()),
             false => {
                 let note = "; a multi-line string is read as the file's contents";
-                (self.out.resolve(node.span, own), reg_file_text(&self.read_file(node, note)?))
+                (
+                    self.out.sources.resolve(node.span, own),
+                    reg_file_text(&self.read_undigested(node, note)?),
+                )
             }
         };
         let parsed = RegFile::parse(&text).map_err(|all| self.report_reg_errors(node, &path, &all));
-        let file = RegistryFile { contents: Arc::new(parsed.ok()?), path, text: text.into() };
+        let (contents, text) = (Arc::new(parsed.ok()?), text.replace("\r\n", "\n").into());
+        // A line break inside a string is data, so the digest is that of the parsed contents.
+        self.source_digest.fold_bytes(format!("{contents:?}").as_bytes());
+        let file = RegistryFile { contents, path, text };
         if let Some(line) = file.contents.escaped_line_break() {
             let message = r"`\r\n` in a string is read as a line break, as Wine exports it".into();
             let hint = r"write `\\` for a literal backslash";
@@ -258,7 +268,7 @@ impl PlanBuilder<'_> {
         if every.low.is_zero() {
             self.out.refuse_literal(
                 table.span("every"),
-                "`every` can be zero",
+                "`every` must be greater than zero",
                 "write a longer interval",
             );
         }
@@ -290,6 +300,15 @@ fn relative_to_hklm(text: &str) -> String {
     let section = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
     let path = section.filter(is_rooted).unwrap_or(text);
     let path = path.strip_prefix('\\').unwrap_or(path);
+    let after = |prefix: &str| {
+        path.split_at_checked(prefix.len()).filter(|it| it.0.eq_ignore_ascii_case(prefix))
+    };
+    // Event logs show the kernel's name for HKEY_LOCAL_MACHINE.
+    if let Some((_, rest)) = after(r"Registry\Machine\") {
+        return rest.trim_end_matches('\\').to_string();
+    }
+    let provider = after("Registry::").or(after(r"Microsoft.PowerShell.Core\Registry::"));
+    let path = provider.map_or(path, |(_, rest)| rest);
     let below_computer =
         ["Computer\\", "My Computer\\"].iter().find_map(|it| path.strip_prefix(it));
     let path = below_computer.filter(is_rooted).unwrap_or(path);

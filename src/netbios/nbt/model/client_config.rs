@@ -27,18 +27,26 @@ pub(crate) fn read_domains(builder: &mut PlanBuilder<'_>) {
         let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
         builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
-    // A host may also name an undeclared domain by its NetBIOS name. A name that is close to a
-    // declared one is left to be reported as a misspelling.
-    let declared = builder.plan.domains().to_vec();
+    // Without a `[domain]` table, the hosts declare domains by their NetBIOS names.
+    if !builder.named("domain").is_empty() {
+        return;
+    }
     for entry in builder.named("host") {
-        let Some(text) = entry.node.keys().inner("nbt").text("domain") else { continue };
+        let nbt = entry.node.keys().inner("nbt");
+        let Some(text) = nbt.text("domain").filter(|it| find_domain(builder, it).is_none()) else {
+            continue;
+        };
         let page = builder.plan.code_page;
-        let is_valid = ParsedName::parse_in(text, page).is_ok_and(|name| name.suffix().is_none());
-        let known = declared.iter().flat_map(|domain| [&*domain.name, &*domain.netbios]);
-        if is_valid && find_domain(builder, text).is_none() && nearest(text, known).is_none() {
-            let (name, netbios) = (text.to_string(), netbios_uppercase(text, page));
-            builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup: false });
+        if !ParsedName::parse_in(text, page).is_ok_and(|name| name.suffix().is_none()) {
+            continue;
         }
+        if let Some(other) = nearest(text, builder.plan.domains().iter().map(|it| &*it.name)) {
+            let message = format!("`{text}` and `{other}` are two different domains");
+            let hint = "correct the spelling, or declare both in a [domain] table";
+            builder.out.warn(Diagnostic::new(nbt.span("domain"), message).hint(hint));
+        }
+        let (name, netbios) = (text.to_string(), netbios_uppercase(text, page));
+        builder.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup: false });
     }
 }
 
@@ -56,6 +64,12 @@ fn find_domain(builder: &PlanBuilder<'_>, text: &str) -> Option<DomainRef> {
 pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainRef> {
     if let Some(domain) = find_domain(builder, node.text()?) {
         return Some(domain);
+    }
+    if builder.named("domain").is_empty()
+        && let Err(error) = ParsedName::parse_in(node.text()?, builder.plan.code_page)
+    {
+        builder.report_error(node.span, error.to_string());
+        return None;
     }
     let names = Vec::from_iter(builder.plan.domains().iter().map(|domain| domain.name.clone()));
     let none =

@@ -172,8 +172,8 @@ pub static CLIENT: Spec = Spec {
             key(
                 "domain",
                 Ref("domain"),
-                "The domain or workgroup that the host belongs to. Default: the workgroup \
-                 WORKGROUP.",
+                "The domain or workgroup that the host belongs to. If the scenario has no `domain` \
+                 table, any NetBIOS name declares a domain. Default: the workgroup WORKGROUP.",
             ),
             key(
                 "role",

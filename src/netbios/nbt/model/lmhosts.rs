@@ -19,7 +19,7 @@ const ERRORS_SHOWN: usize = 10;
 /// Loads the table given by `node`, which is either a file path or a list of lines.
 pub(super) fn client_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
     let main = match node.text() {
-        Some(path) => LmhostsFile { name: path.to_string(), text: builder.read_file(node, "")? },
+        Some(path) => LmhostsFile { name: path.to_string(), text: builder.read_lines(node)? },
         None => {
             let lines = Vec::from_iter(node.items().iter().filter_map(Item::text));
             LmhostsFile { name: String::new(), text: lines.join("\n").into_bytes() }
@@ -59,7 +59,7 @@ fn included_file(
     let missing = || format!("cannot find `{}` in the scenario's folder", places.join("` or `"));
     let mut spellings = places.iter().flat_map(|place| [place.clone(), place.to_lowercase()]);
     let name = spellings.find(|place| builder.has_file(place, span)).ok_or_else(missing)?;
-    let text = builder.read_file(&text_node(&name, span), "").ok_or_else(missing)?;
+    let text = builder.read_lines(&text_node(&name, span)).ok_or_else(missing)?;
     Ok(LmhostsFile { name, text })
 }
 

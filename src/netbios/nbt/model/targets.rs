@@ -2,10 +2,13 @@
 
 use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_scenario::diagnose::{Diagnostic, nearest};
+use winstorm_scenario::diagnose::{Diagnostic, listed, nearest};
 use winstorm_scenario::document::{Item, Span};
 use winstorm_scenario::{HostRef, PlanBuilder};
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// The maximum number of group names in one warning.
+const GROUPS_LISTED: usize = 8;
 
 /// A reference to a name in the scenario file, recorded while the file is read.
 #[derive(Debug)]
@@ -116,6 +119,7 @@ fn warn_groups_without_hosts(
     holders: &SortedMap<NetbiosName, Holders>,
     asked: &SortedMap<NetbiosName, Span>,
 ) {
+    let mut groups = SortedSet::new();
     for (name, who) in holders {
         let is_host = |address| builder.plan.hosts.iter().any(|host| host.has_address(address));
         let is_manual = !who.is_never_held() && who.hosts.is_empty();
@@ -123,12 +127,16 @@ fn warn_groups_without_hosts(
             && is_manual
             && !who.addresses.iter().any(|it| is_host(it.address))
         {
-            let message =
-                format!("no host in this scenario is a member of `{}`", scenario_syntax(name));
-            let note = "the group has only static members, so every lookup of it counts as failed";
-            builder.out.warn(Diagnostic::new(asked[name], message).note(note));
+            groups.insert((asked[name], format!("`{}`", scenario_syntax(name))));
         }
     }
+    let Some(&(span, _)) = groups.first() else { return };
+    let names = listed(None, groups.iter().map(|(_, name)| name.as_str()), GROUPS_LISTED);
+    let any = if groups.len() > 1 { "any of " } else { "" };
+    let message = format!("no host in this scenario is a member of {any}{names}");
+    let note = "lookups return the static addresses, but count as stale answers, because no host \
+                has those addresses";
+    builder.out.warn(Diagnostic::new(span, message).note(note));
 }
 
 fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {

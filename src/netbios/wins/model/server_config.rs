@@ -324,7 +324,7 @@ pub(crate) fn static_mapping(
 /// Reads and validates an LMHOSTS file.
 pub(crate) fn read_lmhosts(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
     let path = node.text()?;
-    let text = builder.read_file(node, "")?;
+    let text = builder.read_lines(node)?;
     match parse_lmhosts(&text, builder.plan.code_page) {
         Err(error) => {
             let message = format!("`{path}` cannot be imported");

@@ -1,0 +1,63 @@
+//! The texts that make up a scenario: its file, the command-line overrides and the included files.
+
+use crate::types::Span;
+use std::path::Path;
+
+/// The texts that spans point into. `Span::source` numbers them in the order of the fields.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Sources {
+    pub scenario: SourceFile,
+    pub overrides: Vec<String>,
+    pub varied: Vec<String>,
+    /// The included files, each with its path relative to the scenario's folder.
+    pub included: Vec<(String, SourceFile)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct SourceFile {
+    /// The path to show in messages.
+    pub path: String,
+    pub text: String,
+}
+
+impl Sources {
+    pub(crate) fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Sources {
+        let scenario = SourceFile { path: path.into(), text: text.into() };
+        let (overrides, varied) = (overrides.to_vec(), varied.to_vec());
+        Sources { scenario, overrides, varied, included: Vec::new() }
+    }
+
+    /// Registers an included file, given its path relative to the scenario's folder. Returns the
+    /// source number for spans in that file.
+    pub(crate) fn include(&mut self, relative: &str, text: &str) -> u32 {
+        let path = Path::new(&self.scenario.path).with_file_name(relative).display().to_string();
+        self.included.push((relative.into(), SourceFile { path, text: text.into() }));
+        (self.overrides.len() + self.varied.len() + self.included.len()) as u32
+    }
+
+    pub(crate) fn included_file(&self, source: u32) -> Option<&(String, SourceFile)> {
+        self.included
+            .get((source as usize).checked_sub(1 + self.overrides.len() + self.varied.len())?)
+    }
+
+    /// Returns the file with the number `source`, or `None` for a command-line option.
+    pub(crate) fn file(&self, source: u32) -> Option<&SourceFile> {
+        if source == 0 { Some(&self.scenario) } else { Some(&self.included_file(source)?.1) }
+    }
+
+    /// Returns the folder of the file that contains `span`, relative to the scenario's folder.
+    pub(crate) fn folder_of(&self, span: Span) -> &str {
+        let file = self.included_file(span.source);
+        file.and_then(|(path, _)| path.rsplit_once('/')).map_or("", |(folder, _)| folder)
+    }
+
+    /// Converts the file name `path`, written at `span`, to one relative to the scenario's folder.
+    /// In a relative path, both `/` and `\` separate folders on every system.
+    pub(crate) fn resolve(&self, span: Span, path: &str) -> String {
+        match self.folder_of(span) {
+            _ if Path::new(path).is_absolute() => path.to_string(),
+            "" => path.replace('\\', "/"),
+            folder => format!("{folder}/{}", path.replace('\\', "/")),
+        }
+    }
+}
