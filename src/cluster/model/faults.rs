@@ -61,8 +61,8 @@ pub(super) static FAULTS: &[Keyword<Fault>] = &[
          cannot access any shared disk.",
         |builder, entry| {
             let (cluster, nodes) = node_target(builder, &entry.node)?;
-            let who = builder.describer().target(&nodes);
-            let description = format!("{who} is disconnected from the shared disks");
+            let who = builder.describer().clause(&nodes, ["is", "are"]);
+            let description = format!("{who} disconnected from the shared disks");
             let fault = Fault::new(description, move |hit, context| {
                 pull_cables(cluster, hit, true, context);
                 Undo::by(move |hit, context| {

@@ -70,6 +70,18 @@ impl Describer<'_> {
         }
     }
 
+    /// Describes `target` followed by a predicate that agrees with it in number, as in
+    /// `wins-a loses power` and `wins-a, wins-b lose power`.
+    pub fn clause(&self, target: &HostTarget, [singular, plural]: [&str; 2]) -> String {
+        let is_plural = match target.selection {
+            Selection::All => target.hosts.len() > 1,
+            Selection::Half => true,
+            Selection::Count(n) => n != 1,
+            Selection::One | Selection::Dynamic(_) => false,
+        };
+        format!("{} {}", self.target(target), if is_plural { plural } else { singular })
+    }
+
     /// Lists addresses, each followed by the name of the host that has it as its primary address.
     pub fn addresses(&self, list: &[Ipv4Addr]) -> String {
         let name = |a: &Ipv4Addr| match self.plan.hosts.iter().find(|h| h.address == *a) {

@@ -13,28 +13,32 @@ pub(super) const CRASH: Keyword<Fault> = keyword(
     ),
     "A server shows a blue screen, or hangs until it is reset. It does not release its names, so \
      they stay registered until they expire or are challenged.",
-    |builder, entry| outage(builder, entry, StopKind::Crash, "crashes"),
+    |builder, entry| outage(builder, entry, StopKind::Crash, ["crashes", "crash"]),
 );
 
 pub(super) const POWER_CUT: Keyword<Fault> = keyword(
     key("power_cut", Hosts, "Cuts the power; each unflushed disk write is lost, kept or torn."),
     "The power fails, or the plug is pulled. Each write that the disk had not finished may be \
      lost, complete or partly written.",
-    |builder, entry| outage(builder, entry, StopKind::PowerCut, "loses power"),
+    |builder, entry| outage(builder, entry, StopKind::PowerCut, ["loses power", "lose power"]),
 );
 
 pub(super) const REBOOT: Keyword<Fault> = keyword(
     key("reboot", Hosts, "Shuts hosts down cleanly and restarts them."),
     "An update requires a restart. Services stop in order, names are released, and the computer \
      starts again a minute later.",
-    |builder, entry| outage(builder, entry, StopKind::ShutDown, "reboots"),
+    |builder, entry| outage(builder, entry, StopKind::ShutDown, ["reboots", "reboot"]),
 );
 
 pub(super) const WIPE: Keyword<Fault> = keyword(
     key("wipe", Hosts, "Cuts the power and erases the disk."),
     "A computer is replaced or reinstalled. It has the same name and IP address, but an empty \
      disk.",
-    |builder, entry| outage(builder, entry, StopKind::Wipe, "loses power and all data on its disk"),
+    |builder, entry| {
+        let predicate =
+            ["loses power and all data on its disk", "lose power and all data on their disks"];
+        outage(builder, entry, StopKind::Wipe, predicate)
+    },
 );
 
 /// The default time that a host stays down during a reboot. This covers the power-on self-test and
@@ -42,16 +46,16 @@ pub(super) const WIPE: Keyword<Fault> = keyword(
 const REBOOT_TAKES: SimDuration = SimDuration::from_secs(60);
 
 /// Creates a fault that stops the hosts named by `entry`. `how` is the kind of stop, such as a
-/// crash or a power cut. `description` is the phrase that follows the host names in the fault's
-/// description, such as "loses power".
+/// crash or a power cut. `predicate` is the phrase that follows the host names in the fault's
+/// description, in the singular and the plural.
 fn outage(
     builder: &mut PlanBuilder<'_>,
     entry: &Entry,
     how: StopKind,
-    description: &str,
+    predicate: [&str; 2],
 ) -> Option<Fault> {
     let hosts = builder.target(&entry.node)?;
-    let description = format!("{} {description}", builder.describer().target(&hosts));
+    let description = builder.describer().clause(&hosts, predicate);
     let fault = Fault::new(description, move |hit, context| {
         hit.silences_hosts(context.world);
         for &host in &hit.hosts {

@@ -55,7 +55,11 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         let name = builder.plan.name_of(host);
         builder.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
-    let arrow = if one_way { "cannot reach" } else { "is cut off from" };
+    let arrow = match from.hosts.len() + from.subnets.len() {
+        _ if one_way => "cannot reach",
+        1 => "is cut off from",
+        _ => "are cut off from",
+    };
     let describer = builder.describer();
     let description = format!("{} {arrow} {}", from.describe(&describer), to.describe(&describer));
     Some(Fault::new(description, move |hit, context| {

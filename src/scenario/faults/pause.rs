@@ -11,7 +11,7 @@ pub(super) const PAUSE: Keyword<Fault> = keyword(
      meantime.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
-        let description = format!("{} is paused", builder.describer().target(&hosts));
+        let description = builder.describer().clause(&hosts, ["is paused", "are paused"]);
         let fault = Fault::for_each_host(hosts, description, |host, begins, context| {
             if context.hold(host, PAUSED, 0, begins) {
                 match begins {
