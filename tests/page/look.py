@@ -66,8 +66,8 @@ def follow_a_lookup(page):
         story += page.inner_text("#chosen") + "\n"
         page.keyboard.press("ArrowDown")
     rest = story
-    for words in ["sends wins-a a query", "It is dropped", "sends wins-b a query", "the answer that", " finds "]:
-        assert words in rest, f"no `{words}` at its place in:\n{story}"
+    for words in ["sends wins-a a name query", "It is dropped", "sends wins-b a name query", "a positive response", " resolves "]:
+        assert words in rest, f"no `{words}` at the expected position in:\n{story}"
         rest = rest.split(words, 1)[1]
     page.keyboard.press("Escape")
     near = page.locator(".row").count()

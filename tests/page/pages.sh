@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Pages of every protocol and of a sweep, looked at in headless Chromium; screenshots go to out/pages/shots.
+# Checks the reports of every protocol and of a sweep in headless Chromium. Screenshots go to out/pages/shots.
 # Needs chromium, and playwright in target/playwright, as .ci/run installs them.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

@@ -64,17 +64,17 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     assert_eq!(brief.lines().count(), 3, "{brief}");
     assert_contains_all(
         &brief,
-        &["client gives up its lookup of FILES<20>", "deadline expired", "which is lost"],
+        &["client fails to resolve FILES<20>", "timed out", "which is dropped"],
     );
     assert_contains_all(
         brief.lines().last().expect("three"),
-        &["fault", "wins", "for 5 min", "without it this does not fail"],
+        &["fault", "wins", "for 5 min", "without this, the failure does not occur"],
     );
     assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
     let full = lines(&json(&["why", "--full"], &[OUTAGE, FINDS])["chain"]);
     assert_contains_all(
         &full,
-        &["printer", "this fails without it too", "wins registers FILES<20>"],
+        &["printer", "the failure also occurs without this", "wins registers FILES<20>"],
     );
     assert_contains_all(
         &ask(1, &["run"], &[OUTAGE, FINDS]),
@@ -83,13 +83,16 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
 }
 
 #[test]
-fn a_message_that_is_late_says_how_late() {
+fn a_late_message_is_shown_with_its_delay() {
     let pause = r#"fault = [{ at = "11min 59s", lasts = "2s", pause = "wins" }]"#;
     let quick = r#"expect = [{ always = "it is quick", metric = { name = "lookup.time", at_most = "500ms" } }]"#;
     let why = json(&["why"], &[pause, quick]);
     assert_contains_all(
         &lines(&why["brief"]),
-        &["a query for FILES<20>, which takes 1s", "without it this does not fail"],
+        &[
+            "a name query for FILES<20>, which takes 1 s",
+            "without this, the failure does not occur",
+        ],
     );
     assert_eq!(
         why["time_ns"].as_u64().map(|ns| ns / 1_000_000_000),
@@ -99,15 +102,28 @@ fn a_message_that_is_late_says_how_late() {
 }
 
 #[test]
+fn the_verb_of_a_fault_agrees_with_the_number_of_hosts() {
+    for (fault, expected) in [
+        ("power_cut = ['wins', 'printer']", "wins, printer lose power"),
+        ("power_cut = 'one of wins'", "one of wins loses power"),
+        ("pause = ['wins', 'printer']", "wins, printer are paused"),
+        ("partition = [['wins', 'files'], 'client']", "wins, files are cut off from client"),
+    ] {
+        let fault = format!("fault = [{{ at = '10min', lasts = '5min', {fault} }}]");
+        assert_contains_all(&ask(0, &["explain"], &[&fault]), &[expected]);
+    }
+}
+
+#[test]
 fn a_goal_says_what_it_was_waiting_for() {
     let goal = r#"expect = [{ goal = "known", server_knows = { server = "wins", name = "printer" }, within = "5min" }]"#;
     let apart = r#"fault = [{ at = "10s", lasts = "9min", partition = ["wins", "printer"] }]"#;
     let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
     assert_contains_all(
         brief.lines().next().expect("a line"),
-        &["the goal is waiting for", "wins", "PRINTER<20>"],
+        &["the goal requires that", "wins", "PRINTER<20>"],
     );
-    assert_contains_all(&brief, &["partition", "without it this does not fail"]);
+    assert_contains_all(&brief, &["partition", "without this, the failure does not occur"]);
 }
 
 #[test]
@@ -121,8 +137,8 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
         lines(&alone.map(|row| row[side].clone()).collect())
     };
     assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
-    assert_contains_all(&only(0), &["client gives up"]);
-    assert_contains_all(&only(1), &["client finds FILES<20>"]);
+    assert_contains_all(&only(0), &["client fails to resolve"]);
+    assert_contains_all(&only(1), &["client resolves FILES<20>"]);
     assert_contains_all(
         &ask(0, &["diff"], &[OUTAGE, FINDS]),
         &["PASS the same seed without this fault", " < ", " > "],
@@ -144,7 +160,7 @@ fn without_faults_the_nearest_run_is_another_seed() {
 }
 
 #[test]
-fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
+fn the_failure_rate_jumps_when_the_target_of_the_fault_is_drawn() {
     let out = temp_dir();
     let seed = failing_seed(&[OFFICE, RANDOM_OUTAGE, FINDS].join("\n"));
     let command = ["when", "--seed", &seed, "--moments", "4", "--out", arg(out.path())];
@@ -154,7 +170,7 @@ fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
     assert!(from < 420_000 && 420_000 <= until && until - from < 1_000, "{curve}");
     assert!(
         (7..=23).contains(&curve["points"][0]["failed"].as_u64().expect("a count")),
-        "one of two: {curve}"
+        "the fault hits one of two hosts: {curve}"
     );
     assert_eq!(curve["certain_from_ns"], curve["born_ns"][1]);
     assert!(out.path().join("charts/when.png").is_file());
@@ -162,9 +178,9 @@ fn the_step_of_the_curve_is_where_the_victim_was_drawn() {
 
 #[test]
 fn a_fork_keeps_the_past_and_draws_the_future_anew() {
-    let luck =
+    let fault =
         "[[fault]]\nevery = \"1min..9min\"\nlasts = \"1min..9min\"\nreboot = \"one of client-*\"";
-    let plan = lab::plan(&format!("{}{luck}", lab::SITES));
+    let plan = lab::plan(&format!("{}{fault}", lab::SITES));
     let at = SimTime::ZERO + SimDuration::from_mins(20);
     let history = |fork| {
         let mut reported = Vec::new();
@@ -191,23 +207,26 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
         OUTAGE,
         r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
-    assert_contains_all(&ask(0, &["why"], &never), &["in the same way without any fault"]);
+    assert_contains_all(&ask(0, &["why"], &never), &["the same failure occurs without any faults"]);
     assert_contains_all(&ask(1, &["diff"], &never), &["found no passing run", "100 other seeds"]);
-    assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
+    assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["inevitable from the start"]);
     assert_contains_all(
         &ask(2, &["why", "--failure", "loud"], &never),
         &["the failures are `quiet`"],
     );
-    assert_contains_all(&ask(2, &["diff", "--with", "1"], &never), &["the same run"]);
+    assert_contains_all(
+        &ask(2, &["diff", "--with", "1"], &never),
+        &["the seed of the failing run"],
+    );
 }
 
 #[test]
-fn show_has_the_state_of_its_moment() {
+fn show_prints_the_state_at_the_given_time() {
     let at = |time| json(&["show", "--at", time], &[OUTAGE]);
     let (before, during, after) = (at("00:09"), at("00:10:30"), at("00:15"));
     assert_contains_all(&before["tables"]["WINS records"].to_string(), &["FILES<20>", "active"]);
     assert_contains_all(
-        &before["tables"]["names held"].to_string(),
+        &before["tables"]["names owned"].to_string(),
         &["CLIENT<00>", "registered with wins"],
     );
     assert_eq!(before["tables"]["queues"][0]["changes"], "0");
@@ -218,11 +237,11 @@ fn show_has_the_state_of_its_moment() {
     let faults = [before, during, after].map(|state| state["faults"].to_string());
     assert_eq!(faults, ["[]", r#"["power_cut wins"]"#, r#"["power_cut printer"]"#]);
     assert!(!ask(0, &["show", "--host", "client"], &[]).contains("printer"));
-    assert_contains_all(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `client`"]);
-    assert_contains_all(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20min"]);
+    assert_contains_all(&ask(2, &["show", "--host", "clent"], &[]), &["did you mean `client`"]);
+    assert_contains_all(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20 min"]);
     for (scenario, parts) in [
         ("cluster/crash-loses-last-change", &["cluster groups", "count online", "Count = "]),
-        ("dhcp/server-dies", &["leases given", "leases held", "renews"]),
+        ("dhcp/server-dies", &["leases granted", "leases held", "renews"]),
         ("browser/master-dies", &["master browser", "browse lists", "announcement"]),
     ] {
         let file = format!("scenarios/{scenario}.toml");
@@ -231,13 +250,13 @@ fn show_has_the_state_of_its_moment() {
 }
 
 #[test]
-fn a_fault_that_found_nothing_to_do_is_not_blamed_nor_a_step_that_only_asks() {
+fn ineffective_faults_and_lookup_steps_are_not_blamed() {
     let twice = OUTAGE.replace("power_cut = \"printer\"", "crash = \"wins\"");
     let why = json(&["why", "--full"], &[&twice, FINDS]);
     assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
     assert_contains_all(
         &lines(&why["chain"]),
-        &["off already", "without it there is nothing to judge"],
+        &["already off", "without this, the expectation is inconclusive"],
     );
 }
 
@@ -264,7 +283,7 @@ fault = [{ at = "9min", lasts = "4min", partition = ["hub", "spoke"] }]
 expect = [{ goal = "known", server_knows = { server = "spoke", name = "new" }, within = "18min" }]"#;
     assert_contains_all(
         &lines(&json(&["why"], &[pull])["brief"]),
-        &["connect to port 42, which is lost"],
+        &["a connection request to port 42, which is dropped"],
     );
 }
 
@@ -284,20 +303,20 @@ group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#
     let why = json(&["why"], &[cluster]);
     assert_contains_all(
         &lines(&why["chain"]),
-        &["the deadline for a heartbeat has expired", "breaks the reservations"],
+        &["the heartbeat timeout has expired", "clears the disk reservations"],
     );
     let out = temp_dir();
     ask(1, &["run", "--out", arg(out.path())], &[cluster]);
     let page = read_file(out.path().join("report.html"));
-    assert!(page.contains("group sales out of service for "));
+    assert!(page.contains("group sales was offline for "));
 }
 
 #[test]
 fn the_harm_of_an_article_is_named() {
     for (article, expected) in winstorm_test_support::sample([
-        ("Q139985", "at 10.1.0.11, 10.3.0.10 after"),
+        ("Q139985", "to 10.1.0.11, 10.3.0.10 in"),
         ("Q140978", "middle-new changes STOCK<1C>"),
-        ("Q224999", "new-2 cluster service ends"),
+        ("Q224999", "new-2 cluster service halts"),
         ("Q257905", "the quorum log of new is deleted"),
     ]) {
         let file = format!("scenarios/kb/{article}.toml");
@@ -306,6 +325,6 @@ fn the_harm_of_an_article_is_named() {
             text["kb"]["harm"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
         let command = ["why", &file].into_iter().chain(harm.flat_map(|set| ["--set", set]));
         let output = expect_code(0, &Vec::from_iter(command)).stdout;
-        assert_contains_all(output.split("backwards").next().expect("three lines"), &[expected]);
+        assert_contains_all(output.split("causal chain").next().expect("three lines"), &[expected]);
     }
 }

@@ -10,7 +10,7 @@ const ALL: &str = "invariants_hold = true";
 fn office(script: &str, expected: &str) -> String {
     format!(
         "title = 't'\nduration = '30min'\nsubnet.lan = '10.1.0.0/24'\n{script}\n[[expect]]\n\
-         always = 'rules'\n{expected}\n"
+         always = 'invariants'\n{expected}\n"
     )
 }
 
@@ -29,7 +29,7 @@ step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
 
 #[test]
 fn only_requested_invariants_count_and_only_in_their_period() {
-    let output = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
+    let output = "unique-on-subnet: second owns FIRST<20>, and so does first on the same subnet";
     assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(output));
     assert_eq!(
         first_violation(QUIET, "invariants_hold = ['unique-on-subnet']").as_deref(),
@@ -58,7 +58,7 @@ fn a_host_that_cannot_receive_a_claim_need_not_object() {
 }
 
 #[test]
-fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
+fn a_server_that_is_wiped_while_it_is_off_may_lose_its_records() {
     let script = "
         host.client = { on = 'lan', boot = '00:01', dhcp = true }
         fault = [
@@ -75,9 +75,9 @@ fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
 #[test]
 fn unknown_or_inapplicable_invariants_are_rejected() {
     for (rules, expected) in [
-        ("['lease-keeps']", "unknown rule `lease-keeps`"),
-        ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
-        ("[]", "no rule to hold"),
+        ("['lease-keeps']", "unknown invariant `lease-keeps`"),
+        ("['lease-kept']", "the invariant `lease-kept` does not apply"),
+        ("[]", "no invariants to check"),
     ] {
         let text = office(QUIET, &format!("invariants_hold = {rules}"));
         assert_contains(&errors_of(&text), &[expected]);

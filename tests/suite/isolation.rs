@@ -33,7 +33,7 @@ fn concurrent_runs_show_names_in_their_own_code_pages() {
                 let mut trace = |line: &TraceLine<'_>| traced += &format!("{:?}", line.incidents);
                 let options = RunOptions { tracers: vec![&mut trace], ..RunOptions::default() };
                 let result = format!("{:?}", run_plan(plan, options));
-                assert_contains(&traced, &[&format!("finds {name}<20>")]);
+                assert_contains(&traced, &[&format!("resolves {name}<20>")]);
                 for text in [traced, result, winstorm_scenario::explain(plan)] {
                     assert!(text.contains(name) && !text.contains(r"\x9"), "{text}");
                 }

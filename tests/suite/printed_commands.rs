@@ -55,7 +55,7 @@ fn commands(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
+fn printed_commands_repeat_a_run_and_a_failure() {
     let (_folder, place) = office();
     let digest = |output: &Finished| {
         let printed = output.text();
@@ -79,7 +79,7 @@ fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
 }
 
 #[test]
-fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
+fn printed_commands_run_and_merge_missing_parts() {
     let (_folder, place) = office();
     let sweep = "winstorm sweep './-my office.toml' --seeds 1..3 --vary 'design=as it is'";
     let whole = paste(&place, &format!("{sweep} --out 'in one'"));
@@ -108,7 +108,7 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
 }
 
 #[test]
-fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
+fn the_printed_command_resumes_an_interrupted_sweep() {
     let (_folder, place) = office();
     let sweep = |seeds: &str, out: &str| {
         let line = format!("winstorm sweep './-my office.toml' --seeds {seeds} --out '{out}'");

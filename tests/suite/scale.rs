@@ -54,11 +54,14 @@ fn the_summary_says_that_servers_are_overloaded() {
     // At full size, burst handling keeps the queues short.
     let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).warnings.concat();
     assert!(
-        burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),
+        burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst mode"),
         "{burst}"
     );
     let output = warnings("vary.servers=of-1996");
-    assert_contains(&output, &["wins-2: overloaded;", "requests found the queue full"]);
+    assert_contains(
+        &output,
+        &["wins-2: overloaded;", "requests dropped because the queue was full"],
+    );
 }
 
 #[test]
@@ -77,8 +80,8 @@ host.client = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
     let (quick, slow) = (with("10ms"), with("10s"));
     assert!(quick.warnings.is_empty() && lab::figure(&quick, "wins.waits_for_version") == 0.0);
     assert!(lab::figure(&slow, "wins.waits_for_version") > 0.0);
-    assert!(summary(&slow).contains("wins: out of version ids until"), "{}", summary(&slow));
-    assert!(winstorm_report::json(&slow, None).contains("out of version ids"));
+    assert!(summary(&slow).contains("wins: ran out of version IDs until"), "{}", summary(&slow));
+    assert!(winstorm_report::json(&slow, None).contains("out of version IDs"));
 }
 
 #[test]

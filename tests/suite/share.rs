@@ -196,7 +196,7 @@ fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
 fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     let fixture = SweepFixture::with_two_settings();
     // `all` includes a seed that fails.
-    let (first, all) = sized(("1..4", "1..9"), ("6", "6..7"));
+    let (first, all) = sized(("1..4", "1..9"), ("2", "2..3"));
     let threads = [&fixture.arguments(first)[..], &["--jobs", "3"]].concat();
     assert_eq!(made(&expect_code(0, &threads)), sized(8, 2), "threads do not race each other");
     let copy = fixture.root.path().join("copy.toml");
@@ -306,7 +306,7 @@ fn a_result_that_was_removed_is_written_again() {
 }
 
 #[test]
-fn mistyped_seeds_are_taken_back_as_the_page_says_even_if_they_began_the_sweep() {
+fn mistyped_seeds_can_be_removed_as_documented_even_if_they_started_the_sweep() {
     let fixture = SweepFixture::new();
     for (mistyped, wanted) in [("1..12", "1-12.wanted"), ("21..22", "21-22.wanted")] {
         fixture.share(0, mistyped);
@@ -382,7 +382,7 @@ fn a_damaged_block_is_missing_and_is_made_again() {
 }
 
 #[test]
-fn a_run_that_is_there_twice_must_be_the_same() {
+fn duplicate_runs_must_be_identical() {
     let fixture = SweepFixture::new();
     fixture.share(0, "1..2");
     let name = fixture.named(".jsonl").pop_first().expect("a block");
@@ -442,7 +442,7 @@ fn options_that_conflict_with_sharing_are_rejected() {
     fs::create_dir_all(fixture.shared.join("blocks")).expect("made");
     fs::write(fixture.block("thesis.txt"), "mine").expect("written");
     assert!(fixture.share(2, "1").stderr.contains("`blocks`, which winstorm did not write"));
-    assert_eq!(contents(&fixture.shared).len(), 1, "nothing came into it");
+    assert_eq!(contents(&fixture.shared).len(), 1, "nothing was written");
     fs::remove_dir_all(&fixture.shared).expect("removed");
     fixture.share(0, "1");
     for other in
@@ -489,7 +489,7 @@ fn processes_that_all_have_the_id_1_do_not_get_in_each_others_way_needs_root() {
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "needs `unshare` and the right to create namespaces"]
-fn a_folder_that_is_read_only_or_full_is_a_fault_and_keeps_what_it_has_needs_root() {
+fn a_folder_that_is_read_only_or_full_is_an_error_and_keeps_its_runs_needs_root() {
     let fixture = SweepFixture::new();
     fs::create_dir(&fixture.shared).expect("made");
     let read_only = r#"mount --bind shared shared && mount -o remount,bind,ro shared && "$@""#;

@@ -80,7 +80,9 @@ impl ShrinkFixture {
         assert!(plan.notes.is_empty() && !text.contains("seed ="));
         for seed in [1, 77_777, 88_888] {
             let found = failure_of(&plan, seed).expect("it fails");
-            assert!(text.contains(&format!("# Fails as {found} with its own seed and 50 of 50")));
+            assert!(
+                text.contains(&format!("# Fails as {found} with its own seed and with 50 of 50"))
+            );
         }
         (output, text, plan)
     }
@@ -102,7 +104,11 @@ fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
     let log = fixture.read("tried.txt");
     assert_contains(
         &log,
-        &["kept     faults as they happened", ": does not fail", "a trivial failure"],
+        &[
+            "kept      replace random faults with fixed faults",
+            ": does not fail",
+            "trivial failure",
+        ],
     );
     assert!(fixture.run_command(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
     fixture.write("big.toml", &text);
@@ -120,14 +126,14 @@ fn overrides_are_written_into_the_result_and_remain_the_cause() {
 }
 
 #[test]
-fn an_unrelated_fault_goes_though_it_made_the_phase() {
+fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
     let (output, _, plan) = fixture.shrunk("--set host.files.on=hall");
-    assert!(plan.faults.is_empty() && output.contains("/during-fault: its phase came from"));
+    assert!(plan.faults.is_empty() && output.contains("/during-fault; the fault phase differs"));
 }
 
 #[test]
-fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
+fn a_swarm_and_churn_are_replaced_with_fixed_events() {
     let fixture = ShrinkFixture::with(&format!(
         "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n[workload.lunch]\n\
          churn = {{ hosts = 'files', every = '2min', off_for = '20min..30min' }}\n{FAULTS}"
@@ -137,7 +143,7 @@ fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
 }
 
 #[test]
-fn files_are_found_from_the_new_place() {
+fn file_paths_are_relative_to_the_output() {
     let fixture = ShrinkFixture::with(
         "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
          host.files = { on = 'b', address = '10.2.0.9' }\n\
@@ -158,7 +164,7 @@ fn what_cannot_be_done_is_reported_and_nothing_is_written() {
     assert!(
         fixture
             .run_command(1, &format!("{fails} --budget 1ms --out small.toml"))
-            .contains("larger --budget")
+            .contains("increase --budget")
     );
     for wrong in ["--budget 0s", "--budget 60", "--out big.toml", "--out .", "--out x --log x"] {
         fixture.run_command(2, &format!("{fails} {wrong}"));
@@ -173,7 +179,7 @@ fn what_cannot_be_done_is_reported_and_nothing_is_written() {
 }
 
 #[test]
-fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
+fn when_the_budget_runs_out_the_result_pins_its_seed() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let (plan, name) = (fixture.plan("big.toml"), fixture.path("big.toml").display().to_string());
     let result = run(&name, &plan, with_seed(3)).unwrap();
@@ -187,7 +193,10 @@ fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
     };
     let shrunk = shrink(&plan, &result, result.first_failure().unwrap(), options).unwrap();
     let text = shrunk.text(|_| unreachable!("it names no file"));
-    assert!(text.contains("no other was tried") && shrunk.warnings[0].contains("budget"), "{text}");
+    assert!(
+        text.contains("no other seeds were tried") && shrunk.warnings[0].contains("budget"),
+        "{text}"
+    );
     fixture.write("small.toml", &text);
     let small = fixture.plan("small.toml");
     assert_eq!((small.seed, failure_of(&small, 3)), (3, failure_of(&plan, 3)));
@@ -236,7 +245,7 @@ fn two_servers_shrink_to_one_but_not_to_none() {
 fn where_only_randomness_differs_the_scenario_can_still_pass() {
     // The host returns in time only because it boots so quickly.
     let fixture = ShrinkFixture::with(
-        "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
+        "title = 'timing'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files = { on = 'a', boot_takes = '1s' }, client.on = 'a', other.on = 'a' }\n\
          fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
          step = [{ at = '10min', lookup = { host = 'client', name = 'files' } }]\n\
@@ -246,7 +255,7 @@ fn where_only_randomness_differs_the_scenario_can_still_pass() {
     assert!(
         fixture
             .read("tried.txt")
-            .contains("boot_takes: a trivial failure: it does not pass with another seed")
+            .contains("boot_takes: trivial failure: it does not pass with another seed")
     );
     assert!(text.contains("boot_takes") && plan.hosts.len() == 2 && !output.contains("every seed"));
 }
@@ -264,7 +273,7 @@ fn another_failure_does_not_count() {
          name = 'files' } }]",
     );
     assert!(fixture.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
-    assert!(fixture.read("tried.txt").contains("another failure: found/client/during-fault"));
+    assert!(fixture.read("tried.txt").contains("different failure: found/client/during-fault"));
 }
 
 #[test]
@@ -273,8 +282,8 @@ fn another_finding_of_the_same_expectation_does_not_count() {
     let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
     let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";
     let fixture = ShrinkFixture::with(&format!("{service}\n[[fault]]\n{fault}"));
-    fixture.run_command(0, "--budget 1h --out small.toml --failure nothing");
+    fixture.run_command(0, "--budget 1h --out small.toml --failure Notes");
     let result = run_default(&fixture.plan("small.toml"));
     let found = &result.first_failure().expect("it fails").detail;
-    assert!(found.contains("it is"), "it is about a value, not about a node that is off: {found}");
+    assert!(found.contains("the value on"), "expected a wrong value, not a stopped node: {found}");
 }

@@ -80,7 +80,7 @@ fn seeds_have_whole_families_and_all_of_them_heal() {
 #[test]
 fn a_budget_withholds_or_leaves_only_safety() {
     let free = |seed| run_seed(&cuts("odds = \"100%\""), seed);
-    let seed = (1..40).find(|&seed| free(seed).verdict() == Verdict::Fail).expect("bad luck");
+    let seed = (1..40).find(|&seed| free(seed).verdict() == Verdict::Fail).expect("a failing seed");
     let kept = run_seed(&cuts(ONE_AT_A_TIME), seed);
     assert!(
         are_both_down(&free(seed))
@@ -113,14 +113,14 @@ fn faults_that_follow_each_other_on_a_host_last_as_one() {
 }
 
 #[test]
-fn what_a_swarm_cannot_mean_is_refused() {
+fn invalid_swarms_are_rejected() {
     for (text, expected) in [
         (pair("always = [\"nap\"]"), "did you mean `naps`"),
-        (pair("budget = [{ hosts = \"wins-*\" }]"), "limits nothing"),
-        (pair("beyond = \"withhold\""), "no budget to go beyond"),
-        (pair("").replace("\"20min\"", "\"6min\""), "would begin only after this"),
-        (pair("").replace("\"heal\"", "\"1min\""), "nothing has to converge"),
-        (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "only a swarm has families"),
+        (pair("budget = [{ hosts = \"wins-*\" }]"), "this budget has no limit"),
+        (pair("beyond = \"withhold\""), "`beyond` requires a budget"),
+        (pair("").replace("\"20min\"", "\"6min\""), "would not start before `heal_at`"),
+        (pair("").replace("\"heal\"", "\"1min\""), "no expectation checks recovery"),
+        (pair("").replace("[swarm]\nheal_at = \"20min\"", ""), "`family` requires a swarm"),
     ] {
         assert_contains(&errors_of(&text), &[expected]);
     }
@@ -139,7 +139,7 @@ fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
 }
 
 #[test]
-fn a_sweep_ends_by_its_budget_with_a_whole_seed_and_says_what_it_never_reached() {
+fn a_sweep_with_a_time_budget_completes_its_last_seed_and_reports_coverage() {
     let text = pair("odds = \"1/1000000\"\nalways = [\"naps\"]");
     let (output, summary, _) =
         sweep(&text, &["--budget", "1ms", "--vary", "duration=30min,31min,32min", "-v"]);
@@ -176,7 +176,7 @@ fn the_page_of_a_sweep_has_differences_outliers_and_heat_maps() {
     let hottest = format!("0.60)\">{}</td>", winstorm_base::figures::value(highest, "s"));
     let maps = section("Heat maps: swarm.odds and swarm.heal_at");
     assert!(maps.contains(&hottest), "{hottest} in {maps}");
-    assert!(section("Outliers").contains("--set swarm.odds=15%"), "the rare seed with cuts is one");
+    assert!(section("Outliers").contains("--set swarm.odds=15%"), "a rare power cut is an outlier");
     assert!(section("Charts").contains("difference on the same seed"));
     assert!(section("Comparison on the same seeds").contains("<td class=\"n\">+"));
 }

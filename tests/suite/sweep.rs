@@ -26,7 +26,7 @@ workload.work.lookups = { hosts = "client", names = ["files"], every = "20s", fr
 [[fault]]
 label = "outage"
 between = "3min..5min"
-lasts = "10s..1min"
+lasts = "1min..2min"
 crash = "wins"
 [[expect]]
 always = "the client finds the file server at once"
@@ -137,7 +137,7 @@ fn a_foreign_folder_is_rejected_before_anything_runs() {
     };
     error(&["run", arg(&path)]);
     error(&["sweep", arg(&path), "--seeds", "1"]);
-    assert_eq!(contents(&out).len(), 1, "nothing came into it");
+    assert_eq!(contents(&out).len(), 1, "nothing was written");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     let runs = read_file(out.join("runs.csv"));
     let (seeds, digests) = (column(&runs, "seed"), column(&runs, "digest"));
     let row = seeds.iter().position(|s| *s == seed.to_string()).expect("its row");
-    assert_eq!(run["digest"], digests[row].as_str(), "the very same history");
+    assert_eq!(run["digest"], digests[row].as_str(), "the rerun has the same digest");
     // The table of failures contains exactly the failed runs.
     let verdicts = column(&runs, "verdict");
     let failed: BTreeSet<&String> =
@@ -208,7 +208,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
                 assert!(svg.starts_with("<svg ") && svg.trim_end().ends_with("</svg>"), "{name}");
                 // A setting without values, or a server it does not have, is not drawn.
                 let drawn = ["\none\n", "\ntwo\n"].iter().filter(|name| svg.contains(**name));
-                assert!(drawn.count() > 0, "{name}: whose values are these?");
+                assert!(drawn.count() > 0, "{name}: no setting is named");
             }
             "html" => {
                 let page = std::str::from_utf8(bytes).expect("text");
@@ -275,7 +275,7 @@ fn metrics_can_be_chosen() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let arguments =
-        ["sweep", arg(&path), "--seeds", "6..7", "--out", arg(&out), "--metric", "net.*"];
+        ["sweep", arg(&path), "--seeds", "2..3", "--out", arg(&out), "--metric", "net.*"];
     expect_code(1, &arguments);
     let charts = contents(&out.join("charts"));
     assert!(charts.contains_key("packets-sent.png"));
@@ -325,21 +325,21 @@ fn usage_errors_are_reported_and_nothing_runs() {
         ("1..2 --shard 3/2", "must be from 1/2 to 2/2"),
         ("1..2 --shard half", "such as 2/5 for the second of five parts"),
         ("1..2 --jobs 0", "invalid value '0' for '--jobs"),
-        ("1..2 --vary host.desc.on=office", "did you mean `client`?"),
-        ("1..2 --vary host.client.on=office,offize", "--vary:1:21"),
+        ("1..2 --vary host.clent.on=office", "did you mean `client`?"),
+        ("1..2 --vary host.client.on=office,offize", "--vary:1:23"),
         ("1..2 --vary host.client.on", "write path=value,value"),
-        ("1..2 --vary duration=5min,,6min", "an empty value"),
-        ("1..2 --vary duration=5min,5min", "is to be `5min` twice"),
-        ("1..2 --vary design=one,one", "is to be `one` twice"),
+        ("1..2 --vary duration=5min,,6min", "this value is empty"),
+        ("1..2 --vary duration=5min,5min", "has the value `5min` twice"),
+        ("1..2 --vary design=one,one", "has the value `one` twice"),
         ("1..2 --vary duration=5min --vary duration=6min", "write --vary duration=5min,6min"),
-        ("1..2 --set duration=5min --vary duration=6min", "`duration` is set, and varied as well"),
+        ("1..2 --set duration=5min --vary duration=6min", "`duration` is both set and varied"),
         ("1..2 --set duration=5min --set duration=6min", "`duration` is set twice"),
         (
             "1..2 --set host.client.on=office --vary host.client={on='office'}",
-            "every value of `host.client` replaces `host.client.on`, which is set",
+            "every value of `host.client` overwrites `host.client.on`, which --set changes",
         ),
         ("1..2 --set seed=3", "use --seeds to choose the seeds"),
-        ("1..2 --vary seed=3,4", "every setting is run with the same seeds"),
+        ("1..2 --vary seed=3,4", "every setting runs with the same seeds"),
         ("1..2 --vary design=one,too", "did you mean `two`?"),
         ("1..2 --set vary.design=tow", "did you mean `two`?"),
         ("1..2 --set host.client.on=offize", "--set:1"),
@@ -383,9 +383,9 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
     let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
-    let extras =
-        SummaryExtras { files: files.map(PathBuf::from).to_vec(), ..SummaryExtras::default() };
-    for width in [60, 80, 100] {
+    for (width, verbose) in [60, 80, 100].into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        let files = files.map(PathBuf::from).to_vec();
+        let extras = SummaryExtras { files, verbose, ..SummaryExtras::default() };
         let printed = sweep_text(&swept, &extras, Style { colour: false, width });
         // Commands are not wrapped, so that they can be pasted.
         let mut lines = printed.lines().filter(|line| !line.contains("  winstorm "));

@@ -23,7 +23,7 @@ fn minutes(n: u64) -> SimTime {
 }
 
 #[test]
-fn both_traces_keep_to_their_formats() {
+fn both_traces_conform_to_their_formats() {
     let folder = temp_dir();
     let [file, out] =
         ["sites.toml", "out"].map(|name| folder.path().join(name).display().to_string());
@@ -39,7 +39,7 @@ fn both_traces_keep_to_their_formats() {
     documented(&events);
     let sent: SortedSet<_> = all("sends").map(|it| it["message"].as_u64()).collect();
     assert!(all("takes").chain(all("loses")).all(|it| sent.contains(&it["message"].as_u64())));
-    assert!(all("sends").any(|it| it["says"] == "the answer that FILES<20> is at 10.1.0.50"));
+    assert!(all("sends").any(|it| it["says"] == "a positive response (FILES<20> is at 10.1.0.50)"));
     assert!(all("incidents").any(|it| it["by"] == "wins-a" && it["says"] == "loses power"));
     let transactions: SortedSet<_> =
         all("sends").filter_map(|it| it["transaction"].as_str()).collect();

@@ -1,4 +1,4 @@
-"""Runs the commands and queries of docs/tables.md, and compares the answers with what each run prints alone.
+"""Runs the commands and queries of docs/tables.md, and compares the answers with the output of each run.
 
     PYTHONPATH=target/tables python3 tests/tables/read.py target/release/winstorm
 
@@ -39,7 +39,7 @@ def columns_named(text):
 
 
 def alone(scenario, setting, seed):
-    """What the run of a row prints."""
+    """Returns the JSON output of the run that a row describes."""
     sets = [word for one in setting.split("; ") if one for word in ("--set", one)]
     command = [WINSTORM, "run", scenario, "--seed", str(seed), "--format", "json", *sets]
     return json.loads(subprocess.run(command, stdout=subprocess.PIPE).stdout)
@@ -82,7 +82,7 @@ def questions_have_the_right_answers(runs):
 
     failed = {delay: sum(run["verdict"] == "fail" for run in swept[delay]) for delay in delays}
     assert len(set(failed.values())) > 1, failed
-    by_value = [answer[1:] for answer in answers.pop("failures by what was varied")]
+    by_value = [answer[1:] for answer in answers.pop("Failures for each varied value")]
     assert by_value == [(d, failed[d], 4) for d in ["500ms", "2s", "10s"]]
 
     failures = [
@@ -91,21 +91,23 @@ def questions_have_the_right_answers(runs):
         for one in run["expectations"]
         if one["verdict"] == "fail"
     ]
-    assert sorted((a[0], a[2], a[4]) for a in answers.pop("what failed where")) == sorted(failures)
+    assert sorted((a[0], a[2], a[4]) for a in answers.pop("The expectations that failed, and their runs")) == sorted(failures)
 
     more = [run["events"] - first["events"] for delay in delays for run, first in zip(swept[delay], swept["500ms"])]
-    assert min(more) < 0, "nothing here would have wrapped"
-    assert [answer[2] for answer in answers.pop("events more than in the first combination")] == more
+    assert min(more) < 0, "a negative difference is needed to detect unsigned wraparound"
+    additional = answers.pop("Additional events, compared with the first setting on the same seed")
+    assert [answer[2] for answer in additional] == more
 
     python = {}
     exec(block("python"), python)
-    medians = answers.pop("the bin in which their median lies")
+    medians = answers.pop("The histogram bin that contains the median over all runs")
     assert sorted(medians) == sorted(python["medians"].rows())
     assert python["wide"].height == len(runs)
-    means = {name: rest for name, *rest in answers.pop("mean and deviation of all values of all runs")}
+    means = answers.pop("The mean and standard deviation of each metric over all runs")
+    means = {name: rest for name, *rest in means}
     compared = 0
     for name, low, high in medians:
-        # Where no run has more than two values, its ends are all of them.
+        # If no run has more than two values, the minimums and maximums are all the values.
         figures = [run["metrics"][name] for run in runs.values() if name in run["metrics"]]
         if all(one["n"] <= 2 for one in figures):
             values = [value for one in figures for value in [one["min"], one["max"]][: one["n"]]]
@@ -115,12 +117,12 @@ def questions_have_the_right_answers(runs):
             compared += len(set(values)) > 2
     assert compared >= 2, compared
 
-    middle = answers.pop("the middle of all seeds over time")
+    middle = answers.pop("The median of all seeds over time")
     assert len(middle) == 241 * len({row[:4] for row in middle}) and len({row[5] for row in middle}) > 1
     assert not answers, f"nothing checks {list(answers)}"
 
 
-def an_edited_file_is_told_apart_in_a_comparison_and_in_shared_folders():
+def an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders():
     text = (ROOT / "scenarios/basics/two-hosts.toml").read_text()
     os.makedirs("edited/shared")
     os.chdir("edited")
@@ -151,5 +153,5 @@ with tempfile.TemporaryDirectory() as folder:
     assert len(printed) == 13
     rows_are_what_the_runs_print(printed)
     questions_have_the_right_answers(printed)
-    an_edited_file_is_told_apart_in_a_comparison_and_in_shared_folders()
+    an_edited_file_is_distinguished_in_a_comparison_and_in_shared_folders()
 print(f"DuckDB {duckdb.__version__} and polars {pl.__version__} read {len(TABLES)} tables of {len(printed)} runs")
