@@ -71,8 +71,8 @@ impl PlanBuilder<'_> {
                 self.add_host(merged, made, names.len(), subnet);
             }
             let is_split = self.plan.groups.len() > first_group + 1;
-            for hosts in self.plan.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
-                let name = &mut self.plan.groups[hosts[0].group.index()].name;
+            for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
+                let name = &mut self.plan.world.groups[hosts[0].group.index()].name;
                 match hosts {
                     [only] => name.clone_from(&only.name),
                     [first, .., last] if is_split => {
