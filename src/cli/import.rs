@@ -83,7 +83,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     let (file, summary) = (shell_line(&[path_argument(out)]), scenario.summary);
     let sweep = command_line("sweep", &[path_argument(out)]);
     print(&format!(
-        "{summary}\nWrote {file}. Review and correct the estimated values, then see what \
+        "{summary}\nWrote {file}. Review the values marked \"guessed\", then see what \
          breaks:\n  {sweep} --seeds 1..20\n"
     ))?;
     Ok(Exit::Success)

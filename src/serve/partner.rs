@@ -163,8 +163,8 @@ impl Puller {
             if strays > 0 {
                 let owner = owner.owner;
                 let what = format!(
-                    "{strays} records of {owner} are outside the requested versions {from} to \
-                     {upto}"
+                    "received records of {owner} outside the requested versions {from} to {upto} \
+                     ({strays} in total)"
                 );
                 return Err(self.protocol_error(what));
             }

@@ -19,7 +19,7 @@ fn secrets_in(text: &str) -> Vec<&'static str> {
     SECRETS.split(' ').filter(|secret| text.contains(secret)).collect()
 }
 
-fn disguised<const N: usize>(texts: [&str; N]) -> [Export; N] {
+fn anonymized<const N: usize>(texts: [&str; N]) -> [Export; N] {
     let mut exports = texts.map(|text| read("file", text.as_bytes(), CodePage::DEFAULT).unwrap());
     anonymize(&mut exports, CodePage::DEFAULT);
     exports
@@ -33,7 +33,7 @@ fn debug_text(value: &impl std::fmt::Debug) -> String {
 }
 
 #[test]
-fn no_fact_keeps_a_secret() {
+fn no_fact_contains_a_secret() {
     let export = |(name, text): (_, String)| {
         read(&format!("exports/{name}"), text.as_bytes(), CodePage::DEFAULT).unwrap()
     };
@@ -45,7 +45,7 @@ fn no_fact_keeps_a_secret() {
 
 #[test]
 fn equal_names_stay_equal() {
-    let [hosts, zone, dhcp] = disguised([
+    let [hosts, zone, dhcp] = anonymized([
         "10.64.0.5 ACCOUNTSRECEIVA\n10.65.9.6 CLIENT-007\n10.9.0.1 U81234567\n10.9.0.2 4711",
         "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\nclient-008 A 10.65.9.7",
         "dhcp-range=10.64.0.9,10.65.255.9,255.254.0.0",
@@ -59,19 +59,20 @@ fn equal_names_stay_equal() {
     let within: Vec<bool> =
         hosts.lmhosts.iter().map(|line| subnet.contains(line.1.address)).collect();
     assert_eq!(within, [true, true, false, false]);
-    assert!(!format!("{hosts:?}").contains("10.64."), "a real block is given to no other");
+    assert!(!format!("{hosts:?}").contains("10.64."), "a real address block must not be reused");
 }
 
 #[test]
-fn what_differed_still_differs_when_words_run_out() {
+fn distinct_names_stay_distinct_when_replacements_run_out() {
     let names = ('A'..='Z').chain('0'..='9').chain("ÄÖÜ".chars());
-    let [export] = disguised([&names.map(|name| format!("10.0.0.1 {name}\n")).collect::<String>()]);
+    let [export] =
+        anonymized([&names.map(|name| format!("10.0.0.1 {name}\n")).collect::<String>()]);
     assert_eq!(export.lmhosts.iter().map(|line| line.1.name).collect::<SortedSet<_>>().len(), 39);
 }
 
 #[test]
-fn public_stays_public_and_a_whole_class_a_finds_room() {
-    let [hosts, dhcp] = disguised([
+fn public_addresses_stay_public_and_a_whole_class_a_network_fits() {
+    let [hosts, dhcp] = anonymized([
         "192.168.0.1 A\n203.0.113.1 B\n198.51.100.1 C\n198.18.0.1 D\n10.200.0.1 E",
         "dhcp-range=10.0.0.9,10.0.0.99,255.0.0.0",
     ]);
@@ -82,7 +83,7 @@ fn public_stays_public_and_a_whole_class_a_finds_room() {
 }
 
 #[test]
-fn neither_scenario_nor_summary_keeps_a_secret() {
+fn neither_scenario_nor_summary_contains_a_secret() {
     let files = Vec::from_iter(samples().iter().map(|(name, _)| format!("tests/exports/{name}")));
     let printed = |command: &[&str]| {
         let files = files.iter().map(String::as_str);
@@ -101,7 +102,7 @@ fn the_anonymized_factory_has_the_same_impact() {
         let (_, plan) = text.split_once("[vary.plan.switch-off]\n").unwrap();
         let step = plan.lines().next().unwrap().replacen(" = ", "=", 1);
         let output = expect_code(0, &["run", &file, "--set", &step]).stdout;
-        let verdict = output.lines().find(|line| line.contains("cut off from")).expect(&output);
+        let verdict = output.lines().find(|line| line.contains(" hosts lose ")).expect(&output);
         (verdict.to_string(), output.contains("HISTORIAN"))
     };
     let (real, anonymous) = (answer(&[]), answer(&["--anonymous"]));

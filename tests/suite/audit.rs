@@ -121,7 +121,7 @@ fn dependence_hides_behind_dns_servers_and_proxies() {
 }
 
 #[test]
-fn each_rule_of_noise_is_named_and_spares_what_is_real() {
+fn each_noise_rule_is_named_and_ignores_real_lookups() {
     let cases = [
         ("WPAD#00", "wpad", "wpad"),
         ("ISATAP#00", "isatap", "isatap"),
@@ -150,7 +150,7 @@ fn each_rule_of_noise_is_named_and_spares_what_is_real() {
 }
 
 #[test]
-fn servers_are_not_taken_for_random_letters() {
+fn server_names_are_not_classified_as_random_letters() {
     let asked = |names: &[&str], found: &[u8], wait| {
         verdicts(|net| {
             names
@@ -217,7 +217,7 @@ pub(crate) fn office() -> SyntheticCapture {
 }
 
 #[test]
-fn the_text_begins_with_the_answer_and_what_to_do_first() {
+fn the_report_matches_the_example_in_the_documentation() {
     let mut text = String::new();
     WinsAudit::new(&seen(&[&office().pcap()]), false, CodePage::DEFAULT).text(
         false,
@@ -227,6 +227,6 @@ fn the_text_begins_with_the_answer_and_what_to_do_first() {
     let page = include_str!("../../docs/audit.md");
     assert!(
         page.contains(&format!("made-up\n{text}```")),
-        "docs/audit.md shows another text than\n{text}END"
+        "docs/audit.md does not show this report:\n{text}END"
     );
 }

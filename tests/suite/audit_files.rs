@@ -60,12 +60,12 @@ fn every_form_of_capture_gives_the_same_audit() {
 }
 
 #[test]
-fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
+fn user_names_are_printed_only_on_request_and_csv_formulas_are_escaped() {
     let file = office().wins(10, "=1+2#20", &[8]).pcap();
     for form in ["--all", "--json", "--csv"] {
         let output = command(0, &file, &[form]);
         assert!(
-            output.contains("(person 1)<03>")
+            output.contains("(user 1)<03>")
                 && !output.contains("ANNA")
                 && !output.contains("KRAFT"),
             "{output}"
@@ -76,7 +76,7 @@ fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
     assert_contains(
         &table,
         &[
-            "10.0.0.10,CLIENT,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,no such name,,,\n",
+            "10.0.0.10,CLIENT,Windows,H,depends,10.0.0.1,,2,1,0,1,0,PRESS<20>,only-wins,true,,1,1,10.0.0.6,name not found,,,\n",
         ],
     );
 }
@@ -84,32 +84,32 @@ fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
 #[test]
 fn bad_files_are_reported() {
     assert_contains(&command(2, b"", &[]), &["the file is empty"]);
-    assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["unpack it"]);
-    assert_contains(&command(2, b"GMBU and more", &[]), &["neither pcap nor pcapng"]);
+    assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["compressed; extract it"]);
+    assert_contains(&command(2, b"GMBU and more", &[]), &["not in pcap or pcapng format"]);
     assert_contains(&output_of(2, &["audit", "nowhere.pcap"]), &["cannot read nowhere.pcap"]);
     assert_contains(
         &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
-        &["Nothing can be said"],
+        &["too little data to show which clients depend on WINS"],
     );
     let mut net = office();
     for file in [net.pcap(), pcapng(&net)] {
-        assert_contains(&command(2, &file[..10], &[]), &["header is cut off"]);
+        assert_contains(&command(2, &file[..10], &[]), &["header is truncated"]);
         let output = command(0, &file[..file.len() - 9], &["--csv"]);
         assert_contains(
             &output,
-            &[&format!("cut off or damaged after {} packets", net.frames.len() - 1)],
+            &[&format!("truncated or corrupt after {} packets", net.frames.len() - 1)],
         );
         assert_contains(&output, &["PRESS<20>,only-wins"]);
     }
     net.frames.iter_mut().for_each(|(_, frame)| frame.truncate(60));
     assert_contains(
         &command(1, &net.pcap(), &["--json"]),
-        &[&format!("{} packets not read: cut short", net.frames.len())],
+        &[&format!("{} packets skipped: truncated", net.frames.len())],
     );
 }
 
 #[test]
-fn no_damage_makes_it_panic() {
+fn corrupt_captures_cause_no_panic() {
     let (mut net, mut digest) = (office(), TrafficDigest::default());
     net.frames.extend(pull(3).frames);
     let mut damaged = SyntheticCapture::default();
@@ -133,13 +133,13 @@ fn no_damage_makes_it_panic() {
 }
 
 #[test]
-fn time_counts_once_and_without_jumps_and_a_shared_address_is_reported() {
+fn duration_excludes_overlaps_and_clock_jumps_and_a_shared_address_is_reported() {
     let [one, other] = ["NORTH#00", "SOUTH#00"].map(|name| {
         SyntheticCapture::default().register(10, name).again(5000).again(200_000_000_000).pcap()
     });
     let seen = seen(&[&one, &other]);
     assert_eq!(seen.span.secs(), 5);
-    assert_contains(&seen.notes.concat(), &["1 jump of the clock"]);
+    assert_contains(&seen.notes.concat(), &["1 jump of more than a week"]);
     assert_contains(&seen.notes.concat(), &["10.0.0.10 (NORTH and SOUTH)"]);
 }
 
@@ -153,8 +153,8 @@ fn a_full_table_is_reported_and_the_audit_continues() {
     let seen = seen(&[&net.wins(10, "ERP#20", &[5]).pcap()]);
     assert_eq!((seen.servers.len(), seen.servers[&ip(WINS)].answers), (1000, 1));
     assert_eq!(seen.hosts[&ip(10)].wins_servers.len(), 12);
-    assert_contains(&seen.notes.concat(), &["WINS servers is full at 1,000"]);
-    assert_contains(&seen.notes.concat(), &["of one host is full at 12"]);
+    assert_contains(&seen.notes.concat(), &["the limit of 1,000 WINS servers was reached"]);
+    assert_contains(&seen.notes.concat(), &["the limit of 12 servers or suffixes per host"]);
 }
 
 /// Returns a capture in which host 3 pulls `records` records of owner 8 and then of owner 9, in
@@ -183,14 +183,14 @@ fn pull(records: u64) -> SyntheticCapture {
 }
 
 #[test]
-fn records_come_out_of_segments_in_any_order_and_a_lost_one_costs_its_message() {
+fn segments_are_reassembled_in_any_order_and_a_lost_segment_loses_one_message() {
     let mut net = pull(40);
     net.frames.swap(2, 3);
     let whole = seen(&[&net.again(200).pcap()]);
     let owners = Vec::from_iter(whole.records.values().map(|record| record.owner));
     assert_eq!(owners, [[Some(ip(8)); 40], [Some(ip(9)); 40]].concat());
     assert_eq!(whole.partners[&(ip(3), ip(WINS))].records, 80);
-    assert!(!whole.notes.concat().contains("TCP 42"));
+    assert!(!whole.notes.concat().contains("TCP port 42"));
     for lost in [1, 2] {
         let mut net = pull(40);
         net.frames.remove(lost);
@@ -199,7 +199,7 @@ fn records_come_out_of_segments_in_any_order_and_a_lost_one_costs_its_message() 
             rest.records.len() == 40
                 && rest.records.values().all(|record| record.owner != Some(ip(8)))
         );
-        assert_contains(&rest.notes.concat(), &["(TCP 42) are missing"]);
+        assert_contains(&rest.notes.concat(), &["(TCP port 42) is missing"]);
     }
 }
 
@@ -214,7 +214,7 @@ fn a_recording_of_serve_is_audited_with_its_answers() {
     output_of(0, &["pull", "--server", &at, "--port", &port]);
     assert_eq!(server.stop("TERM"), Some(0));
     let output = output_of(0, &["audit", &recording]);
-    assert_contains(&output, &[&format!("only WINS answered (WINS {}", address(232))]);
+    assert_contains(&output, &[&format!("only WINS resolved it (WINS {}", address(232))]);
     assert_contains(&output, &[&format!("pulls from {}", address(231))]);
-    assert!(!output.contains("(0 records)") && !output.contains("TCP 42"), "{output}");
+    assert!(!output.contains("(0 records)") && !output.contains("TCP port 42"), "{output}");
 }

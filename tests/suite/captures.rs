@@ -44,7 +44,11 @@ impl Capture {
         self.time += SimDuration::from_millis(1);
         self.packets += 1;
         let broadcast = *header.destination.ip() == SUBNET_BROADCAST;
-        let (sender, receiver) = ([2, 0, 0, 0, 0, 1], (!broadcast).then_some([2, 0, 0, 0, 0, 2]));
+        let [sender, receiver] = [header.source, header.destination].map(|end| {
+            let [a, b, c, d] = end.ip().octets();
+            [2, 0, a, b, c, d]
+        });
+        let receiver = (!broadcast).then_some(receiver);
         let packet = CapturedPacket { header, sender, receiver, ip_id: self.packets, payload };
         self.writer.frame(self.lan, self.time, &packet).expect("a written packet");
     }

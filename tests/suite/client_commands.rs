@@ -49,7 +49,7 @@ impl Peer {
         mut script: impl FnMut(&NamePacket<'_>, &mut Vec<Vec<u8>>) + Send + 'static,
     ) -> Peer {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-        socket.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
+        socket.set_read_timeout(Some(PEER_TIMEOUT)).expect("a timeout");
         let port = socket.local_addr().expect("an address").port().to_string();
         let thread = thread::spawn(move || {
             let mut seen = Vec::new();
@@ -200,12 +200,12 @@ fn every_response_code_is_described() {
         assert_eq!(out, format!("FILES1<20>  10.0.0.1         {words}\n"));
     }
     let peer = Peer::new(1, |packet, answers| answers.push(unknown(packet)));
-    let out = ask(1, &peer, &["query", "NOBODY"]).stdout;
-    assert_eq!(out, "NOBODY<20>  NAM_ERR (3): the name does not exist on the server\n");
+    let out = ask(1, &peer, &["query", "ABSENT"]).stdout;
+    assert_eq!(out, "ABSENT<20>  NAM_ERR (3): the name does not exist on the server\n");
 }
 
 #[test]
-fn requests_are_repeated_and_then_given_up() {
+fn requests_are_retried_until_the_limit() {
     let mut lost = 2;
     let peer = Peer::new(3, move |packet, answers| {
         if lost == 0 {
@@ -231,7 +231,7 @@ fn requests_are_repeated_and_then_given_up() {
 #[test]
 fn a_wack_stretches_the_wait() {
     let answered = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-    answered.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
+    answered.set_read_timeout(Some(PEER_TIMEOUT)).expect("a timeout");
     let port = answered.local_addr().expect("an address").port().to_string();
     let thread = thread::spawn(move || {
         let mut buffer = [0; 2048];
@@ -334,7 +334,7 @@ fn an_address_that_the_server_dropped_is_not_registered() {
 /// A terminal that uses the code page itself passes such bytes.
 #[cfg(unix)]
 #[test]
-fn a_byte_that_is_no_utf_8_is_one_of_the_code_page() {
+fn a_byte_that_is_not_utf_8_is_read_in_the_code_page() {
     use std::os::unix::ffi::OsStrExt;
     let peer = Peer::new(1, |packet, answers| {
         answers.push(positive(packet, &[entry("10.0.0.1", false)]));
@@ -347,7 +347,7 @@ fn a_byte_that_is_no_utf_8_is_one_of_the_code_page() {
 }
 
 #[test]
-fn a_release_is_believed_only_when_the_name_is_gone() {
+fn a_release_succeeds_only_if_the_name_is_gone() {
     let held = || vec![entry("10.0.0.7", false)];
     let peer = keeper(3, held(), false);
     let out = ask(1, &peer, &["release", "DESK7"]).stdout;
@@ -368,10 +368,10 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     );
     peer.seen();
     let peer = keeper(1, Vec::new(), true);
-    let out = ask(1, &peer, &["release", "NOBODY"]).stdout;
+    let out = ask(1, &peer, &["release", "ABSENT"]).stdout;
     assert_eq!(
         out,
-        "NOBODY<20>  nothing released: NAM_ERR (3): the name does not exist on the server\n"
+        "ABSENT<20>  nothing released: NAM_ERR (3): the name does not exist on the server\n"
     );
     peer.seen();
     // A normal group still resolves after a release, whether or not the sender was a member.
@@ -382,7 +382,7 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
 }
 
 #[test]
-fn a_name_is_asked_for_however_it_is_written() {
+fn every_spelling_of_a_name_can_be_queried() {
     let cases: [(&[&str], &[u8; 16]); 9] = [
         (&["FILES<20>"], b"FILES           "),
         (&["müller"], b"M\x9aLLER          "),
@@ -505,7 +505,7 @@ fn errors_explain_how_to_proceed() {
         (&["query", "FILES1#2", "--server", "127.0.0.1"], "two hexadecimal digits"),
         (&["query", "FILES1", "--server", "files1"], "invalid IPv4 address"),
         (&["query", "FILES1"], "--server"),
-        (&["query", "A", "--server", "127.0.0.1", "--timeout", "0s"], "longer than 0"),
+        (&["query", "A", "--server", "127.0.0.1", "--timeout", "0s"], "greater than zero"),
         (&["query", "A", "--server", "127.0.0.1", "--tries", "0"], "0 is not in 1..=100"),
         (&["query", "A", "--server", "127.0.0.1", "--from", "192.0.2.1"], "of this computer"),
     ];
@@ -582,7 +582,7 @@ fn partner(script: impl FnOnce(&mut PeerConnection) + Send + 'static) -> (String
     let address = listener.local_addr().expect("an address");
     let thread = thread::spawn(move || {
         let (stream, _) = listener.accept().expect("a connection");
-        stream.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
+        stream.set_read_timeout(Some(PEER_TIMEOUT)).expect("a timeout");
         script(&mut PeerConnection { stream, frames: FrameReader::default(), handle: 0 });
     });
     (address.port().to_string(), thread)
@@ -687,7 +687,7 @@ fn a_pull_keeps_records_in_a_database() {
 }
 
 #[test]
-fn one_owner_is_pulled_alone() {
+fn a_pull_can_be_limited_to_one_owner() {
     let (port, peer) = partner(|line| {
         line.open(&[OwnerRecord::new(A, 0, 5), OwnerRecord::new(B, 0, 9)]);
         assert_eq!(line.wanted(), Some(OwnerRecord::new(B, 1, 9)));
@@ -703,7 +703,7 @@ fn one_owner_is_pulled_alone() {
         assert_eq!(line.receive().expect("a stop").body, ReplicationBody::Stop(StopReason::Normal));
     });
     let err = pull(1, &port, &["--owner", "10.0.0.2"]).stderr;
-    assert_contains(&err, &["nothing of owner 10.0.0.2"]);
+    assert_contains(&err, &["no records of owner 10.0.0.2"]);
     peer.join().expect("the peer ends");
 }
 
@@ -721,7 +721,7 @@ fn assert_pull_fails(
     let Finished { stdout: out, stderr: err, .. } = pull(4, &port, &[arguments, &store].concat());
     assert!(err.contains(description), "{err}");
     assert_eq!(out, "");
-    assert!(!path.exists(), "half a database is left behind");
+    assert!(!path.exists(), "a partial database was left behind");
     peer.join().expect("the peer ends");
 }
 
@@ -734,30 +734,30 @@ fn a_rejection_by_the_peer_is_explained() {
             line.send(&Message::stop(line.handle, StopReason::Error));
         });
     }
-    assert_pull_fails("closed the connection without an answer", &[], |line| {
+    assert_pull_fails("closed the connection without responding", &[], |line| {
         line.receive();
     });
 }
 
 #[test]
-fn a_lying_peer_costs_little() {
-    assert_pull_fails("claims 4294967295 bytes", &[], |line| {
+fn malformed_messages_from_a_peer_end_the_pull() {
+    assert_pull_fails("a length of 4294967295 bytes", &[], |line| {
         line.receive();
         let _ = line.stream.write_all(&[0xFF; 64]);
         line.receive();
     });
-    assert_pull_fails("its header alone has 12", &[], |line| {
+    assert_pull_fails("its header alone needs 12", &[], |line| {
         line.receive();
         let _ = line.stream.write_all(&[0, 0, 0, 1, 0]);
         line.receive();
     });
-    assert_pull_fails("in the middle of a message, after 5 bytes of it", &[], |line| {
+    assert_pull_fails("closed the connection 5 bytes into a message", &[], |line| {
         line.accept();
         line.receive();
         let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
     });
     assert_pull_fails(
-        "no whole message within 300 ms (5 bytes of one)",
+        "did not send a complete message within 300 ms (5 bytes received)",
         &["--timeout", "300ms"],
         |line| {
             line.accept();
@@ -766,7 +766,7 @@ fn a_lying_peer_costs_little() {
             line.receive();
         },
     );
-    assert_pull_fails("version 3.0", &[], |line| {
+    assert_pull_fails("expected protocol version 2, but received 3.0", &[], |line| {
         let ReplicationBody::StartRequest(start) = line.receive().expect("a start").body else {
             return;
         };
@@ -792,29 +792,33 @@ fn a_lying_peer_costs_little() {
 /// A peer that sends an occasional byte must not stall the pull forever.
 #[test]
 fn a_trickling_message_times_out() {
-    assert_pull_fails("sent no whole message within 500 ms", &["--timeout", "500ms"], |line| {
-        line.accept();
-        line.receive();
-        let mut bytes = Vec::new();
-        Message::map_response(line.handle, vec![OwnerRecord::new(A, 0, 5)]).encode(&mut bytes);
-        for byte in bytes {
-            thread::sleep(Duration::from_millis(100));
-            if line.stream.write_all(&[byte]).is_err() {
-                break;
+    assert_pull_fails(
+        "did not send a complete message within 500 ms",
+        &["--timeout", "500ms"],
+        |line| {
+            line.accept();
+            line.receive();
+            let mut bytes = Vec::new();
+            Message::map_response(line.handle, vec![OwnerRecord::new(A, 0, 5)]).encode(&mut bytes);
+            for byte in bytes {
+                thread::sleep(Duration::from_millis(100));
+                if line.stream.write_all(&[byte]).is_err() {
+                    break;
+                }
             }
-        }
-    });
+        },
+    );
 }
 
 #[test]
-fn records_outside_what_was_asked_for_are_refused() {
-    assert_pull_fails("outside versions 1 to 5", &[], |line| {
+fn records_outside_the_requested_range_are_rejected() {
+    assert_pull_fails("outside the requested versions 1 to 5 (1 in total)", &[], |line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
         line.wanted();
         line.send(&Message::records_response(line.handle, vec![unique("FILES1", 6, 1)]));
         line.receive();
     });
-    assert_pull_fails("answers a records request with something else", &[], |line| {
+    assert_pull_fails("unexpected response to a name records request", &[], |line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
         line.wanted();
         line.send(&Message::map_response(line.handle, Vec::new()));
@@ -823,7 +827,7 @@ fn records_outside_what_was_asked_for_are_refused() {
 }
 
 #[test]
-fn endless_records_and_messages_end() {
+fn records_and_messages_are_limited() {
     assert_pull_fails("more than 1000 records", &["--limit", "1000"], |line| {
         line.open(&[OwnerRecord::new(A, 0, u64::MAX)]);
         while let Some(wanted) = line.wanted() {
@@ -831,7 +835,7 @@ fn endless_records_and_messages_end() {
             line.send(&Message::records_response(line.handle, more));
         }
     });
-    assert_pull_fails("more than 64 messages nobody asked for", &[], |line| {
+    assert_pull_fails("more than 64 unsolicited messages", &[], |line| {
         line.accept();
         line.receive();
         for _ in 0..100 {
@@ -906,7 +910,7 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     server.stop();
     let output = read_file(&log);
     // Nothing else is logged, not even the counters, which were not requested.
-    let full = "the list of a group is full name=CORP<1C>";
+    let full = "the member list of a group is full name=CORP<1C>";
     assert!(output.contains(full) && output.lines().count() == 1, "{output}");
 
     // Restart with bad lines added: nothing is new, and the lines are reported.
@@ -915,8 +919,11 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     server.stop();
     let output = read_file(&log);
     let path = file.display();
-    assert_contains(&output, &[&format!("--static {path}: line 30: `10.0.1.300` is no address")]);
-    assert_contains(&output, &["line 31: `ŁÓDŹ`: code page 850 has no `Ł`"]);
+    assert_contains(
+        &output,
+        &[&format!("--static {path}: line 30: `10.0.1.300` is not a valid IP address")],
+    );
+    assert_contains(&output, &["line 31: `ŁÓDŹ`: code page 850 does not contain `Ł`"]);
     // The full list would be reported again if it had been re-imported with new versions.
     assert_eq!(output.lines().count(), 2, "{output}");
 }
@@ -985,7 +992,7 @@ impl Drop for Server {
 }
 
 #[test]
-fn a_name_lives_and_ends_at_the_server() {
+fn a_name_is_registered_refreshed_and_released_at_a_real_server() {
     let server = Server::start();
     let own = ["--from", "127.0.0.1"];
     let out = server.ask(0, &[&["register", "FILES1", "127.0.0.1"], &own[..]].concat());

@@ -40,7 +40,7 @@ fn one_file_cannot_serve_two_purposes_under_any_name() {
     for other in &names[..5] {
         assert_prints(2, &["replay", arg(&store), "--store", other], "are the same file");
     }
-    assert!(fs::read(&store).expect("still there") == before, "the database is as it was");
+    assert!(fs::read(&store).expect("still there") == before, "the database must be unchanged");
     // For files that do not exist yet, the paths are compared.
     let new = here.join("new");
     let output =
@@ -49,7 +49,7 @@ fn one_file_cannot_serve_two_purposes_under_any_name() {
 }
 
 #[test]
-fn what_others_wrote_is_not_replaced() {
+fn foreign_files_are_not_overwritten() {
     let folder = Folder::new();
     let (store, own) = (folder.store(), address(61));
     let notes = folder.path().join("notes");
@@ -68,7 +68,7 @@ fn what_others_wrote_is_not_replaced() {
     );
     assert_eq!(read_file(&notes), "mine");
     let left = fs::read_dir(folder.path()).expect("a folder").count();
-    assert_eq!(left, 1, "and nothing was put beside it");
+    assert_eq!(left, 1, "no other file may be created");
 }
 
 #[test]
@@ -113,14 +113,14 @@ fn a_failed_last_backup_gives_exit_code_4() {
 }
 
 #[test]
-fn what_the_scenario_is_read_from_is_not_replaced() {
+fn the_inputs_of_a_scenario_are_not_overwritten() {
     let folder = temp_dir();
     let (scenario, out) = (folder.path().join("case.toml"), folder.path().join("out"));
     let head = "title = \"t\"\nduration = \"1min\"\nsubnet.a = \"10.0.0.0/24\"\n";
     fs::write(&scenario, format!("{head}host.wins = {{ on = \"a\", wins = true }}\n"))
         .expect("written");
     let (scenario, shown) = (scenario.display().to_string(), out.display().to_string());
-    assert_prints(0, &["run", &scenario, "--out", &shown], "registry/");
+    assert_prints(0, &["run", &scenario, "--out", &shown, "--verbose"], "registry/");
     // Use the exported registry as the input of the next run.
     let exported = out.join("registry/wins.reg");
     let before = fs::read(&exported).expect("exported");
@@ -130,7 +130,10 @@ fn what_the_scenario_is_read_from_is_not_replaced() {
     assert_prints(2, &["run", &scenario, "--out", &shown], description);
     assert_prints(2, &["sweep", &scenario, "--seeds", "1..2", "--out", &shown], description);
     assert_prints(2, &["run", &scenario, "--out", &scenario], description);
-    assert!(fs::read(&exported).expect("still there") == before, "the registry is as it was");
+    assert!(
+        fs::read(&exported).expect("still there") == before,
+        "the registry file must be unchanged"
+    );
     assert_prints(0, &["run", &scenario, "--out", arg(&folder.path().join("other"))], "PASS");
 }
 

@@ -116,7 +116,7 @@ fn netsh_wins_with_tags_positions_and_contexts() {
     assert_eq!(warning_lines(&export, Guessed), [13]);
     assert_eq!(warning_lines(&export, LeftOut), [15]);
     let none = read_text("There are no more endpoints available from the endpoint mapper.\n");
-    assert!(none.warnings[0].why.starts_with("no WINS here"));
+    assert!(none.warnings[0].why.starts_with("the WINS service was not running"));
 }
 
 #[test]
@@ -216,7 +216,7 @@ pub(crate) fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn wins_tdb_knows_what_is_released_and_a_circle_ends() {
+fn wins_tdb_reports_released_names_and_a_cyclic_chain_terminates() {
     let key = [b"KILN4", &[0; 59][..], b"\x20"].concat();
     let numbers = [1_800_000_000, 0, 1, 0, 0, 0x64, 1].map(u32::to_le_bytes);
     let value = [&[0x64, 0, 1], numbers.as_flattened(), &[10, 7, 3, 44]].concat();
@@ -228,7 +228,7 @@ fn wins_tdb_knows_what_is_released_and_a_circle_ends() {
 }
 
 #[test]
-fn four_dhcp_servers_say_the_same() {
+fn four_dhcp_formats_give_the_same_facts() {
     for name in ["netsh-dhcp.txt", "dhcp.xml", "dhcpd.conf", "dnsmasq.conf"] {
         let export = sample(name);
         let (server, scopes) = (&export.dhcp[0], &export.dhcp[0].scopes);
@@ -249,7 +249,8 @@ fn four_dhcp_servers_say_the_same() {
         let reserved = &server.reservations[0];
         assert_eq!((reserved.address, reserved.name.as_deref()), (ip(3, 110), Some("WHEEL7")));
         assert_eq!(reserved.options.node_type, Some(NodeType::P), "{name}");
-        let of_class = export.warnings.iter().filter(|warning| warning.why.contains("a class of"));
+        let of_class =
+            export.warnings.iter().filter(|warning| warning.why.contains("a client class"));
         assert_eq!(of_class.count(), 1, "{name}");
         if !name.ends_with(".conf") {
             assert_eq!(scopes[0].excluded, [(ip(3, 120), ip(3, 129))], "{name}");
@@ -299,7 +300,7 @@ fn lmhosts_of_windows_and_of_samba() {
         [1]
     );
     let example = read(r"C:\etc\LMHOSTS.SAM", b"10.7.3.4 A", CodePage::DEFAULT).unwrap();
-    assert!(example.lmhosts.is_empty() && example.warnings[0].why.contains("example"));
+    assert!(example.lmhosts.is_empty() && example.warnings[0].why.contains("sample file"));
 }
 
 #[test]
@@ -332,7 +333,7 @@ fn zones_and_their_wins_records() {
 
 #[test]
 fn hosts_report_their_own_settings() {
-    let [english, german] = &sample("ipconfig.txt").clients[..] else { panic!("two machines") };
+    let [english, german] = &sample("ipconfig.txt").clients[..] else { panic!("two computers") };
     assert_eq!((english.name.as_deref(), english.by_dhcp), (Some("KILN4"), Some(false)));
     assert_eq!(english.addresses[0].1.unwrap().to_string(), "10.7.3.0/24");
     assert_eq!(english.search, ["pottery.test", "yonder.test"]);
@@ -357,7 +358,7 @@ fn hosts_report_their_own_settings() {
     let server = &read_text("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
     assert_eq!(server.settings["renewal_interval"].1, Time(secs(86_400)));
 
-    let [listed] = &sample("browse.dat").clients[..] else { panic!("one machine") };
+    let [listed] = &sample("browse.dat").clients[..] else { panic!("one computer") };
     assert_eq!(
         (listed.server_type, listed.workgroup.as_deref()),
         (Some(0x4001_1003), Some("POTTERY"))
@@ -408,7 +409,7 @@ fn an_unknown_line_is_reported_at_any_position() {
 }
 
 #[test]
-fn a_cut_file_keeps_its_beginning_and_says_so() {
+fn a_truncated_file_is_read_in_part_with_a_warning() {
     for (name, end) in [
         ("winsdmp.txt", "10.7.3.4"),
         ("netsh-dhcp.txt", "10.7.3.20"),
@@ -418,7 +419,7 @@ fn a_cut_file_keeps_its_beginning_and_says_so() {
     ] {
         let text = text_of(name);
         let export = read_text(&text[..text.find(end).unwrap() + end.len()]);
-        assert!(export.warnings.iter().any(|warning| warning.why.contains(" cut")), "{name}");
+        assert!(export.warnings.iter().any(|warning| warning.why.contains("truncated")), "{name}");
         let scopes = export.dhcp.iter().flat_map(|server| &server.scopes).count();
         assert_eq!(export.records.len() + scopes + export.zones.len(), 1, "{name}");
     }
@@ -433,10 +434,10 @@ fn nesting_has_a_bound() {
 }
 
 #[test]
-fn what_cannot_be_read_gets_advice() {
+fn errors_for_unreadable_files_give_advice() {
     for (bytes, why, advice) in [
         (&b"\0\0\0\0\xEF\xCD\xAB\x89"[..], FormatError::Database, "winsdmp ADDRESS"),
-        (b"PK\x03\x04", FormatError::Packed, "unpack"),
+        (b"PK\x03\x04", FormatError::Packed, "extract it"),
         (&tdb(0, b"a", b"b"), FormatError::OtherTdb, "ldbsearch"),
         (b"# nothing\r\n", FormatError::Empty, "only comments"),
         (b"Dear all,\nWINS goes on Monday.\n", FormatError::Unknown, "docs/formats.md"),
@@ -467,7 +468,7 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "netsh-wins.txt" => "migrate_on = true",
             "smb.conf" => "vault",
             "zone.dns" => "wins_cache = \"15min\"",
-            _ => panic!("what must come of {name}?"),
+            _ => panic!("no expected text is listed for {name}"),
         };
         let (_folder, file) = imported(&[&format!("tests/exports/{name}")]);
         let text = read_file(&file).to_lowercase();

@@ -105,16 +105,16 @@ fn with_plan(text: &str, name: &str) -> RunResult {
 }
 
 #[test]
-fn the_first_screen_has_sites_servers_and_odd_machines() {
+fn the_first_screen_has_sites_servers_and_unusual_computers() {
     let text = scenario(&office());
     let screen = Vec::from_iter(text.lines().take(24)).join("\n");
     assert_contains_all(
         &screen,
         &[
-            "10.2.0.0/24 3 machines, 3 by DHCP",
+            "10.2.0.0/24 3 computers, 3 using DHCP",
             "dc 10.1.0.2 WINS, pulls from wins-1",
-            "primary controller of CORP",
-            "4711: not a valid host name in DNS",
+            "primary domain controller of CORP",
+            "4711: not a valid DNS host name",
         ],
     );
     assert_contains_all(
@@ -123,13 +123,13 @@ fn the_first_screen_has_sites_servers_and_odd_machines() {
             "[host.\"pc{01..02,07}\"]",
             "nbt.role = \"pdc\"",
             "\"10.3.0.0/24\" # guessed",
-            "# guessed, all of it",
+            "# guessed: replace this workload",
         ],
     );
 }
 
 #[test]
-fn both_servers_come_to_hold_just_the_records() {
+fn both_servers_end_up_with_exactly_the_imported_records() {
     let exports = office();
     let records = exports[0].records.iter();
     let live: RecordsByName = records
@@ -168,17 +168,17 @@ fn contradictions_name_both_sources() {
     assert_contains_all(
         &text,
         &[
-            "FILES<20>: 10.1.0.9 by a.txt:4 (taken), but 10.1.0.8 by b.txt:1",
-            "10.2.0.150 is PC01 by a.txt:6, but TILL by b.txt:2",
-            "by dhcpd.conf:3 and by branch.conf:3: two subnets with the same addresses",
-            "10.1.0.3 by dhcpd.conf:3 (taken), but 10.1.0.2, 10.9.0.2 by branch.conf:3",
+            "FILES<20>: 10.1.0.9 in a.txt:4 (used), but 10.1.0.8 in b.txt:1",
+            "10.2.0.150 is PC01 in a.txt:6, but TILL in b.txt:2",
+            "leased by both dhcpd.conf:3 and branch.conf:3; if two subnets use the same addresses",
+            "10.1.0.3 in dhcpd.conf:3 (used), but 10.1.0.2, 10.9.0.2 in branch.conf:3",
         ],
     );
     lab::plan(&text);
 }
 
 #[test]
-fn timers_and_partners_are_taken_and_other_lines_are_listed() {
+fn timers_and_partners_are_imported_and_other_lines_are_listed() {
     let lines = [
         "set namerecord renew=86400 extimeout=5",
         "set pullparam interval=10800",
@@ -194,17 +194,17 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
         &[
             "renewal_interval = \"1d\"",
             "{ host = \"wins-1\", interval = \"3h\" }",
-            "s.txt:1: extinction_timeout = \"5s\" is beyond",
+            "s.txt:1: extinction_timeout = \"5s\" is outside the range",
             "Not understood ---- - s.txt:4:",
             "frobnicate all - s.txt:5:",
-            "10.1.0.77 only reads",
+            "10.1.0.77 only pulls records",
         ],
     );
     assert!(databases(&text).values().all(|held| held.contains_key("FILES<20>")));
 }
 
 #[test]
-fn a_capture_gives_the_demand_without_its_noise() {
+fn a_capture_yields_the_lookups_without_the_noise() {
     let mut made = SyntheticCapture::default();
     made.register(20, "CLIENT#00").wins(20, "RARE#20", &[31]);
     for _ in 0..5 {
@@ -218,7 +218,7 @@ fn a_capture_gives_the_demand_without_its_noise() {
             "names = [\"RARE#20\"] every = \"10min\"",
         ],
     );
-    assert!(!text.contains("WPAD") && !text.contains("all of it"), "{text}");
+    assert!(!text.contains("WPAD") && !text.contains("replace this workload"), "{text}");
     assert_eq!(lab::figure(&lab::run(&text), "lookup.success"), 100.0);
 }
 
@@ -235,15 +235,15 @@ fn a_second_address_in_a_group_is_marked() {
     export.records[0].kind = winstorm_netbios::wins::NameKind::Multihomed;
     export.records.iter_mut().for_each(|it| it.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
     let text = scenario(&[export]);
-    assert_contains_all(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);
+    assert_contains_all(&text, &["Records that differ (1)", "in groups): CORP<1C>"]);
     assert_eq!(databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)]["DC<20>"].1.len(), 2);
 }
 
 #[test]
-fn that_a_server_runs_which_never_answered_is_a_guess() {
-    let is_doubted = |net: &mut SyntheticCapture| {
-        scenario(&captured(&net.pcap())).contains("that never answered is taken to run")
+fn assuming_that_a_silent_server_is_running_causes_a_warning() {
+    let warns = |net: &mut SyntheticCapture| {
+        scenario(&captured(&net.pcap())).contains("that never responded is assumed to be running")
     };
-    assert!(is_doubted(SyntheticCapture::default().query((10, 137), WINS, "ERP#20")));
-    assert!(!is_doubted(SyntheticCapture::default().wins(10, "ERP#20", &[5])));
+    assert!(warns(SyntheticCapture::default().query((10, 137), WINS, "ERP#20")));
+    assert!(!warns(SyntheticCapture::default().wins(10, "ERP#20", &[5])));
 }

@@ -29,7 +29,7 @@ fn response_codes(bytes: &[u8]) -> Option<(Opcode, Rcode)> {
 }
 
 #[test]
-fn names_are_registered_answered_and_given_up() {
+fn names_are_registered_resolved_and_released() {
     let folder = Folder::new();
     let server = Server::start(address(1), &folder, &["--name", "OURSRV"]);
     let client = Client::new(address(2), &server);
@@ -37,7 +37,7 @@ fn names_are_registered_answered_and_given_up() {
     assert_eq!(client.query("FILES1", 0x20), Some(vec![client.address()]));
     let other = Client::new(address(3), &server);
     other.release("FILES1", 0x20);
-    assert!(client.query("FILES1", 0x20).is_some(), "only the holder gives a name up");
+    assert!(client.query("FILES1", 0x20).is_some(), "only the owner can release a name");
     assert_eq!(client.release("FILES1", 0x20), Rcode::Ok);
     assert_eq!(client.query("FILES1", 0x20), None);
 }
@@ -50,7 +50,7 @@ fn the_host_answers_for_its_own_names_and_defends_them() {
     assert_eq!(
         response_codes(&client.first_answer("OURSRV", 0x20)),
         Some(REFUSED),
-        "no WACK comes first"
+        "the first response must not be a WACK"
     );
     assert_eq!(client.query("OURSRV", 0x20), Some(vec![server.address]));
     assert_eq!(client.refresh("OURSRV", 0x20), Rcode::Active);
@@ -74,8 +74,8 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
         let claim =
             format!("claim = {{ host = \"client\", server = \"wins\", name = \"{name}\" }}");
         let plan = plan(&format!("{ONE_SERVER}[[step]]\nat = \"10min\"\n{claim}\n"));
-        let (tell, receiver) = channel();
-        let options = RunOptions { capture: Some(Box::new(Answers(tell))), ..Default::default() };
+        let (sender, receiver) = channel();
+        let options = RunOptions { capture: Some(Box::new(Answers(sender))), ..Default::default() };
         run_plan(&plan, options);
         let answers = receiver.try_iter().flatten();
         answers
@@ -83,21 +83,25 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
             .collect::<Vec<_>>()
     };
     assert_eq!(objections("wins"), [REFUSED]);
-    assert_eq!(objections("ghost"), [(Opcode::Wack, Rcode::Ok), REFUSED], "others are asked first");
+    assert_eq!(
+        objections("ghost"),
+        [(Opcode::Wack, Rcode::Ok), REFUSED],
+        "other owners are challenged first"
+    );
 }
 
 // rule: challenge/source-port
 #[test]
-fn a_holder_is_challenged_where_names_are_served() {
+fn a_name_owner_is_challenged_on_the_name_service_port() {
     let folder = Folder::new();
     let server = Server::start(address(6), &folder, &[]);
     let holder = Client::at_name_port(address(7), &server);
     assert_eq!(holder.register("PRINTER", 0x20), Rcode::Ok);
     let claimant = Client::new(address(8), &server);
     let answer = claimant.register_against("PRINTER", 0x20, &holder, true);
-    assert_eq!(answer, Rcode::Active, "the holder said that it holds the name");
+    assert_eq!(answer, Rcode::Active, "the owner defended the name");
     let answer = claimant.register_against("PRINTER", 0x20, &holder, false);
-    assert_eq!(answer, Rcode::Ok, "the holder said that it does not");
+    assert_eq!(answer, Rcode::Ok, "the owner did not defend the name");
     assert_eq!(claimant.query("PRINTER", 0x20), Some(vec![claimant.address()]));
 }
 
@@ -146,23 +150,23 @@ fn invalid_settings_are_rejected_before_anything_is_opened() {
     let own = address(15);
     let text = own.to_string();
     let cases: &[(&[&str], &str)] = &[
-        (&["--partner", &text], "is this server itself"),
-        (&["--renewal", "0s"], "renewal_interval is 0s"),
-        (&["--pull-interval", "0s"], "pull_interval is 0s"),
+        (&["--partner", &text], "is this server's own address"),
+        (&["--renewal", "0s"], "renewal_interval is 0 s"),
+        (&["--pull-interval", "0s"], "pull_interval is 0 s"),
         (&["--push-after", "0"], "push_after is 0"),
-        (&["--extinction", "1min"], "extinction_interval is 1min"),
+        (&["--extinction", "1min"], "extinction_interval is 1 min"),
         (&["--renewal", "10"], "did you mean `10s`?"),
-        (&["--profile", "nt5"], "`nt5` is no version"),
+        (&["--profile", "nt5"], "unknown WINS version `nt5`"),
         (&["--name", "A-NAME-OF-SIXTEEN"], "at most 15"),
-        (&["--partner", "255.255.255.255"], "is no host's address"),
+        (&["--partner", "255.255.255.255"], "is not a valid host address"),
         (&["--static", "no-such-file"], "no-such-file"),
-        (&["--listen", "0.0.0.0"], "give one address of this machine"),
+        (&["--listen", "0.0.0.0"], "specify a single address of this computer"),
     ];
     for (options, expected) in cases {
         let output = output_of(2, &Server::arguments(own, &folder.store(), options));
         assert!(output.contains(expected), "{options:?}: {output}");
     }
-    assert!(!folder.store().exists(), "nothing was made");
+    assert!(!folder.store().exists(), "no database may be created");
 }
 
 #[test]
@@ -184,14 +188,14 @@ fn every_kind_of_bad_static_mapping_line_is_reported_and_skipped() {
 }
 
 #[test]
-fn floods_and_rubbish_from_one_address_leave_the_others_alone() {
+fn floods_and_garbage_from_one_address_leave_the_others_alone() {
     let folder = Folder::new();
     let server = Server::start(address(18), &folder, &["--flood-limit", "50", "--log", "json"]);
     let flooder = Client::new(address(19), &server);
     for n in 0..2000u32 {
-        let mut rubbish = vec![n as u8; (n % 1400) as usize];
-        rubbish.extend_from_slice(&n.to_le_bytes());
-        flooder.send(&rubbish);
+        let mut garbage = vec![n as u8; (n % 1400) as usize];
+        garbage.extend_from_slice(&n.to_le_bytes());
+        flooder.send(&garbage);
     }
     flooder.send(&[]);
     flooder.send(&[0xFF; 9000]);
@@ -200,7 +204,7 @@ fn floods_and_rubbish_from_one_address_leave_the_others_alone() {
     let counters = server.counters();
     assert!(counters["flood_drops"].as_u64() > Some(0), "{counters}");
     assert!(counters["malformed"].as_u64() > Some(0), "{counters}");
-    let lines = server.log().iter().filter(|line| line.contains("too many requests")).count();
+    let lines = server.log().iter().filter(|line| line.contains("exceeded the rate limit")).count();
     assert!((1..100).contains(&lines), "{lines} lines about two thousand datagrams");
 }
 
@@ -218,9 +222,9 @@ fn peers_that_lie_or_stall_are_dropped_and_the_server_goes_on() {
         assert_eq!(liar.read(&mut [0; 16]).unwrap_or(0), 0, "length {length}: closed");
     }
     // Send garbage of the declared length.
-    let mut rubbish = connect();
-    rubbish.write_all(&[0, 0, 0, 40]).expect("sent");
-    rubbish.write_all(&[0xA5; 40]).expect("sent");
+    let mut garbage = connect();
+    garbage.write_all(&[0, 0, 0, 40]).expect("sent");
+    garbage.write_all(&[0xA5; 40]).expect("sent");
     // Send half a message, then stall or disconnect.
     let mut half = connect();
     half.write_all(&[0, 0, 0, 40, 1, 2, 3]).expect("sent");
@@ -233,18 +237,18 @@ fn peers_that_lie_or_stall_are_dropped_and_the_server_goes_on() {
     assert_eq!(client.register("CALM", 0x20), Rcode::Ok);
     let counters = server.counters();
     assert!(counters["streams_turned_away"].as_u64() > Some(0), "{counters}");
-    drop((many, half, rubbish));
+    drop((many, half, garbage));
 }
 
 // rule: peer/stranger-pull
 #[test]
-fn strangers_may_not_pull() {
+fn non_partners_may_not_pull() {
     let folder = Folder::new();
     let mut server = Server::start(address(23), &folder, &[]);
     let (at, port) = (server.address.to_string(), server.replication().port().to_string());
     let output = winstorm(&["pull", "--server", &at, "--port", &port]).finish();
-    assert_ne!(output.code, Some(0), "a stranger got records");
-    server.wait_for_log("a pull request from a server that is no partner was refused");
+    assert_ne!(output.code, Some(0), "a non-partner received records");
+    server.wait_for_log("a pull request from a server that is not a partner was refused");
 }
 
 // rule: partner/port
@@ -270,7 +274,7 @@ fn two_servers_replicate() {
 
 // rule: pull/own-records, backup/own-records
 #[test]
-fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reaches_it() {
+fn a_lost_database_is_recovered_from_a_partner_and_new_records_replicate() {
     let folders = [Folder::new(), Folder::new(), Folder::new()];
     let (a, b) = (address(50), address(51));
     let start = |own, folder: usize, more: &[&str]| {
@@ -300,7 +304,7 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
     }
     for name in ["RENAMED", "FIXED-1", "FIXED-4"] {
         let known = || elsewhere.query(name, 0x20).is_some();
-        wait_for("what was entered at the start, at the partner", known);
+        wait_for("the records added at startup to reach the partner", known);
     }
     // If the server restarted its version counter at one, no partner would pull its new names.
     assert_eq!(client.register("LATER", 0x20), Rcode::Ok);
@@ -344,10 +348,10 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
         assert_eq!(client.query("GOOD", 0x20).map(|found| found.len()), Some(1));
         holder.register("PRINTER", 0x20);
         client.register_against("PRINTER", 0x20, &holder, true);
-        client.send(b"rubbish");
+        client.send(b"garbage");
         let mut peer = TcpStream::connect(server.replication()).expect("a connection");
         peer.write_all(&[0, 0, 0, 40, 1, 2, 3]).expect("sent");
-        assert_eq!(client.query("NOBODY", 0x20), None);
+        assert_eq!(client.query("ABSENT", 0x20), None);
         assert_eq!(server.stop("TERM"), Some(0));
     }
     let again = folder.path().join("again.db").display().to_string();
@@ -377,7 +381,7 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
     let version =
         recording.windows(11).position(|it| it == br#""program":""#).expect("a header") + 11;
     for (at, expected) in
-        [(version, "made this recording; this is"), (15, "the recording has format 57")]
+        [(version, "made this recording; this is"), (15, "the recording has format version 57")]
     {
         fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
         let output = winstorm(&["replay", &shown]).finish();
@@ -409,7 +413,7 @@ fn a_damaged_store_is_left_alone_and_can_be_salvaged() {
     let bytes = corrupt_a_record(&folder);
     let output = output_of(4, &Server::arguments(address(32), &folder.store(), &[]));
     assert_contains(&output, &["damaged", "--salvage"]);
-    assert_eq!(fs::read(folder.store()).expect("the store"), bytes, "left as it was");
+    assert_eq!(fs::read(folder.store()).expect("the store"), bytes, "the file must be unchanged");
     let new = folder.path().join("new.db");
     let salvage = ["--salvage", &new.display().to_string()];
     let output = output_of(0, &Server::arguments(address(32), &folder.store(), &salvage));
@@ -439,18 +443,18 @@ fn a_salvage_without_the_journal_does_not_say_that_nothing_is_lost() {
 }
 
 #[test]
-fn a_foreign_file_is_no_store() {
+fn a_foreign_file_is_rejected_as_a_store() {
     let folder = Folder::new();
     fs::write(folder.store(), "just some text, longer than a header would be").expect("written");
     let output = output_of(2, &Server::arguments(address(34), &folder.store(), &[]));
-    assert_contains(&output, &["no WINS database"]);
+    assert_contains(&output, &["not a winstorm WINS database"]);
     let text = read_file(folder.store());
     assert!(text.starts_with("just some text"));
 }
 
 // rule: backup/auto-restore
 #[test]
-fn a_damaged_database_gives_way_to_its_backup_at_start() {
+fn a_damaged_database_is_replaced_by_its_backup_at_startup() {
     let folder = Folder::new();
     let copy = folder.path().join("copy.db");
     let backup = ["--backup", &copy.display().to_string()];
@@ -460,13 +464,13 @@ fn a_damaged_database_gives_way_to_its_backup_at_start() {
     assert_eq!(server.stop("TERM"), Some(0));
     let bytes = corrupt_a_record(&folder);
     let server = Server::start(address(37), &folder, &backup);
-    assert!(server.log().iter().any(|line| line.contains("takes its place")));
+    assert!(server.log().iter().any(|line| line.contains("Restored the backup")));
     let client = Client::new(address(38), &server);
     let found = client.count_known("HOST", 50);
     assert_eq!(found, 50);
     let mut kept = folder.store().into_os_string();
     kept.push(".damaged");
-    assert_eq!(fs::read(kept).expect("the damaged file"), bytes, "kept as it was");
+    assert_eq!(fs::read(kept).expect("the damaged file"), bytes, "the file must be unchanged");
 }
 
 // rule: backup/at-stop, backup/manual-restore

@@ -71,7 +71,7 @@ fn a_missing_or_empty_database_is_restored() {
     let site = Site::new(244);
     site.remove(&["wins.db", "wins.db.journal"]);
     // The path may be mistyped.
-    site.assert_refused("--restored restores the backup there");
+    site.assert_refused("use --restored to restore the backup");
     assert_eq!(fs::read_dir(site.folder.path()).unwrap().count(), 3, "only the backups");
     assert_eq!(site.run("D", "TERM", &["--restored"]), "ABC");
     assert!(!site.path("wins.db.damaged").exists());
@@ -120,9 +120,9 @@ fn a_backup_of_another_database_is_never_replaced() {
     assert_ne!(server.stop("TERM"), Some(0));
     assert_eq!(fs::read(late).unwrap(), fs::read(site.copy()).unwrap());
     assert!(!site.path("late.new").exists());
-    site.assert_refused("a backup of another database");
+    site.assert_refused("a backup of a different database");
     site.destroy_header();
-    site.assert_refused("a backup of another database");
+    site.assert_refused("a backup of a different database");
 }
 
 #[test]

@@ -95,7 +95,7 @@ impl Server {
         #[allow(clippy::disallowed_methods)] // the log is read while the server runs
         std::thread::spawn(move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
-                lines.lock().expect("nobody panics").push(line);
+                lines.lock().expect("the lock is not poisoned").push(line);
             }
         });
         Server { address, child, log }
@@ -105,7 +105,7 @@ impl Server {
     pub(crate) fn wait_for_log(&mut self, words: &str) {
         wait_for(words, || {
             let ended = self.child.try_wait().expect("a child").is_some();
-            assert!(!ended, "it ended: {:?}", self.log());
+            assert!(!ended, "the server exited: {:?}", self.log());
             self.log().iter().any(|line| line.contains(words))
         });
     }
@@ -119,7 +119,7 @@ impl Server {
     }
 
     pub(crate) fn log(&self) -> Vec<String> {
-        self.log.lock().expect("nobody panics").clone()
+        self.log.lock().expect("the lock is not poisoned").clone()
     }
 
     /// Stops the server with `signal`. Returns its exit code, or `None` if the signal killed it.
@@ -204,7 +204,11 @@ impl Client {
         for _ in 0..TRIES {
             self.send(request);
             while let Ok((length, from)) = self.socket.recv_from(&mut buffer) {
-                assert_eq!(from, SocketAddr::V4(self.server), "answers come from where was asked");
+                assert_eq!(
+                    from,
+                    SocketAddr::V4(self.server),
+                    "the response must come from the queried address"
+                );
                 let Ok(packet) = NamePacket::decode(&buffer[..length]) else { continue };
                 let waits = packet.opcode() == Opcode::Wack;
                 if packet.flags.is_response() && packet.id == id && !waits {

@@ -166,7 +166,9 @@ fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
         writer.write_packet(&packet).expect("a packet");
     }
     let wrong = check(file.path(), &mut NoteCounts::new());
-    let damage =
-        format!("packet {}: the datagram says it has 207 bytes and has 86", payloads.len());
+    let damage = format!(
+        "packet {}: the datagram's length field is 207 bytes, but its data has 86",
+        payloads.len()
+    );
     assert!(wrong.len() == 1 && wrong[0].ends_with(&damage), "{wrong:#?}");
 }

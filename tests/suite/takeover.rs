@@ -35,7 +35,7 @@ fn learns(server: &Server, base: &str) {
 }
 
 #[test]
-fn in_the_old_place_records_keep_owner_and_version_and_the_partner_goes_on() {
+fn at_the_old_address_records_keep_owner_and_version_and_replication_continues() {
     let [first, second, third] = [(); 3].map(|()| Folder::new());
     let [a, b] = [181, 182].map(|n| address(n).to_string());
     let lmhosts = first.path().join("lmhosts").display().to_string();
@@ -100,7 +100,7 @@ fn versions_given_out_after_a_copy_are_not_used_again() {
 }
 
 #[test]
-fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty() {
+fn at_another_address_a_partner_joins_and_a_non_partner_fails_to_start() {
     let folders = [Folder::new(), Folder::new()];
     let [a, b] = [185, 186].map(|n| address(n).to_string());
     let both = ["--pull-interval", "1s", "--partner", HERE];
@@ -109,7 +109,7 @@ fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty(
     let options = [&both[..], &["--take-over", &a, "--name", "NEW"]].concat();
     let output = output_of(4, &Server::arguments(address(187), &folders[1].store(), &options));
     assert!(
-        output.contains("configured partners only") && !folders[1].store().exists(),
+        output.contains("only to configured partners") && !folders[1].store().exists(),
         "{output}"
     );
     assert!(!output.contains("--from"), "{output}");
@@ -120,7 +120,7 @@ fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty(
     let after = register(&new, "AFTER");
     new.stop("TERM");
     let mut again = Server::start(address(186), &folders[1], &options);
-    again.wait_for_log("nothing is copied");
+    again.wait_for_log("the database was not copied");
     assert_eq!(record(&again, "AFTER"), after);
 }
 
@@ -138,7 +138,7 @@ fn metrics_count_requests_and_idle_connections_block_no_scrape() {
     };
     let none = "\nwinstorm_wins_requests_total{kind=\"query\",result=\"failed\"} 0\n";
     assert!(get("/metrics").contains(none));
-    assert_eq!(Client::new(address(180), &server).query("NOBODY", 0x20), None);
+    assert_eq!(Client::new(address(180), &server).query("ABSENT", 0x20), None);
     let page = get("/metrics?x");
     assert!(page.starts_with("HTTP/1.1 200") && !page.contains(none), "{page}");
     assert!(get("/metricsx").starts_with("HTTP/1.1 404"));
@@ -188,9 +188,9 @@ fn errors_appear_while_the_old_server_serves_and_keep_the_copy() {
         assert!(refused(4, 194, &["--take-over", &a, option, &value]).contains(option));
     }
     pull(&old, &["--from", &b, "--store", &second.store().display().to_string()]);
-    assert!(refused(2, 195, &["--take-over", &b]).contains("a copy of another server"));
+    assert!(refused(2, 195, &["--take-over", &b]).contains("a copy of a different server"));
     let mut new = Server::spawn(old.address, &second, &["--take-over", &a]);
-    new.wait_for_log("3 static records, and now none came");
+    new.wait_for_log("3 static records, but this pull returned none");
     old.stop("KILL");
     new.wait_for_log("serving as");
     learns(&new, "VAULT");

@@ -206,15 +206,15 @@ fn bad_names_are_rejected_with_their_offset() {
     let with = |tail: &[u8]| [&letters()[..], tail].concat();
     let mut lower = with(b"\0");
     lower[5] = b'q';
-    assert_eq!(error(&lower), "bad encoded name at byte 12");
-    assert_eq!(error(b"\x05FILES\0"), "bad encoded name at byte 12");
-    assert_eq!(error(&with(b"\x03a.b\0")), "bad encoded name at byte 12");
-    assert_eq!(error(&with(&[0x40; 80])), "bad encoded name at byte 12");
-    let pointer = "name pointer at byte 12 does not point at the packet's first name";
+    assert_eq!(error(&lower), "invalid encoded name at byte 12");
+    assert_eq!(error(b"\x05FILES\0"), "invalid encoded name at byte 12");
+    assert_eq!(error(&with(b"\x03a.b\0")), "invalid encoded name at byte 12");
+    assert_eq!(error(&with(&[0x40; 80])), "invalid encoded name at byte 12");
+    let pointer = "the name pointer at byte 12 does not point to the packet's first name";
     assert_eq!(error(&with(b"\xC0\x0C")), pointer);
     assert_eq!(error(b"\xC0\x0C"), pointer);
     let long = [[63u8; 64]; 5].concat();
-    assert_eq!(error(&with(&[&long[..], b"\0"].concat())), "bad encoded name at byte 12");
+    assert_eq!(error(&with(&[&long[..], b"\0"].concat())), "invalid encoded name at byte 12");
 }
 
 #[test]
@@ -222,7 +222,10 @@ fn more_records_than_any_message_has_are_refused() {
     let mut bytes = samples::golden("registration_request");
     bytes[7] = 2;
     let error = NamePacket::decode(&bytes).expect_err("two answers").to_string();
-    assert_eq!(error, "1 questions, 2 answers, 0 authority and 1 additional records");
+    assert_eq!(
+        error,
+        "invalid record counts: 1 questions, 2 answers, 0 authority and 1 additional records"
+    );
 }
 
 #[test]

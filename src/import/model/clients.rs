@@ -249,7 +249,7 @@ impl ImportedNetwork {
             let is_placeholder =
                 subnet.at.is_none() && machines.any(|(_, it)| it.guessed.contains_key("address"));
             let numbered = || match is_placeholder {
-                true => "somewhere".into(),
+                true => "unknown-site".into(),
                 false => format!("net-{}", network.to_string().trim_end_matches(".0")),
             };
             subnet.id = ids.allocate(&slugify(&name.unwrap_or_else(numbered)));

@@ -56,7 +56,7 @@ fn server(now: Now) -> DhcpServer {
     let subnet = ScopeSubnet::new(Ipv4Addr::new(10, 0, 0, 0), 24);
     let scopes = vec![ScopeConfig::new(subnet, AddressRange::new(POOL[0], POOL[1]), &profile)];
     let config = DhcpConfig { profile, options: Options::default(), scopes };
-    DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes")
+    DhcpServer::new(config, LeaseFile::default(), now).expect("a valid configuration")
 }
 
 /// Runs a conversation and returns the messages of the client and server.

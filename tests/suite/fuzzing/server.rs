@@ -391,7 +391,7 @@ impl Rig {
                 }
                 WinsOutput::StreamClose { stream } => drop(self.streams.remove(&stream)),
                 WinsOutput::Store(op) => self.keep(op, &out, features),
-                WinsOutput::Undo(_) => panic!("nobody has asked for that"),
+                WinsOutput::Undo(_) => panic!("no undo was requested"),
                 WinsOutput::Backup(_) => self.backup = true,
                 // A world would restart the server; here that is left to the script.
                 WinsOutput::Failed => features.reach(56, 0),

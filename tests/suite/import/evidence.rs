@@ -12,7 +12,7 @@ fn cut_off(text: &str, plan: &str) -> u64 {
 }
 
 #[test]
-fn the_capture_of_a_scenario_gives_its_answer_again() {
+fn importing_the_capture_of_a_scenario_reproduces_its_impact() {
     for (name, at_once, with_dns) in [("switch-off", 11, 3), ("global-names", 3, 0)] {
         let folder = Folder::new();
         let (file, out) =
@@ -29,7 +29,7 @@ fn the_capture_of_a_scenario_gives_its_answer_again() {
 }
 
 #[test]
-fn a_question_without_its_answer_counts_whatever_dhcp_says() {
+fn an_unanswered_query_overrides_the_dhcp_node_type() {
     let dhcp = "option netbios-node-type 1;\n\
                 subnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.9 10.0.0.99; }";
     let mut exports = captured(
@@ -43,25 +43,27 @@ fn a_question_without_its_answer_counts_whatever_dhcp_says() {
     assert_contains_all(
         &text,
         &[
-            "asks WINS by c.pcap (taken), but is told not to by dhcpd.conf:2",
-            "no answer was captured",
+            "queries WINS in c.pcap (used), but is configured not to query WINS in dhcpd.conf:2",
+            "no response was captured",
         ],
     );
     assert!(cut_off(&text, "switch-off") == 1 && !text.contains("JSMITH"), "{text}");
 }
 
 #[test]
-fn the_answer_says_what_it_rests_on() {
+fn the_scenario_states_its_assumptions() {
     let near = captured(&SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap());
     assert_contains_all(
         &scenario(&near),
-        &["only WINS was seen to answer for ERP<20>, but here a broadcast may find it"],
+        &[
+            "only WINS was seen to resolve ERP<20>, but in the simulation a broadcast may resolve the name",
+        ],
     );
     let without_wins =
         captured(&SyntheticCapture::default().dns(20, "www.corp.example", &[30]).pcap());
     assert_contains_all(
         &scenario(&[office(), without_wins].concat()),
-        &["who asks for what is guessed"],
+        &["lookups are guessed; import a capture"],
     );
 }
 
@@ -79,10 +81,7 @@ fn of_factory(name: &str) -> String {
 fn hosts_missing_from_a_capture_are_not_reported_as_unaffected() {
     let one = captured(&SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap());
     let text = scenario(&[factory(""), one].concat());
-    assert_contains_all(
-        &text,
-        &["who asks for what is guessed for 21 machines that no capture shows"],
-    );
+    assert_contains_all(&text, &["lookups are guessed for 21 computers not seen in any capture"]);
     assert!(cut_off(&text, "switch-off") >= 21, "{text}");
 }
 
@@ -93,7 +92,7 @@ fn unevaluated_names_are_listed() {
     });
     let records = of_factory("records.txt") + &String::from_iter(statics);
     let text = scenario(&[factory("records.txt"), vec![file("r.txt", &records)]].concat());
-    assert_contains_all(&text, &["not judged since nobody asks for them here: SCADA"]);
+    assert_contains_all(&text, &["not checked because no simulated client looks them up: SCADA"]);
 }
 
 #[test]
@@ -125,12 +124,12 @@ fn contradictory_settings_and_zones_are_reported() {
     assert_contains_all(
         &scenario(&[factory("zone.txt"), others].concat()),
         &[
-            "node type of 10.20.3.21: H by ipconfig.txt:2 (taken), but P by i.txt:2",
-            "DNS servers of 10.20.3.21: 10.20.1.5 by ipconfig.txt:2 (taken), but 10.20.1.6 by \
+            "node type of 10.20.3.21: H in ipconfig.txt:2 (used), but P in i.txt:2",
+            "DNS servers of 10.20.3.21: 10.20.1.5 in ipconfig.txt:2 (used), but 10.20.1.6 in \
              i.txt:2",
-            "WINS record of factory.example: 10.20.1.2 by stale.txt:5 (taken), but 10.20.3.2 by \
+            "WINS record of factory.example: 10.20.1.2 in stale.txt:5 (used), but 10.20.3.2 in \
              z.txt:5",
-            "FILES is 10.20.1.10 in NetBIOS by records.txt:8, but 10.20.1.88 in DNS by stale.txt:9",
+            "FILES is 10.20.1.10 in NetBIOS (records.txt:8), but 10.20.1.88 in DNS (stale.txt:9)",
         ],
     );
     let twice = scenario(&[factory(""), vec![file("again.txt", &of_factory("dhcp.txt"))]].concat());
@@ -140,5 +139,5 @@ fn contradictory_settings_and_zones_are_reported() {
 #[test]
 fn without_a_database_hosts_come_from_a_zone() {
     let text = scenario(&factory("records.txt"));
-    assert_contains_all(&text, &["[host.wins-a.wins]", "client-{1..12}"]);
+    assert_contains_all(&text, &["[host.wins-a.wins]", "-{1..12}\"]"]);
 }

@@ -9,13 +9,13 @@ const THREE: &str = "title = 'three'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24
 const LOOKUPS: &str = "[workload.w.lookups]\nhosts = 'pc1'\nevery = '1min'\nin_turn = true\n";
 
 #[test]
-fn what_does_not_fit_is_refused() {
+fn invalid_template_values_are_rejected() {
     for (keys, message) in [
         ("address = ['10.1.0.5..10.1.0.6']", "2 addresses for 3 hosts"),
         ("address = ['10.1.0.5..10.1.0.8']", "4 addresses for 3 hosts"),
-        ("address = ['10.1.0.9..10.1.0.7']", "neither an address nor a range"),
-        ("nbt.suffixes = ['2']", "`2` is no suffix"),
-        (&format!("{LOOKUPS}names = ['pc2']"), "at a fixed pace only"),
+        ("address = ['10.1.0.9..10.1.0.7']", "is not an address or a range"),
+        ("nbt.suffixes = ['2']", "`2` is not a valid NetBIOS suffix"),
+        (&format!("{LOOKUPS}names = ['pc2']"), "`in_turn` requires a fixed distribution"),
     ] {
         assert_contains(&errors_of(&format!("{THREE}{keys}")), &[message]);
     }
@@ -23,10 +23,10 @@ fn what_does_not_fit_is_refused() {
 }
 
 #[test]
-fn names_in_turn_are_asked_equally_often() {
+fn names_in_turn_are_looked_up_equally_often() {
     let text = format!(
-        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'NOBODY#20']\nlaw = 'fixed'\nfrom = '10min'\n\
-         until = '50min'"
+        "{THREE}{LOOKUPS}names = ['pc1', 'pc2', 'ABSENT#20']\ndistribution = 'fixed'\n\
+         from = '10min'\nuntil = '50min'"
     );
     for seed in 1..=3 {
         assert_eq!(lab::figure(&lab::run_seed(&text, seed), "lookup.success"), 50.0);

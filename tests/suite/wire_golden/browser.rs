@@ -217,17 +217,17 @@ fn damage_is_described() {
         Ok(BrowseFrame::decode(write.name, write.data).map(drop)?)
     }
     for (at, byte, words) in [
-        (0, 0x17, "0x17 is no type of datagram"),
-        (11, 166, "the datagram says it has 166 bytes and has 165"),
-        (13, 1, "the datagram says it has 165 bytes and has 166"),
-        (50, b'Q', "bad encoded name in a datagram"),
-        (WRITE_AT + 4, 0x72, "the datagram holds no SMB transaction"),
-        (WRITE_AT + 32, 14, "the transaction is no mailslot write"),
-        (WRITE_AT + 35, 99, "the mailslot write holds 11 bytes of a message of 99"),
-        (WRITE_AT + 57, 85, "the message begins at byte 85, before the mailslot's name ends"),
-        (WRITE_AT + 57, 87, "the mailslot write ends at byte 97, inside a field"),
-        (FRAME_AT, 3, "0x03 is the opcode of no browser frame"),
-        (FRAME_AT + 1, 2, "the browser frame ends at byte 11, inside a field"),
+        (0, 0x17, "unknown datagram type 0x17"),
+        (11, 166, "the datagram's length field is 166 bytes, but its data has 165"),
+        (13, 1, "the datagram's length field is 165 bytes, but its data has 166"),
+        (50, b'Q', "the datagram contains an invalid encoded name"),
+        (WRITE_AT + 4, 0x72, "the datagram does not contain an SMB transaction"),
+        (WRITE_AT + 32, 14, "the transaction is not a mailslot write"),
+        (WRITE_AT + 35, 99, "the mailslot write contains only 11 of the message's 99 bytes"),
+        (WRITE_AT + 57, 85, "the message begins at byte 85, before the end of the mailslot name"),
+        (WRITE_AT + 57, 87, "the mailslot write is truncated at byte 97"),
+        (FRAME_AT, 3, "unknown browser frame opcode 0x03"),
+        (FRAME_AT + 1, 2, "the browser frame is truncated at byte 11"),
     ] {
         let mut bytes = golden("nmbd_backup_list");
         bytes[at] = byte;
