@@ -133,7 +133,7 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
     // key.
-    let ways = [".injected_bugs", ".makes(", "injected_bugs.toml"];
+    let ways = [".injected_bugs", ".has_injected_bug(", ".has_bug(", "injected_bugs.toml"];
     let words =
         Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
     let mut files = files_in(&["src"], &[""]);
