@@ -30,7 +30,7 @@ fn directory(name: &str) -> String {
 
 #[test]
 fn run_passes_and_why_explains_the_injected_bug() {
-    assert_prints(&["run", FILE], 0, "ntp updates");
+    assert_prints(&["run", FILE], 0, "Clock updates");
     assert_prints(&["run", FILE, "--twice"], 0, "clients take only accurate time");
     assert_prints(&["run", FILE, "--set", BUG], 1, "ntp-accurate");
     assert_prints(&["why", FILE, "--set", BUG], 0, "time reply with alarm");
@@ -63,7 +63,10 @@ fn a_missing_plugin_is_the_only_error() {
     let errors = Scenario::from_file(&plugins(), FILE, &[]).unwrap_err();
     let text = errors.to_string();
     assert_eq!(errors.len(), 1, "{text}");
-    assert!(text.contains("needs the plugin `ntp`") && text.contains("has: wins, nbt"), "{text}");
+    assert!(
+        text.contains("needs the plugin `ntp`") && text.contains("plugins: wins, nbt"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -414,7 +414,7 @@ fn range(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
     let range = range_of(text);
     if range.is_none() {
-        let message = format!("`{text}` is no range of addresses");
+        let message = format!("`{text}` is not a range of addresses");
         builder.out.refuse(node.span, message, "write 10.1.0.100..10.1.0.200");
     }
     range

@@ -140,7 +140,7 @@ fn administrators_stop_start_and_reset_browsers() {
     assert!(timeline_has(
         &needless,
         "operator",
-        "nothing comes of it: files is already running the browser service"
+        "no effect: files is already running the browser service"
     ));
     let result = run("", &[stop, start, elect]);
     for cause in ["no-master", "master-leaves", "forced"] {
@@ -354,7 +354,7 @@ fn ineffective_settings_cause_warnings() {
         (&[plain, "host.files.nbt.role=pdc", "host.client.nbt.role=pdc"], "both the PDC"),
         (&[&short], "60 is outside the range 300"),
         (&[&short, plain], "does not take part in browsing"),
-        (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
+        (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not simulated"),
     ] {
         let notes = office("", sets).unwrap_or_else(|errors| panic!("{errors}")).notes;
         let [note] = &notes[..] else { panic!("{sets:?}: {notes:?}") };

@@ -186,19 +186,19 @@ fn diagnostics(text: &str) -> String {
 fn expect(from: &str, to: &str, message: &str, marked: &str) {
     let client = "[host.client]\non = \"north\"\ndhcp = true\n";
     let sound = format!("{SITES}{client}");
-    assert_eq!(diagnostics(&sound), "", "the base is sound");
+    assert_eq!(diagnostics(&sound), "", "the base scenario is valid");
     let text = sound.replacen(from, to, 1);
-    assert!(text != sound, "`{from}` is not there");
+    assert!(text != sound, "the scenario lacks `{from}`");
     let found = diagnostics(&text);
     assert!(found.contains(message), "{message}\n{found}");
     if marked.is_empty() {
         return;
     }
     let lines: Vec<&str> = found.lines().collect();
-    let place = lines.iter().position(|line| line.contains(message)).expect("it is there");
-    let (source, mark) = (lines[place + 2], lines[place + 3]);
-    let begin = mark.find('^').expect("a mark");
-    assert!(source[begin..].starts_with(marked), "`{marked}` is not what is marked:\n{found}");
+    let place = lines.iter().position(|line| line.contains(message)).expect("the message");
+    let (source, mark) = (lines[place + 3], lines[place + 4]);
+    let begin = mark.find('^').expect("an underline");
+    assert!(source[begin..].starts_with(marked), "`{marked}` is not underlined:\n{found}");
 }
 
 #[test]
@@ -220,7 +220,11 @@ fn errors_in_scopes_are_shown_at_their_location() {
             "is not in the subnet",
             "\"10.1.0.50",
         ),
-        ("range = \"10.1.0.50\u{2013}99\"".to_string(), "is no range of addresses", "\"10.1.0.50"),
+        (
+            "range = \"10.1.0.50\u{2013}99\"".to_string(),
+            "is not a range of addresses",
+            "\"10.1.0.50",
+        ),
         (
             with("exclude = [\"10.1.0.10..10.1.0.60\"]"),
             "the exclusion 10.1.0.10 to 10.1.0.60 is not in the range",
@@ -252,7 +256,7 @@ fn errors_in_scopes_are_shown_at_their_location() {
 }
 
 #[test]
-fn what_concerns_a_host_without_the_service_is_refused() {
+fn settings_for_a_host_without_the_service_are_refused() {
     let relay = "dhcp_relay = [\"dhcp\"]";
     expect(relay, "dhcp_relay = [\"wins\"]", "`wins` is not a DHCP server", "[\"wins\"]");
     expect(relay, "dhcp_relay = []", "a relay agent needs at least one DHCP server", "[]");
@@ -279,7 +283,7 @@ fn ineffective_or_harmful_settings_cause_warnings() {
         "{SITES}{}",
         second.replace("dhcp = true", "").replace("range = \"10.1.0.100..10.1.0.199\"", split)
     );
-    assert_eq!(diagnostics(&apart), "", "each has its own");
+    assert_eq!(diagnostics(&apart), "", "the ranges do not overlap");
     let scope = "{ subnet = \"north\", range = \"10.1.0.50..10.1.0.149\" },";
     expect(scope, "", "no DHCP server has addresses for subnet `north`", "");
     let far = "dhcp = true\n[host.far]\non = \"south\"\ndhcp = true\n";
