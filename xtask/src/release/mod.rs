@@ -15,8 +15,7 @@ use crate::target_dir;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The required programs, each with the Debian packages that provide it.
-const TOOLS: [(&str, &str); 7] = [
-    ("dpkg-deb", "dpkg"),
+const TOOLS: [(&str, &str); 6] = [
     ("dpkg-shlibdeps", "dpkg-dev"),
     ("script", "bsdutils"),
     ("strip", "binutils"),
@@ -46,7 +45,7 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     let (program, exe) = (files.join("winstorm"), files.join("winstorm.exe"));
     cmd!(sh, "strip -o {program} {linux}").run()?;
     cmd!(sh, "x86_64-w64-mingw32-strip -o {exe} {windows}").run()?;
-    let package = debian::build(sh, &program, &work, &files)?;
+    let package = debian::build(sh, &program, &files)?;
 
     let commit = cmd!(sh, "git describe --always --dirty --exclude=*").read().unwrap_or_default();
     println!("winstorm {VERSION}, commit {commit}, profile {profile}");
