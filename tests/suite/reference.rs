@@ -27,7 +27,8 @@ fn is_sentence(help: &str) -> bool {
     let outside = meaning.split('(').map(|part| part.split_once(')').map_or(part, |it| it.1));
     let words = outside.flat_map(str::split_whitespace).map(str::to_lowercase);
     let words = Vec::from_iter(words.filter(|word| word.contains(char::is_alphanumeric)));
-    let joiners = "a an the of to for in on at by with from as and or that whether is are its makes";
+    let joiners =
+        "a an the of to for in on at by with from as and or that whether is are its makes";
     words.len() >= 5
         && words.iter().any(|word| joiners.split(' ').any(|joiner| joiner == word))
         && !help.starts_with(char::is_lowercase)
