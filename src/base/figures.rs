@@ -110,7 +110,9 @@ fn significant(v: f64) -> String {
 /// Formats a percentage without ever rounding up to 100, so that `99.98` is not mistaken for
 /// complete success.
 fn percent(v: f64) -> String {
-    let shown = if v < 100.0 { ((v * 100.0).floor() / 100.0).max(0.0) } else { v };
+    // The tolerance keeps 8.2, whose product with 100 is just below 820, from becoming 8.19.
+    let hundredths = (v * 100.0 + 1e-9).floor().clamp(0.0, 9999.0);
+    let shown = if v < 100.0 { hundredths / 100.0 } else { v };
     if v > 0.0 && shown == 0.0 {
         return "< 0.01".to_string();
     }
@@ -182,6 +184,7 @@ mod tests {
     fn a_percentage_below_a_hundred_never_reads_as_a_hundred() {
         assert_eq!(value(99.9999, "%"), "99.99 %");
         assert_eq!(value(100.0, "%"), "100 %");
+        assert_eq!(value(8.2, "%"), "8.2 %");
         assert_eq!(value(0.0001, "%"), "< 0.01 %");
         assert_eq!(value(0.0, "%"), "0 %");
     }

@@ -245,7 +245,7 @@ fn evaluate(
     let occurrences = &driver.occurrences;
     let mut collectors = observers.metrics.collectors.finish();
     observers.timeline.add_notes(&mut collectors);
-    let Readings { metrics, labels, mut series, histograms, warnings, impact } =
+    let Readings { metrics, labels, mut series, histograms, interruptions, warnings, impact } =
         observers.metrics.end(end, occurrences, &world.net.totals(), &mut collectors.all);
     // Conditions on intervals still need to query the collectors.
     observers.metrics.collectors = Collectors::new(collectors.all, false);
@@ -257,6 +257,10 @@ fn evaluate(
         .with_evaluator(world, |evaluator, view| evaluator.verdicts(end, &metrics, view, &on));
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
+    for one in &mut expectations {
+        let violation = one.violation.as_mut().map(|it| &mut it.description);
+        violation.into_iter().chain([&mut one.detail]).for_each(remove_zero_milliseconds);
+    }
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let faults = observers.timeline.spans(end, occurrences, hit);
     let (lanes, activity) = observers.lanes.finish(plan);
@@ -272,6 +276,7 @@ fn evaluate(
         series,
         histograms,
         faults,
+        interruptions,
         notable_left_out: observers.timeline.notable_left_out,
         notable: observers.timeline.notable,
         notes: plan.notes.clone(),
@@ -281,6 +286,18 @@ fn evaluate(
         activity,
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
+    }
+}
+
+/// Shortens each time such as `09:00:00.000` in the text of a verdict to `09:00:00`.
+fn remove_zero_milliseconds(text: &mut String) {
+    let is_whole_second = |&(at, _): &(usize, _)| {
+        let (before, after) = text.as_bytes().split_at(at);
+        matches!(before, [.., b':', _, _, b':', _, _])
+            && !after.get(4).is_some_and(u8::is_ascii_digit)
+    };
+    for at in Vec::from_iter(text.rmatch_indices(".000").filter(is_whole_second).map(|it| it.0)) {
+        text.replace_range(at..at + 4, "");
     }
 }
 

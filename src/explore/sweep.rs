@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{Digest, SortedMap, SortedSet};
 use winstorm_scenario::metrics::FaultSpan;
-use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
@@ -285,11 +284,12 @@ fn run_one(
     }
     let kept = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let lines = match kept {
-        true => sample(&result.series, &result.faults, plan.duration),
+        true => result.sampled_series(plan.duration),
         false => Vec::new(),
     };
     // Drop the bulky parts, because the result may wait in a queue before it becomes a row.
     (result.series, result.histograms) = (Vec::new(), Vec::new());
+    result.interruptions = Vec::new();
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }

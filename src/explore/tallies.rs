@@ -108,8 +108,8 @@ pub(super) fn evaluate_tallies(
         return (Verdict::Inconclusive, format!("{}{ghosts}", tally.none));
     }
     let text = |t: &CountedLookups| {
-        let share = t.hits as f64 * 100.0 / t.all as f64;
-        format!("{} of {} ({share:.2} %)", grouped(t.hits), pluralize(t.all, "lookup"))
+        let share = with_unit(t.hits as f64 * 100.0 / t.all as f64, "%");
+        format!("{} of {} ({share})", grouped(t.hits), pluralize(t.all, "lookup"))
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());
@@ -264,7 +264,10 @@ pub(super) fn evaluate_metric(
         _ if *figure == Figure::Count => format!("{which} is "),
         _ => String::new(),
     };
-    let bounds = limit.describe(" and ", |bound| with_unit(in_unit(bound), unit));
+    let bounds = match (at_least.map(in_unit), at_most.map(in_unit)) {
+        (Some(low), Some(high)) if low == high => format!("exactly {}", with_unit(low, unit)),
+        _ => limit.describe(" and ", |bound| with_unit(in_unit(bound), unit)),
+    };
     let text = with_unit(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
     let open = match open > 0.0 {

@@ -9,7 +9,7 @@ use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use super::{draw, strips};
 use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
-use winstorm_scenario::metrics::sampled::{close_up, main_fault};
+use winstorm_scenario::metrics::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.
@@ -268,7 +268,7 @@ pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
         let kind = ChartKind::Distribution;
         find_or_add_chart(&mut all, (&h.chart, &h.unit, kind), result).lines.push(line);
     }
-    let fault = main_fault(&result.series, &result.faults);
+    let fault = result.main_fault();
     all.iter_mut().for_each(|chart| chart.close_up_fault = fault);
     finish(all, result.sim_time.as_secs_f64())
 }
@@ -369,6 +369,8 @@ mod tests {
             for (from, low) in [3600.0, 7200.0, 10_800.0].into_iter().zip(lows) {
                 let (name, until) = (format!("cut at {from}"), from + 20.0);
                 result.faults.push(FaultSpan { name, from, until, ..FaultSpan::default() });
+                let failed = &winstorm_scenario::metrics::faults::FAILED_LOOKUPS;
+                result.metrics.push(failed.count(&[&format!("cut-at-{from}")], 100.0 - low));
                 points.extend([(from + 1.0, low), (until, 100.0)]);
             }
             let (chart, line, unit) = ("resolution".into(), "all".into(), "%".into());

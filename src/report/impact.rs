@@ -140,9 +140,11 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
     }
 }
 
+/// Joins about `most` items. The omitted items are not counted, because an item may stand for
+/// several hosts.
 fn listed(items: Vec<String>, most: usize) -> String {
     match items.split_at_checked(most) {
-        Some((shown, rest @ [_, _, ..])) => format!("{} and {} more", shown.join(", "), rest.len()),
+        Some((shown, [_, _, ..])) => format!("{} and others", shown.join(", ")),
         _ => items.join(", "),
     }
 }
@@ -232,24 +234,29 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         let largest_first = sorted_by_key(needs(kinds), |need| Reverse(need.hosts()));
         unique_in_order(largest_first.iter().map(|need| affected_hosts(need)))
     };
-    let count = |n: u64, noun: &str, items: Vec<String>| match has_names && !items.is_empty() {
-        true => format!("{} ({})", pluralize(n, noun), listed(items, NAMED_MAX)),
-        false => pluralize(n, noun),
+    let with_list = |text: String, items: Vec<String>| match has_names && !items.is_empty() {
+        true => format!("{text} ({})", listed(items, NAMED_MAX)),
+        false => text,
     };
+    let (up_to, per_run) = if impact.is_combined { ("up to ", " per run") } else { ("", "") };
+    let count_hosts =
+        |n, kinds| with_list(format!("{up_to}{}{per_run}", pluralize(n, "host")), hosts(kinds));
     let lost = &[ImpactKind::NotFound, ImpactKind::Elsewhere][..];
     let slowed = &[ImpactKind::Interrupted, ImpactKind::Slower][..];
     let mut text = match (impact.lookups, impact.cut_off, impact.slowed) {
         (0, ..) => return "INCONCLUSIVE: no lookup tested the change".into(),
         (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "lookup")),
-        (_, 0, n) => format!("{} slowed or interrupted", count(n, "host", hosts(slowed))),
+        (_, 0, n) => format!("{} slowed or interrupted", count_hosts(n, slowed)),
         (_, n, others) => {
             let verb = if n == 1 { "loses" } else { "lose" };
-            let names = count(impact.names_lost() as u64, "name", names(lost));
+            let count = impact.names_lost() as u64;
+            let some = if count > 1 && (n > 1 || impact.is_combined) { "at least one of " } else { "" };
+            let names = with_list(format!("{some}{}", pluralize(count, "name")), names(lost));
             let others =
-                (others > 0).then(|| format!("; {} more slowed or interrupted", grouped(others)));
+                (others > 0).then(|| format!("; {up_to}{} more slowed or interrupted", grouped(others)));
             format!(
                 "{} {verb} {names}{}",
-                count(n, "host", hosts(lost)),
+                count_hosts(n, lost),
                 others.unwrap_or_default()
             )
         }

@@ -36,15 +36,18 @@ const VERBOSE: Limits = Limits {
 };
 
 /// The limits of the short summary, from the most to the least generous.
-const SHORT: [Limits; 8] = [
+const SHORT: [Limits; 11] = [
     // passed, failures, faults, steps, metrics, settings, findings
     short([5, 12, 6, 8, 12, 16, 8]),
-    short([3, 12, 4, 6, 10, 16, 5]),
+    short([0, 12, 6, 8, 12, 16, 8]),
+    short([0, 12, 4, 6, 10, 16, 5]),
     short([0, 12, 4, 4, 9, 16, 3]),
     short([0, 12, 3, 2, 6, 16, 1]),
     short([0, 6, 2, 1, 4, 12, 0]),
     short([0, 4, 2, 0, 4, 12, 0]),
-    short([0, 2, 1, 0, 3, 9, 0]),
+    short([0, 2, 1, 0, 4, 12, 0]),
+    short([0, 1, 1, 0, 4, 12, 0]),
+    short([0, 1, 1, 0, 3, 9, 0]),
     short([0, 1, 1, 0, 1, 5, 0]),
 ];
 

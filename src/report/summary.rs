@@ -8,13 +8,16 @@
 use super::command::{failure_command, replay_command};
 use super::format::{clock, duration, metric_label_in, pluralize, seconds_per, title_of, value};
 use super::limits::{Limits, fit, select};
-use super::timeline::{self, describe_cost, fault_figures, fault_metrics};
+use super::timeline::{self, describe_cost, fault_figures};
 use std::cmp::Reverse;
 use std::path::PathBuf;
 use winstorm_base::escape_controls;
 use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
-use winstorm_scenario::metrics::definition::{Better, Prominence};
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
+use winstorm_scenario::metrics::cost::FaultCost;
+use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
+use winstorm_scenario::metrics::faults::{FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS};
+use winstorm_scenario::metrics::{convergence, lookups};
+use winstorm_scenario::metrics::{Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -257,12 +260,13 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
         }
     }
     let marks = shown.iter().map(|e| mark(e.verdict).len()).max().unwrap_or(0);
-    let names = shown.iter().map(|e| columns(&one_line(&e.title())));
+    let is_detailed = |e: &ExpectationResult| limits.verbose || e.verdict != Verdict::Pass;
+    let names = shown.iter().filter(|e| is_detailed(e)).map(|e| columns(&one_line(&e.title())));
     let names = names.filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
     let indent = 2 + marks + 2;
     let beside = indent + names + 2;
     for e in &shown {
-        let (name, detail) = (one_line(&e.title()), one_line(&e.detail));
+        let (name, detail) = (one_line(&e.title()), one_line(if is_detailed(e) { &e.detail } else { "" }));
         let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
         let gap = " ".repeat(marks - mark(e.verdict).len());
         out.push_str(&format!("  {verdict}{gap}  {}", hanging(&name, indent, style.width)));
@@ -278,11 +282,14 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
 
 /// Appends one line per reason: time, actor and description.
 pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
-    let time = reasons.iter().map(|it| columns(&it.at.to_string())).max().unwrap_or(0);
+    // Milliseconds are omitted if they are zero in every line.
+    let is_whole = reasons.iter().all(|it| it.at.to_string().ends_with(".000"));
+    let time_of = |it: &Reason| if is_whole { clock(it.at.as_secs_f64()) } else { it.at.to_string() };
+    let time = reasons.iter().map(|it| columns(&time_of(it))).max().unwrap_or(0);
     let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
     for reason in reasons {
         let description = hanging(&reason.description, time + who + 6, style.width.max(WIDTH_MIN));
-        let at = style.paint(Paint::Dim, &format!("{:>time$}", reason.at.to_string()));
+        let at = style.paint(Paint::Dim, &format!("{:>time$}", time_of(reason)));
         out.push_str(&format!("  {at}  {:who$}  {description}\n", one_line(&reason.who)));
     }
 }
@@ -301,28 +308,36 @@ fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
 }
 
 fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
-    let mut costs = if limits.verbose { Vec::new() } else { fault_metrics(result) };
-    costs.iter_mut().for_each(|metrics| metrics.retain(|metric| is_key_metric(result, metric)));
-    // A fault is costlier if it harmed more lookups, then if its effects lasted longer, then if it
-    // affected more packets. The full summary has no costs here, and keeps the earliest faults.
-    let cost = |index: usize| {
-        let metrics = costs.get(index)?;
-        let (times, counts): (Vec<&Metric>, Vec<&Metric>) =
-            metrics.iter().partition(|m| m.unit == "s");
-        let sum = |metrics: Vec<&Metric>| metrics.iter().map(|m| m.max).sum::<f64>().ceil() as u64;
-        Some(Reverse((sum(counts), sum(times), result.faults[index].packets.map(|hit| hit.count))))
+    let (all, metrics) = (result.faults.len(), result.fault_metrics());
+    let ranking = result.faults_by_cost();
+    // Only the first faults of a run have metrics, so a ranking of the others would ignore lookups.
+    let has_lookups = result.metrics.iter().any(|metric| metric.name == lookups::COUNT.name);
+    let is_ranked = !limits.verbose
+        && ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default())
+        && !(has_lookups && metrics.last().is_some_and(Vec::is_empty));
+    let mut shown = match limits.verbose {
+        true => Vec::from_iter(0..all.min(limits.faults)),
+        false => ranking.iter().take(limits.faults).map(|&(index, _)| index).collect(),
     };
-    let all = result.faults.len();
-    let shown = select(&Vec::from_iter(0..all), limits.faults, cost);
+    shown.sort_unstable();
     let row = |&index: &usize| {
-        let fault = &result.faults[index];
+        let (fault, metrics) = (&result.faults[index], &metrics[index]);
+        let is_nonzero = |definition: &MetricDefinition| {
+            metrics.iter().any(|it| it.max > 0.0 && definition.parts(&it.name).is_some())
+        };
+        // If lookups were only slow, the recovery time would read like the length of an outage.
+        let has_failures = [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
+        let is_shown = |metric: &Metric| {
+            is_key_metric(result, metric) && (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
+                || result.expected_metrics.contains(&metric.name)
+        };
         let figures = match limits.verbose {
             true => fault_figures(result, index),
-            false => describe_cost(result, fault, &costs[index]),
+            false => describe_cost(result, fault, metrics, is_shown),
         };
         (fault_time(fault, result), fault.title(), figures)
     };
-    let title = if limits.verbose || all == shown.len() { "faults" } else { "costliest faults" };
+    let title = if is_ranked && all > shown.len() { "costliest faults" } else { "faults" };
     timed(out, title, shown.iter().map(row).collect(), style);
     let ineffective = (0..all).filter(|i| result.faults[*i].had_no_effect && !shown.contains(i));
     let rest = match ineffective.count() {
@@ -370,7 +385,7 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     }
 }
 
-/// Formats a metric briefly: a single value, or the median and maximum.
+/// Formats a metric briefly: its one or two values, or their median and maximum.
 pub(super) fn brief(m: &Metric) -> String {
     match value(m.max, &m.unit) {
         _ if m.n == 0 => "not measured".to_string(),
@@ -378,7 +393,11 @@ pub(super) fn brief(m: &Metric) -> String {
         max if max == value(m.min, &m.unit) => {
             format!("{max} ({} times)", super::format::grouped(m.n))
         }
-        max => format!("median {}, max {max}", value(m.p50, &m.unit)),
+        max if m.n == 2 => format!("{} and {max}", value(m.min, &m.unit)),
+        max => {
+            let (median, count) = (value(m.p50, &m.unit), pluralize(m.n, "value"));
+            format!("median {median}, max {max} ({count})")
+        }
     }
 }
 
@@ -403,19 +422,22 @@ fn most_informative<'a>(
     })
 }
 
-/// Appends the metrics of the short summary. If there are too many, those that an expectation names
-/// are kept first, and then those that count harm.
+/// Appends the metrics of the short summary. If there are too many, counts of harm (such as lost
+/// changes) are kept first, then the other costs, and then the metrics that an expectation names.
 fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let is_key = |m: &&Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
     let shown = select(&rows, limits.metrics, |m| {
+        let is_cost = m.max > 0.0 && result.catalogue.prominence(&m.name) == Prominence::Cost;
+        let is_count = is_cost && seconds_per(&m.unit).is_none();
         let is_expected = result.expected_metrics.contains(&m.name);
-        (
-            !is_expected,
-            result.catalogue.prominence(&m.name) != Prominence::Cost,
-            result.catalogue.rank(&m.name),
-        )
+        (!is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
     });
+    let has_agreed = result.metrics.iter().any(|m| m.name == convergence::AGREE_SINCE.name);
+    let brief = |m: &Metric| match m.name == convergence::DISAGREE_TOTAL.name && !has_agreed {
+        true => format!("{} (still divergent at the end)", brief(m)),
+        false => brief(m),
+    };
     let titles = shown.iter().map(|m| columns(&metric_label_in(result, &m.name)));
     let Some(longest) = titles.max() else { return };
     let figures = shown.iter().map(|m| columns(&brief(m))).max().unwrap_or(0);
@@ -430,7 +452,7 @@ fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
 /// Appends the metrics of the full summary, except those that are shown with their fault.
 fn all_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let with_faults =
-        Vec::from_iter(fault_metrics(result).into_iter().take(limits.faults).flatten());
+        Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
     let is_free = |m: &&Metric| !with_faults.iter().any(|other| other.name == m.name);
     let rows: Vec<&Metric> = result.metrics.iter().filter(is_free).collect();
     let informative = most_informative(&result.catalogue, &rows, limits.metrics);

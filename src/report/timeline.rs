@@ -1,11 +1,17 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
-use super::format::{clock, date, grouped, pluralize};
+use super::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use super::summary::brief;
 use serde::Serialize;
-use winstorm_base::SortedMap;
+use std::cmp::Reverse;
+use winstorm_base::text::one_line;
+use winstorm_scenario::metrics::cost::Interruptions;
+use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, RunResult};
+
+/// The maximum number of interrupted services that are named for one fault.
+const INTERRUPTIONS_MAX: usize = 3;
 
 /// An entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -23,45 +29,66 @@ pub(super) struct TimelineEntry {
     pub(super) step: bool,
 }
 
-/// Returns the metrics of each fault occurrence in `result.faults`. Each occurrence of a repeating
-/// fault is measured separately.
-pub(super) fn fault_metrics(result: &RunResult) -> Vec<Vec<&Metric>> {
-    let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
-    for metric in &result.metrics {
-        if let Some((label, _)) =
-            metric.name.strip_prefix("fault.").and_then(|it| it.rsplit_once('.'))
-        {
-            by_label.entry(label).or_default().push(metric);
-        }
-    }
-    let mut occurrences: SortedMap<String, usize> = SortedMap::new();
-    let of = |fault: &FaultSpan| {
-        let slug = fault.slug();
-        let nth = *occurrences.entry(slug.clone()).and_modify(|n| *n += 1).or_insert(1);
-        let numbered = by_label.remove(format!("{slug}.{nth}").as_str());
-        numbered.or_else(|| by_label.remove(slug.as_str())).unwrap_or_default()
-    };
-    result.faults.iter().map(of).collect()
-}
-
-/// Formats all metrics and the packet count of the fault occurrence `result.faults[place]`.
+/// Formats the cost of the fault `result.faults[place]`, with all its metrics.
 pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
-    let mut metrics = fault_metrics(result).swap_remove(place);
-    metrics.retain(|metric| metric.max > 0.0 || !metric.name.ends_with(".not_recovered"));
-    describe_cost(result, &result.faults[place], &metrics)
+    let metrics = result.fault_metrics().swap_remove(place);
+    let is_shown = |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
+    describe_cost(result, &result.faults[place], &metrics, is_shown)
 }
 
-/// Formats `metrics`, which belong to `fault`, followed by the fault's packet count.
+/// Formats the cost of `fault`: the interruptions that began during it, those of its `metrics` that
+/// `is_shown` accepts, and its packet count.
 pub(super) fn describe_cost(
     result: &RunResult,
     fault: &FaultSpan,
     metrics: &[&Metric],
+    is_shown: impl Fn(&Metric) -> bool,
 ) -> Vec<String> {
-    let figure = |metric: &&Metric| {
-        let title = result.catalogue.find(&metric.name).map_or(&*metric.name, |it| it.title);
-        format!("{title}: {}", brief(metric))
+    let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
+    let is_recovered =
+        metrics.iter().all(|it| it.max == 0.0 || NOT_RECOVERED.parts(&it.name).is_none());
+    let mut figures = interruptions(result, fault);
+    for metric in metrics.iter().filter(|metric| is_shown(metric)) {
+        let definition = result.catalogue.find(&metric.name);
+        let figure = match definition == Some(&RECOVERY_TIME) && !is_recovered {
+            true => unfinished(metric.max),
+            false => brief(metric),
+        };
+        figures.push(format!("{}: {figure}", definition.map_or(&*metric.name, |it| it.title)));
+    }
+    let diverged = result.time_without_convergence(fault, metrics);
+    figures.extend(diverged.map(|time| format!("{}: {}", CONVERGENCE_TIME.title, unfinished(time))));
+    let has_cost = !figures.is_empty();
+    figures.extend(packets(fault));
+    // Costs are charged to every fault that was active, whichever caused them.
+    let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
+    let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
+    let others = others.filter(|other| !other.had_no_effect).count() as u64;
+    if has_cost && others > 0 {
+        figures.push(format!("overlaps {}", pluralize(others, "other fault")));
+    }
+    figures
+}
+
+/// Describes the interruptions of the services that were down longest during `fault`.
+fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+    let describe = |all: &Interruptions| {
+        let periods = all.during(fault);
+        let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
+        let length = result.length_of(longest);
+        let mut text = duration(length.as_secs_f64());
+        if longest.1.is_none() {
+            text = format!("until the end (at least {text})");
+        }
+        if periods.len() > 1 {
+            text = format!("{} times, longest {text}", grouped(periods.len() as u64));
+        }
+        (length.0 > 0).then(|| (Reverse(length), format!("{}: {text}", one_line(&all.title))))
     };
-    metrics.iter().map(figure).chain(packets(fault)).collect()
+    let all = sorted_by_key(result.interruptions.iter().filter_map(describe), |it| it.0);
+    let rest = all.len().saturating_sub(INTERRUPTIONS_MAX) as u64;
+    let rest = (rest > 0).then(|| format!("{} interrupted", pluralize(rest, "more service")));
+    all.into_iter().take(INTERRUPTIONS_MAX).map(|it| it.1).chain(rest).collect()
 }
 
 /// Describes how many packets a fault dropped, delayed or duplicated, as in `12 packets dropped`.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::cost::Period;
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
@@ -73,7 +74,7 @@ rules! {
 }
 
 metrics! {
-    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group {GROUP}",
+    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
         "The length of each outage of the group, from when it ceased to be online until it was \
          online again or the run ended.";
@@ -171,6 +172,7 @@ struct GroupMetrics {
     /// The time at which the group stopped being online. `None` if it is online or never was.
     down: Option<SimTime>,
     downtime: Distribution,
+    outages: Vec<Period>,
     /// The time at which a node took ownership of the group. Reset to `None` once the group is
     /// online.
     taken: Option<SimTime>,
@@ -256,9 +258,15 @@ impl Collector for ClusterCollector {
             let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
                 // A group that is still down at the end of the run was down for at least this long.
+                let mut outages = std::mem::take(&mut group.outages);
+                outages.extend(group.down.map(|since| (since, None)));
                 group.end_downtime(end, &mut cluster.downtime);
+                let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
+                out.interrupted(format!("Group \"{}\"{of} offline", config.name), outages);
                 let downtime =
                     GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
+                let title = GROUP_DOWNTIME.title_for(&[name, &config.name]);
+                out.labels.extend(downtime.as_ref().map(|it| (it.name.clone(), title)));
                 out.under(Heading::FAILOVER).extend(downtime);
                 let chart = format!("owners-{}", plan.name);
                 let nodes = (1..).zip(plan.hosts.iter().map(|&host| self.plan.name_of(host)));
@@ -315,6 +323,8 @@ impl ClusterMetrics {
             }
             ClusterFinding::Online(group, true) | ClusterFinding::StillWanted(group) => {
                 let group = &mut self.groups[usize::from(group.0)];
+                let is_back = matches!(found, ClusterFinding::Online(..));
+                group.outages.extend(group.down.map(|since| (since, is_back.then_some(at))));
                 group.end_downtime(at, &mut self.downtime);
                 self.online.record_since(group.taken.take(), at);
             }

@@ -6,6 +6,7 @@ use super::server::ServerStartFailed;
 use crate::{LeaseOrigin, LossReason, Refusal, ServerEvent};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_scenario::metrics::cost::Period;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Collector, Heading, Readings};
@@ -52,6 +53,10 @@ struct DhcpCollector {
     /// The running hosts without an address, and when each began to wait.
     waiting: SortedMap<HostId, SimTime>,
     times: Distribution,
+    /// The waiting hosts that lost their address or found no server, unlike those that merely boot.
+    deprived: SortedSet<HostId>,
+    /// The finished waits of such hosts.
+    outages: Vec<Period>,
     counts: SortedMap<&'static str, u64>,
     /// The waiting hosts that have already been reported as finding no server.
     reported_no_server: SortedSet<HostId>,
@@ -66,9 +71,17 @@ struct DhcpCollector {
 }
 
 impl DhcpCollector {
-    fn address_acquired(&mut self, host: HostId, at: SimTime) {
+    fn end_wait(&mut self, host: HostId, at: SimTime) {
         self.reported_no_server.remove(&host);
-        self.times.record_since(self.waiting.remove(&host), at);
+        let since = self.waiting.remove(&host);
+        self.times.record_since(since, at);
+        if self.deprived.remove(&host) {
+            self.outages.extend(since.map(|since| (since, Some(at))));
+        }
+    }
+
+    fn address_acquired(&mut self, host: HostId, at: SimTime) {
+        self.end_wait(host, at);
         if self.served.insert(host) {
             self.add_point(at);
         }
@@ -99,8 +112,7 @@ impl Collector for DhcpCollector {
     fn on_event(&mut self, &HostEvent { at, host, kind: what }: &HostEvent<'_>) -> Option<String> {
         if let HostEventKind::Down(_) = what {
             self.address_lost(host, at);
-            self.reported_no_server.remove(&host);
-            self.times.record_since(self.waiting.remove(&host), at);
+            self.end_wait(host, at);
         }
         if let Some(protocol_event) = what.protocol_event::<ClientProtocolEvent>() {
             self.seen = true;
@@ -134,11 +146,13 @@ impl Collector for DhcpCollector {
                 ClientProtocolEvent::Lost(address, why) => {
                     self.address_lost(host, at);
                     self.waiting.entry(host).or_insert(at);
+                    self.deprived.insert(host);
                     *self.counts.entry(LOST.name).or_default() += 1;
                     Some(format!("loses {address}: {}", describe_loss(why)))
                 }
                 // Report this only once, since the client retries every few minutes.
                 ClientProtocolEvent::NoServer => {
+                    self.deprived.insert(host);
                     self.reported_no_server.insert(host).then(|| "finds no DHCP server".to_string())
                 }
             };
@@ -201,6 +215,9 @@ impl Collector for DhcpCollector {
             return;
         }
         out.steps("addresses", "hosts with a leased address", "hosts", self.series.clone());
+        let open = self.deprived.iter().filter_map(|host| Some((*self.waiting.get(host)?, None)));
+        self.outages.extend(open);
+        out.interrupted("Host without a leased address".into(), std::mem::take(&mut self.outages));
         let out = out.under(Heading::NAMES);
         let without = self.waiting.len();
         for since in std::mem::take(&mut self.waiting).into_values() {

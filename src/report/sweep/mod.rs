@@ -27,7 +27,6 @@ pub use text::sweep_text;
 
 use super::Chart;
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
 };
@@ -80,7 +79,7 @@ fn sweep_of(runs: Vec<RunResult>, duration: SimDuration) -> Sweep {
     let only = vec![plain_combination(duration)];
     let mut sweep = Sweep::new(Default::default(), String::new(), 1..=2, vec![], only, vec![]);
     for (seed, run) in (1..).zip(runs) {
-        let lines = sample(&run.series, &run.faults, duration);
+        let lines = run.sampled_series(duration);
         sweep.add(0, seed, FinishedRun::Result(Box::new(run), lines));
     }
     sweep.finish();
@@ -97,7 +96,7 @@ fn whole_run(result: &RunResult) -> Sweep {
     let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
     sweep.expected_metrics.clone_from(&result.expected_metrics);
-    let lines = sample(&result.series, &result.faults, result.sim_time);
+    let lines = result.sampled_series(result.sim_time);
     sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
     sweep.finish();
     sweep

@@ -13,9 +13,8 @@ use crate::summary::{
     DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, table_line,
     verdict_paint, verdict_word,
 };
-use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
-use winstorm_scenario::metrics::definition::Prominence;
+use winstorm_scenario::metrics::definition::{Better, Prominence};
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
@@ -67,18 +66,27 @@ fn render(
     for line in &extras.resume_commands {
         out.push_str(&format!("      {line}\n"));
     }
+    if has_identical_runs(sweep) {
+        let text = "Every seed gave the same run. To vary it, use a range for `boot`, or `between` in a fault.";
+        out.push_str(&format!("      {}\n", style.paint(Paint::Open, &hanging(text, 6, style.width))));
+    }
     let impacts = sweep.impacts();
+    let ranks = setting_ranks(sweep, key.first());
     let is_compared = sweep.combinations.len() > 1;
     if !sweep.is_impact_only() {
         match (limits.verbose, is_compared) {
             (true, _) => settings(&mut out, sweep, limits, style),
-            (false, true) => comparison(&mut out, sweep, key, limits, style),
+            (false, true) => comparison(&mut out, sweep, key, &ranks, limits, style),
             (false, false) => {
-                let [passed, failed, inconclusive] = tally(sweep, 0).map(grouped);
-                let setting = one_line(&super::stats::label(sweep, 0));
-                let counts = format!(
-                    "{setting}: {passed} passed, {failed} failed, {inconclusive} inconclusive"
+                let [passed, failed, inconclusive] = tally(sweep, 0);
+                let (failed, inconclusive) = (grouped(failed), grouped(inconclusive));
+                let mut counts = format!(
+                    "{} passed, {failed} failed, {inconclusive} inconclusive",
+                    pluralize(passed, "run")
                 );
+                if sweep.combinations.iter().any(|it| it.values.len() + it.overrides.len() > 0) {
+                    counts += &format!(" with {}", one_line(&super::stats::label(sweep, 0)));
+                }
                 out.push_str(&format!("      {}\n", hanging(&counts, 6, style.width)));
             }
         }
@@ -87,7 +95,7 @@ fn render(
             heading(&mut out, &hanging(text, 0, style.width), style);
         }
     }
-    failures(&mut out, sweep, limits, style);
+    failures(&mut out, sweep, &ranks, limits, style);
     always_inconclusive(&mut out, sweep, limits, style);
     if limits.verbose {
         // An impact analysis shows its metrics on the report page only.
@@ -115,6 +123,29 @@ fn render(
         labelled(&mut out, "hint ", "add --verbose for the full summary", style);
     }
     out
+}
+
+/// Returns whether each setting ran with several seeds, all of which gave the same digest.
+fn has_identical_runs(sweep: &Sweep) -> bool {
+    (0..sweep.combinations.len()).map(|c| sweep.rows_of(c)).all(|rows| {
+        rows.len() > 1 && rows.iter().all(|row| row.digest == rows[0].digest && !row.panicked())
+    })
+}
+
+/// Returns the median of `metric` under the setting `c`, negated if necessary so that higher is
+/// worse.
+fn badness(sweep: &Sweep, metric: Option<&ComparedMetric>, c: usize) -> Option<f64> {
+    let median = metric?.spread(sweep, c)?.median;
+    Some(if metric?.better == Better::More { -median } else { median })
+}
+
+/// Returns the rank of each setting. Settings with more failed or inconclusive runs come first, and
+/// then those with a worse median of `metric`.
+fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
+    let key = |c| (c, tally(sweep, c), badness(sweep, metric, c).unwrap_or(f64::INFINITY));
+    let mut all = Vec::from_iter((0..sweep.combinations.len()).map(key));
+    all.sort_by(|a, b| b.1[1..].cmp(&a.1[1..]).then(b.2.total_cmp(&a.2)));
+    sorted_by_key(0..all.len(), |&rank| all[rank].0)
 }
 
 /// Returns the metrics of the short summary, most important first. A distribution is represented by
@@ -149,32 +180,40 @@ fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
 }
 
 /// Appends the table of the short summary that compares settings by their verdicts and by the
-/// medians of the first few `metrics`. If there are too many settings, those with the most failures
-/// are kept.
+/// medians of the first few `metrics`. If there are too many settings, the table keeps the first,
+/// the best and the worst by the first metric, and then those with the lowest `ranks`.
 fn comparison(
     out: &mut String,
     sweep: &Sweep,
     metrics: &[ComparedMetric],
+    ranks: &[usize],
     limits: Limits,
     style: Style,
 ) {
     let all = Vec::from_iter(0..sweep.combinations.len());
+    let medians = all.iter().filter_map(|&c| Some((c, badness(sweep, metrics.first(), c)?)));
+    let mut medians = Vec::from_iter(medians);
+    medians.sort_by(|a, b| a.1.total_cmp(&b.1));
+    let extremes = [medians.first(), medians.last()].map(|it| it.map_or(0, |it| it.0));
     let room = (style.width - LEADING_COLUMNS) / METRIC_COLUMN;
     let metrics = &metrics[..metrics.len().min(room).min(limits.metrics / 2)];
-    let shown = select(&all, limits.settings, |c| Reverse(tally(sweep, c)[1..].to_vec()));
+    let shown = select(&all, limits.settings, |c| (c > 0 && !extremes.contains(&c), ranks[c]));
     let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
     let verdicts = &["passed", "failed", "inconclusive"][..2 + usize::from(has_inconclusive)];
     let titles = Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str()));
     let row = |&c: &usize| {
         let counts = tally(sweep, c).into_iter().take(verdicts.len()).map(grouped);
         let medians = metrics.iter().map(|metric| {
-            let median =
-                value(metric.spread(sweep, c).map_or(f64::NAN, |it| it.median), &metric.unit);
-            median
-                + &metric
-                    .partial_coverage(sweep, c)
-                    .map(|runs| format!(" ({runs})"))
-                    .unwrap_or_default()
+            let Some(spread) = metric.spread(sweep, c) else { return "-".to_string() };
+            // A flawless median would hide a loss in fewer than half of the runs.
+            let flawless = if metric.better == Better::More { 100.0 } else { 0.0 };
+            let worst = spread.worst.filter(|&it| spread.median == flawless && it != flawless);
+            let worst = worst.map(|it| format!("worst {}", value(it, &metric.unit)));
+            let notes = Vec::from_iter(worst.into_iter().chain(metric.partial_coverage(sweep, c)));
+            match value(spread.median, &metric.unit) {
+                median if notes.is_empty() => median,
+                median => format!("{median} ({})", notes.join(", ")),
+            }
         });
         [setting_label(sweep, c)].into_iter().chain(counts).chain(medians).collect()
     };
@@ -242,7 +281,9 @@ fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     more(out, sweep.combinations.len(), limits.settings, "");
 }
 
-fn failures(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
+/// Appends the kinds of failure. If there are too many, those of the settings with the lowest
+/// `ranks` are kept.
+fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, style: Style) {
     // Internal errors come first, so that they are never omitted.
     let groups = sorted_by_key(sweep.failure_groups(), |g| g.expectation != INTERNAL_EXPECTATION);
     let most = limits.failures.min(FAILURES_MAX);
@@ -250,7 +291,10 @@ fn failures(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
         return;
     }
     heading(out, "failures", style);
-    for g in groups.iter().take(most) {
+    let shown = select(&Vec::from_iter(&groups), most, |g| {
+        (g.expectation != INTERNAL_EXPECTATION, ranks[g.combination as usize])
+    });
+    for g in &shown {
         let label = setting_label(sweep, g.combination as usize);
         let of = if sweep.axes.is_empty() { String::new() } else { format!("{label}: ") };
         let what = format!(
@@ -265,7 +309,7 @@ fn failures(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
         let command = replay_command(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("        {command}\n"));
     }
-    if let Some(first) = groups.iter().find(|group| group.expectation != INTERNAL_EXPECTATION) {
+    if let Some(first) = shown.iter().copied().chain(&groups).find(|group| group.expectation != INTERNAL_EXPECTATION) {
         out.push_str(&format!("  cause {}\n", why_command(sweep, first)));
     }
     if groups.len() > most {
@@ -382,7 +426,10 @@ fn metric_table(
             rows.push([label].into_iter().chain(figures).collect());
         }
     }
-    if !has_room(&rows, style) {
+    if (0..sweep.combinations.len()).all(|c| sweep.rows_of(c).len() <= 1) {
+        rows.iter_mut().for_each(|row| row.truncate(2));
+        rows[0] = vec!["metrics".into(), "value".into()];
+    } else if !has_room(&rows, style) {
         rows.iter_mut().for_each(|row| drop(row.drain(2..4)));
     }
     table(out, rows, style);

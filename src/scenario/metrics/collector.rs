@@ -1,6 +1,7 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
+use super::cost::{Interruptions, Period};
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};
@@ -84,6 +85,8 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
+    /// The periods in which services were unavailable. See [`Readings::interrupted`].
+    pub interruptions: Vec<Interruptions>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
@@ -95,6 +98,14 @@ impl Readings {
     /// Returns the list of metrics under `heading`, creating it if necessary.
     pub fn under(&mut self, heading: Heading) -> &mut Vec<Metric> {
         self.metrics.entry(heading).or_default()
+    }
+
+    /// Records the periods in which a service was in the state `title`, such as
+    /// `Group "files" offline`. Reports show each period as a cost of the faults during which it
+    /// began.
+    pub fn interrupted(&mut self, title: String, mut periods: Vec<Period>) {
+        winstorm_base::sort_by_key(&mut periods, |period| period.0);
+        self.interruptions.push(Interruptions { title, periods });
     }
 
     /// Adds a step series to `chart`. Each value holds until the next point.

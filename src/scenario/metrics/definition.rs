@@ -27,7 +27,7 @@ pub enum Better {
 }
 
 /// When the short summary of a run or sweep shows a metric. A metric that an expectation names is
-/// always shown.
+/// shown too, if there is room.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Prominence {
     /// The metric is shown if it is not zero, because it counts harm.
@@ -47,7 +47,7 @@ pub type MetricRequirement = fn(&Plan, &[&FaultPlan]) -> Option<&'static str>;
 pub struct MetricDefinition {
     /// The name pattern, which may contain uppercase placeholders.
     pub name: &'static str,
-    /// The title in reports, such as `Downtime of group {GROUP}`. The title of a count names what
+    /// The title in reports, such as `Downtime of group "{GROUP}"`. The title of a count names what
     /// is counted, because reports print a count without a unit. See [`Self::title_for`].
     pub title: &'static str,
     /// Whether the metric is a distribution with one value per occurrence, rather than a single

@@ -10,16 +10,17 @@ metrics! {
     DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
         "The time from the start of the fault until a client switched from the affected server to \
          another server.";
-    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Time a name was unresolved",
+    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Wait for a name",
         "s", Less, has_lookups, Cost,
-        "The length of each period in which a client could not resolve a name (see \
+        "The length of each period in which a client's lookups of a name were slow or failed (see \
          `name.unresolved_time`) and that began during the fault, even if something else caused \
          it.";
-    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Recovery time",
+    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Time until lookups were normal",
         "s", Less, has_lookups, Cost,
-        "The time from the start of the fault until the last client again resolved the names that \
-         it had lost during the fault, or until the run ended. A client's recovery is seen only \
-         when it next looks up the name.";
+        "The recovery time: the time from the start of the fault until the end of the last wait \
+         for a name (see `fault.LABEL.unresolved_time`), or until the run ended. A lookup that \
+         takes more than 1 s counts as a wait. A client's recovery is seen only when it next \
+         looks up the name.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose lookups began to fail during the fault \

@@ -31,8 +31,11 @@ pub struct Impact {
     pub caveats: Vec<String>,
     /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
-    /// The number of hosts that can no longer resolve some name correctly. If several runs are
-    /// combined, this count and all other host counts are the maximum over the runs.
+    /// Whether this is the worst case of several runs. The host counts are then upper bounds for
+    /// any one run, and the hosts that are named may have been affected in different runs.
+    #[serde(skip)]
+    pub is_combined: bool,
+    /// The number of hosts that can no longer resolve some name correctly.
     pub cut_off: u64,
     /// The number of hosts that are only slowed down or temporarily interrupted.
     pub slowed: u64,
@@ -176,6 +179,7 @@ impl Impact {
         }
         // A pair that a run does not list was unaffected in that run.
         let count = runs.count();
+        all.is_combined = count > 1;
         let open =
             needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
         all.needs = open.map(|(_, need)| need).collect();

@@ -30,7 +30,7 @@ metrics! {
         "lookups", Less, has_lookups, Cost,
         "The number of lookups in `lookup.stale` for which the name's owner was down. These \
          lookups could not have succeeded, so `lookup.success` excludes them.";
-    SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups,
+    SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups, Cost,
         "The number of lookups that got a correct answer after more than 1 s.";
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
         "pairs", Less, has_lookups, Cost,
@@ -38,7 +38,7 @@ metrics! {
          run ended.";
     TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
         "The time from the start of a lookup until it was answered or failed.";
-    UNRESOLVED_TIME = each "name.unresolved_time", "Time a client could not resolve a name",
+    UNRESOLVED_TIME = each "name.unresolved_time", "Time a client waited for a name",
         "s", Less, has_lookups,
         "The length of each period in which a client could not resolve a name. A period starts \
          with a lookup that failed, got an incorrect answer or took more than 1 s. It ends when \

@@ -20,9 +20,9 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    UNRESOLVED_TIME = "loss.unresolved_time", "Total client time without names",
+    UNRESOLVED_TIME = "loss.unresolved_time", "Total time clients waited for names",
         "s", Less, has_lookups, Cost,
-        "The time that clients spent without name resolution, summed over all clients. A period \
+        "The time that clients spent on slow or failed lookups, summed over all clients. A wait \
          lasts from the start of a failed lookup until the client's next answered lookup of any \
          name, however much later the client asks. A lookup that was answered after more than 1 s \
          counts in full.";

@@ -4,6 +4,7 @@
 pub mod catalogue;
 mod collector;
 pub mod convergence;
+pub mod cost;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;

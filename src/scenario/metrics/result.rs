@@ -1,6 +1,7 @@
 //! The result of a run, as plain data for the summary, the charts and the exports.
 
 use super::catalogue::Catalogue;
+use super::cost::Interruptions;
 use super::impact::Impact;
 use super::outcomes::{
     ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
@@ -50,6 +51,8 @@ pub struct RunResult {
     pub histograms: Vec<Histogram>,
     /// The faults as they actually occurred, used to shade the charts.
     pub faults: Vec<FaultSpan>,
+    /// The periods in which services other than name resolution were unavailable.
+    pub interruptions: Vec<Interruptions>,
     /// The events shown in the timeline, in chronological order. Every step is included.
     pub notable: Vec<NotableEvent>,
     /// The number of notable events omitted from `notable`, which only a trace shows.
@@ -90,6 +93,7 @@ impl RunResult {
             .chain(needs.map(|need| &mut need.name))
             .chain(self.series.iter_mut().flat_map(|it| [&mut it.chart, &mut it.line]))
             .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
+            .chain(self.interruptions.iter_mut().map(|it| &mut it.title))
             .chain(self.notable.iter_mut().map(|event| &mut event.what))
             .for_each(|text| page.decode_escapes(text));
     }

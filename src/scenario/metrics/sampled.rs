@@ -2,6 +2,7 @@
 //! again around a fault that would span only a few cells.
 
 use super::outcomes::FaultSpan;
+use super::result::RunResult;
 use super::values::Series;
 use winstorm_base::SimDuration;
 
@@ -15,8 +16,6 @@ const CLOSE_UP_CHARTS: [&str; 2] = ["resolution", "names-known"];
 /// The maximum length of a close-up chart, as a fraction of the run. Only periods up to this length
 /// need a close-up, because they are hard to see in a chart of the whole run.
 const CLOSE_UP_FRACTION_MAX: f64 = 1.0 / 5.0;
-/// The maximum number of recent faults that are searched for the cause of a loss.
-const OVERLAPS_MAX: usize = 64;
 /// The tolerance for comparing times, in seconds. It exceeds the rounding error of summed
 /// fractions.
 const TIME_EPSILON: f64 = 1e-6;
@@ -59,11 +58,20 @@ impl SampledSeries {
     }
 }
 
-/// Samples the time series of a run at equal intervals. `duration` is the length of the run.
+impl RunResult {
+    /// Samples the time series of the run, whose planned length is `duration`. The close-ups cover
+    /// the first fault, which all runs of a sweep have in common, and the [main
+    /// fault](RunResult::main_fault).
+    pub fn sampled_series(&self, duration: SimDuration) -> Vec<SampledSeries> {
+        let faults = [0, self.main_fault()].map(|index| self.faults.get(index).cloned());
+        sample(&self.series, &Vec::from_iter(faults.into_iter().flatten()), duration)
+    }
+}
+
+/// Samples time series at equal intervals. `duration` is the length of the run.
 ///
-/// A series that shows the effect of faults is also sampled more finely for up to two close-up
-/// charts. The first close-up covers the first fault, which all runs have in common. The second
-/// covers the fault that did the most damage.
+/// A series that shows the effect of faults is also sampled more finely around each of `faults`,
+/// for close-up charts.
 pub fn sample(
     series: &[Series],
     faults: &[FaultSpan],
@@ -71,10 +79,9 @@ pub fn sample(
 ) -> Vec<SampledSeries> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
-    let reported = [faults.first(), faults.get(main_fault(series, faults))];
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
-        for span in reported.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
+        for span in faults.iter().filter_map(|fault| close_up(&s.chart, fault, end)) {
             if !kept.iter().any(|known| known.has_span(span)) {
                 kept.push(between(s, span));
             }
@@ -82,40 +89,6 @@ pub fn sample(
         kept
     };
     series.iter().filter(finite).take(LINES_MAX).flat_map(one).collect()
-}
-
-/// Returns the index of the fault that cost the most lookups, or `None` if no lookup failed or was
-/// slow after the first fault began.
-///
-/// A loss is attributed to the most recent fault that was active at the time, or to the most recent
-/// fault if none was active.
-pub fn most_damaging_fault(series: &[Series], faults: &[FaultSpan]) -> Option<usize> {
-    let mut damage = vec![0.0; faults.len()];
-    for line in series.iter().filter(|line| line.chart == CLOSE_UP_CHARTS[0]) {
-        for pair in line.points.windows(2).filter(|pair| pair[1].1 < 100.0) {
-            let [(start, _), (end, percent)] = [pair[0], pair[1]];
-            let begun = faults.partition_point(|fault| fault.from < end);
-            let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
-            let active = recent.clone().find(|&i| faults[i].until >= start);
-            if let Some(index) = active.or_else(|| recent.next()) {
-                damage[index] += 100.0 - percent;
-            }
-        }
-    }
-    let harmful = (0..faults.len()).rev().filter(|&i| damage[i] > 0.0);
-    harmful.max_by(|&a, &b| damage[a].total_cmp(&damage[b]))
-}
-
-/// Returns the index of the fault that close-ups show: the most damaging fault, or else the first
-/// fault that may have had an effect, or else 0.
-pub fn main_fault(series: &[Series], faults: &[FaultSpan]) -> usize {
-    let effective = || faults.iter().position(|fault| !is_idle(fault));
-    most_damaging_fault(series, faults).or_else(effective).unwrap_or(0)
-}
-
-/// Returns whether `fault` acts on packets but affected none.
-fn is_idle(fault: &FaultSpan) -> bool {
-    fault.packets.is_some_and(|packets| packets.count == 0)
 }
 
 /// Returns the interval of a close-up, from shortly before `fault` until a while after it, in

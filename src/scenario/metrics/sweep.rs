@@ -424,7 +424,7 @@ impl Combination {
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
             return match self.overrides.is_empty() {
-                true => "as written".to_string(),
+                true => "no overrides".to_string(),
                 false => self.overrides.join(", "),
             };
         }

@@ -28,7 +28,7 @@ pub(in crate::model) struct Mastership {
 
 /// A sequence of time intervals, the last of which may still be open.
 #[derive(Default, Debug)]
-pub(super) struct Intervals(Vec<(SimTime, Option<SimTime>)>);
+pub(super) struct Intervals(pub Vec<(SimTime, Option<SimTime>)>);
 
 impl Intervals {
     fn set(&mut self, at: SimTime, is_open: bool) {

@@ -154,6 +154,12 @@ impl Collector for BrowserCollector {
         all.retain(|electorate| electorate.mastership.has_had_members());
         sort_by_key(&mut all, |electorate| &electorate.electorate);
         self.draw(&all, out);
+        for ElectorateState { electorate, mastership, .. } in &all {
+            let of = describe_electorate(&self.plan, electorate);
+            out.interrupted(format!("No master browser for {of}"), mastership.vacant.0.clone());
+            let contested = mastership.contested.0.clone();
+            out.interrupted(format!("Several master browsers for {of}"), contested);
+        }
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
             let label = format!("Browser elections by cause ({})", cause.replace('-', " "));

@@ -1,0 +1,163 @@
+//! The cost of each fault in a run, and the ranking of faults that summaries and charts share.
+//!
+//! A fault is charged with whatever began while it lasted, so overlapping faults share their costs.
+
+use super::faults::{CONVERGENCE_TIME, FAILED_LOOKUPS, STALE_ANSWERS, UNRESOLVED_TIME};
+use super::outcomes::FaultSpan;
+use super::result::RunResult;
+use super::values::Metric;
+use std::cmp::Reverse;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+
+/// The start and end of a period. The end is `None` if the period lasted until the end of the run.
+pub type Period = (SimTime, Option<SimTime>);
+
+/// The periods in which a service other than name resolution was unavailable.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Interruptions {
+    /// The state of the service during the periods, such as `Group "files" offline`.
+    pub title: String,
+    /// The periods, in order of their start.
+    pub periods: Vec<Period>,
+}
+
+impl Interruptions {
+    /// Returns the periods that began while `fault` lasted.
+    pub fn during(&self, fault: &FaultSpan) -> &[Period] {
+        let first = self.periods.partition_point(|it| it.0.as_secs_f64() < fault.from);
+        let count = self.periods[first..].partition_point(|it| it.0.as_secs_f64() <= fault.until);
+        if fault.had_no_effect { &[] } else { &self.periods[first..first + count] }
+    }
+}
+
+/// The cost of a fault. Costs are compared by their fields, in order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub struct FaultCost {
+    /// The total length of clients' waits for names and of [`Interruptions`], in milliseconds.
+    lost_ms: u64,
+    /// The number of lookups that failed or got a wrong answer.
+    bad_lookups: u64,
+    convergence_ms: u64,
+}
+
+impl RunResult {
+    /// Returns the metrics of each fault in [`RunResult::faults`]. Each occurrence of a repeating
+    /// fault is measured separately.
+    pub fn fault_metrics(&self) -> Vec<Vec<&Metric>> {
+        let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
+        for metric in &self.metrics {
+            if let Some((label, _)) =
+                metric.name.strip_prefix("fault.").and_then(|it| it.rsplit_once('.'))
+            {
+                by_label.entry(label).or_default().push(metric);
+            }
+        }
+        let mut occurrences: SortedMap<String, usize> = SortedMap::new();
+        let of = |fault: &FaultSpan| {
+            let slug = fault.slug();
+            let nth = *occurrences.entry(slug.clone()).and_modify(|n| *n += 1).or_insert(1);
+            let numbered = by_label.remove(format!("{slug}.{nth}").as_str());
+            numbered.or_else(|| by_label.remove(slug.as_str())).unwrap_or_default()
+        };
+        self.faults.iter().map(of).collect()
+    }
+
+    /// Returns the length of `period`, counting an unfinished period up to the end of the run.
+    pub fn length_of(&self, &(from, until): &Period) -> SimDuration {
+        until.unwrap_or(SimTime::ZERO + self.sim_time).since(from)
+    }
+
+    /// Returns the seconds from the end of `fault` to the end of the run, if the databases never
+    /// converged in that time. `metrics` are all metrics of the fault.
+    pub fn time_without_convergence(&self, fault: &FaultSpan, metrics: &[&Metric]) -> Option<f64> {
+        let rest = self.sim_time.as_secs_f64() - fault.until;
+        let is_measured = !metrics.is_empty() && fault.until > fault.from && rest > 0.0;
+        let is_missing = metrics.iter().all(|it| CONVERGENCE_TIME.parts(&it.name).is_none());
+        let has_replicas =
+            || self.metrics.iter().any(|it| it.name == super::convergence::DISAGREE_TOTAL.name);
+        (is_measured && is_missing && has_replicas()).then_some(rest)
+    }
+
+    /// Returns the index and cost of each fault, costliest first. Among faults of equal cost, those
+    /// that affected more packets come first, and then the earlier ones.
+    pub fn faults_by_cost(&self) -> Vec<(usize, FaultCost)> {
+        let all = self.faults.iter().zip(self.fault_metrics());
+        let costs = all.map(|(fault, metrics)| self.cost_of(fault, &metrics)).enumerate();
+        winstorm_base::sorted_by_key(costs, |&(index, cost)| {
+            let fault = &self.faults[index];
+            (Reverse(cost), is_idle(fault), Reverse(fault.packets.map(|hit| hit.count)))
+        })
+    }
+
+    /// Returns the index of the fault that charts focus on, or 0 if there are no faults.
+    ///
+    /// This is the costliest fault, unless another fault that began during it accounts for most of
+    /// its cost. A long, mild fault thus does not hide a short, severe one.
+    pub fn main_fault(&self) -> usize {
+        let ranking = self.faults_by_cost();
+        let Some(&(first, most)) = ranking.first() else { return 0 };
+        if most == FaultCost::default() {
+            return self.faults.iter().position(|fault| !is_idle(fault)).unwrap_or(0);
+        }
+        let FaultSpan { from, until, .. } = self.faults[first];
+        let explains = |(index, cost): &&(usize, FaultCost)| {
+            let start = self.faults[*index].from;
+            from < start && start <= until && cost.lost_ms > most.lost_ms / 2
+        };
+        ranking.iter().find(explains).map_or(first, |&(index, _)| index)
+    }
+
+    fn cost_of(&self, fault: &FaultSpan, metrics: &[&Metric]) -> FaultCost {
+        let total = |definition: &super::definition::MetricDefinition| {
+            let found = metrics.iter().find(|it| definition.parts(&it.name).is_some());
+            found.map_or(0.0, |it| it.dispersion.as_ref().map_or(it.max, |d| d.mean * it.n as f64))
+        };
+        // A fault that affected no packet cannot have harmed lookups.
+        let of_lookups = |definition| if is_idle(fault) { 0.0 } else { total(definition) };
+        let periods = self.interruptions.iter().flat_map(|it| it.during(fault));
+        let interrupted: f64 = periods.map(|it| self.length_of(it).as_secs_f64()).sum();
+        let convergence =
+            self.time_without_convergence(fault, metrics).unwrap_or_else(|| total(&CONVERGENCE_TIME));
+        FaultCost {
+            lost_ms: ((of_lookups(&UNRESOLVED_TIME) + interrupted) * 1e3) as u64,
+            bad_lookups: (of_lookups(&FAILED_LOOKUPS) + of_lookups(&STALE_ANSWERS)) as u64,
+            convergence_ms: if fault.had_no_effect { 0 } else { (convergence * 1e3) as u64 },
+        }
+    }
+}
+
+/// Returns whether `fault` had no effect, or acts on packets but affected none.
+fn is_idle(fault: &FaultSpan) -> bool {
+    fault.had_no_effect || fault.packets.is_some_and(|packets| packets.count == 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a run with the given faults and downtimes, each as (start, end) in seconds.
+    fn run(faults: &[(f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
+        let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
+        let periods = downtimes.iter().map(|&(from, until)| (at(from), Some(at(until)))).collect();
+        let fault = |&(from, until): &_| FaultSpan { from, until, ..FaultSpan::default() };
+        RunResult {
+            faults: faults.iter().map(fault).collect(),
+            interruptions: vec![Interruptions { title: String::new(), periods }],
+            ..RunResult::default()
+        }
+    }
+
+    #[test]
+    fn a_harmful_fault_ranks_before_an_earlier_harmless_one() {
+        let result = run(&[(10.0, 20.0), (30.0, 40.0), (50.0, 60.0)], &[(30, 33), (55, 90)]);
+        assert_eq!(Vec::from_iter(result.faults_by_cost().iter().map(|it| it.0)), [2, 1, 0]);
+        assert_eq!(result.main_fault(), 2);
+    }
+
+    #[test]
+    fn a_long_fault_does_not_hide_the_short_fault_that_did_the_damage() {
+        let faults = [(0.0, 900.0), (500.0, 510.0)];
+        assert_eq!(run(&faults, &[(5, 6), (500, 560)]).main_fault(), 1);
+        assert_eq!(run(&faults, &[(5, 65), (500, 501)]).main_fault(), 0);
+    }
+}
