@@ -250,15 +250,12 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         (_, n, others) => {
             let verb = if n == 1 { "loses" } else { "lose" };
             let count = impact.names_lost() as u64;
-            let some = if count > 1 && (n > 1 || impact.is_combined) { "at least one of " } else { "" };
+            let some =
+                if count > 1 && (n > 1 || impact.is_combined) { "at least one of " } else { "" };
             let names = with_list(format!("{some}{}", pluralize(count, "name")), names(lost));
-            let others =
-                (others > 0).then(|| format!("; {up_to}{} more slowed or interrupted", grouped(others)));
-            format!(
-                "{} {verb} {names}{}",
-                count_hosts(n, lost),
-                others.unwrap_or_default()
-            )
+            let others = (others > 0)
+                .then(|| format!("; {up_to}{} more slowed or interrupted", grouped(others)));
+            format!("{} {verb} {names}{}", count_hosts(n, lost), others.unwrap_or_default())
         }
     };
     for (kind, what) in

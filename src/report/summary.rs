@@ -15,9 +15,13 @@ use winstorm_base::escape_controls;
 use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
-use winstorm_scenario::metrics::faults::{FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS};
+use winstorm_scenario::metrics::faults::{
+    FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
+};
+use winstorm_scenario::metrics::{
+    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict,
+};
 use winstorm_scenario::metrics::{convergence, lookups};
-use winstorm_scenario::metrics::{Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -266,7 +270,8 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
     let indent = 2 + marks + 2;
     let beside = indent + names + 2;
     for e in &shown {
-        let (name, detail) = (one_line(&e.title()), one_line(if is_detailed(e) { &e.detail } else { "" }));
+        let (name, detail) =
+            (one_line(&e.title()), one_line(if is_detailed(e) { &e.detail } else { "" }));
         let verdict = style.paint(verdict_paint(e.verdict), mark(e.verdict));
         let gap = " ".repeat(marks - mark(e.verdict).len());
         out.push_str(&format!("  {verdict}{gap}  {}", hanging(&name, indent, style.width)));
@@ -284,7 +289,8 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
 pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
     // Milliseconds are omitted if they are zero in every line.
     let is_whole = reasons.iter().all(|it| it.at.to_string().ends_with(".000"));
-    let time_of = |it: &Reason| if is_whole { clock(it.at.as_secs_f64()) } else { it.at.to_string() };
+    let time_of =
+        |it: &Reason| if is_whole { clock(it.at.as_secs_f64()) } else { it.at.to_string() };
     let time = reasons.iter().map(|it| columns(&time_of(it))).max().unwrap_or(0);
     let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
     for reason in reasons {
@@ -326,9 +332,11 @@ fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
             metrics.iter().any(|it| it.max > 0.0 && definition.parts(&it.name).is_some())
         };
         // If lookups were only slow, the recovery time would read like the length of an outage.
-        let has_failures = [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
+        let has_failures =
+            [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
         let is_shown = |metric: &Metric| {
-            is_key_metric(result, metric) && (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
+            is_key_metric(result, metric)
+                && (has_failures || RECOVERY_TIME.parts(&metric.name).is_none())
                 || result.expected_metrics.contains(&metric.name)
         };
         let figures = match limits.verbose {

@@ -32,7 +32,8 @@ pub(super) struct TimelineEntry {
 /// Formats the cost of the fault `result.faults[place]`, with all its metrics.
 pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let metrics = result.fault_metrics().swap_remove(place);
-    let is_shown = |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
+    let is_shown =
+        |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
     describe_cost(result, &result.faults[place], &metrics, is_shown)
 }
 
@@ -57,7 +58,8 @@ pub(super) fn describe_cost(
         figures.push(format!("{}: {figure}", definition.map_or(&*metric.name, |it| it.title)));
     }
     let diverged = result.time_without_convergence(fault, metrics);
-    figures.extend(diverged.map(|time| format!("{}: {}", CONVERGENCE_TIME.title, unfinished(time))));
+    figures
+        .extend(diverged.map(|time| format!("{}: {}", CONVERGENCE_TIME.title, unfinished(time))));
     let has_cost = !figures.is_empty();
     figures.extend(packets(fault));
     // Costs are charged to every fault that was active, whichever caused them.

@@ -68,7 +68,10 @@ fn render(
     }
     if has_identical_runs(sweep) {
         let text = "Every seed gave the same run. To vary it, use a range for `boot`, or `between` in a fault.";
-        out.push_str(&format!("      {}\n", style.paint(Paint::Open, &hanging(text, 6, style.width))));
+        out.push_str(&format!(
+            "      {}\n",
+            style.paint(Paint::Open, &hanging(text, 6, style.width))
+        ));
     }
     let impacts = sweep.impacts();
     let ranks = setting_ranks(sweep, key.first());
@@ -309,7 +312,9 @@ fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, st
         let command = replay_command(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("        {command}\n"));
     }
-    if let Some(first) = shown.iter().copied().chain(&groups).find(|group| group.expectation != INTERNAL_EXPECTATION) {
+    if let Some(first) =
+        shown.iter().copied().chain(&groups).find(|group| group.expectation != INTERNAL_EXPECTATION)
+    {
         out.push_str(&format!("  cause {}\n", why_command(sweep, first)));
     }
     if groups.len() > most {

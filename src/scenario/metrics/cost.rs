@@ -116,8 +116,9 @@ impl RunResult {
         let of_lookups = |definition| if is_idle(fault) { 0.0 } else { total(definition) };
         let periods = self.interruptions.iter().flat_map(|it| it.during(fault));
         let interrupted: f64 = periods.map(|it| self.length_of(it).as_secs_f64()).sum();
-        let convergence =
-            self.time_without_convergence(fault, metrics).unwrap_or_else(|| total(&CONVERGENCE_TIME));
+        let convergence = self
+            .time_without_convergence(fault, metrics)
+            .unwrap_or_else(|| total(&CONVERGENCE_TIME));
         FaultCost {
             lost_ms: ((of_lookups(&UNRESOLVED_TIME) + interrupted) * 1e3) as u64,
             bad_lookups: (of_lookups(&FAILED_LOOKUPS) + of_lookups(&STALE_ANSWERS)) as u64,
