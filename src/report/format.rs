@@ -43,7 +43,7 @@ pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
-/// Returns the title of a metric, such as `Lookup time` or `Recovery time (outage)`, or its name if
+/// Returns the title of a metric, such as `Lookup time` or `Detection time (outage)`, or its name if
 /// the catalogue does not know it.
 pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
@@ -146,8 +146,8 @@ mod tests {
     fn metric_labels_are_titles_with_names_from_the_scenario() {
         for (name, text) in [
             ("lookup.time", "Lookup time"),
-            ("fault.power-cut.recovery_time", "Recovery time (power-cut)"),
-            ("fault.cut.2.recovery_time", "Recovery time (cut #2)"),
+            ("fault.power-cut.convergence_time", "Convergence time (power-cut)"),
+            ("fault.cut.2.convergence_time", "Convergence time (cut #2)"),
             ("cluster.cluster-group.downtime", "Downtime of cluster-group"),
             ("cluster.downtime", "Downtime"),
             ("cluster.mars.detection_time", "Detection (mars)"),

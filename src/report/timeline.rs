@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
 use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
-use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, RunResult};
+use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
 /// The maximum number of interrupted services that are named for one fault.
 const INTERRUPTIONS_MAX: usize = 3;
@@ -61,13 +61,14 @@ pub(super) fn describe_cost(
     figures
         .extend(diverged.map(|time| format!("{}: {}", CONVERGENCE_TIME.title, unfinished(time))));
     let has_cost = !figures.is_empty();
-    figures.extend(packets(fault));
+    let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
+    figures.extend(fault.packets.map(affected));
     // Costs are charged to every fault that was active, whichever caused them.
     let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
     let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
     let others = others.filter(|other| !other.had_no_effect).count() as u64;
     if has_cost && others > 0 {
-        figures.push(format!("overlaps {}", pluralize(others, "other fault")));
+        figures.push(format!("Overlapping faults: {}", grouped(others)));
     }
     figures
 }
@@ -89,7 +90,7 @@ fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     };
     let all = sorted_by_key(result.interruptions.iter().filter_map(describe), |it| it.0);
     let rest = all.len().saturating_sub(INTERRUPTIONS_MAX) as u64;
-    let rest = (rest > 0).then(|| format!("{} interrupted", pluralize(rest, "more service")));
+    let rest = (rest > 0).then(|| format!("Other services interrupted: {}", grouped(rest)));
     all.into_iter().take(INTERRUPTIONS_MAX).map(|it| it.1).chain(rest).collect()
 }
 

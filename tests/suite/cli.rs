@@ -123,7 +123,10 @@ fn every_metric_is_explained_and_an_unknown_one_is_2() {
         &["lookup.time · seconds (distribution)", "lower is better", "fault.LABEL.detection_time"],
     );
     let one = expect_code(0, &["metrics", "fault.power-cut.recovery_time"]).stdout;
-    assert!(one.starts_with("Recovery time (LABEL)") && one.lines().count() < 7, "{one}");
+    assert!(
+        one.starts_with("Time until lookups were normal (LABEL)") && one.lines().count() < 7,
+        "{one}"
+    );
     let listed = expect_code(0, &["metrics", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));

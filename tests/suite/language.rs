@@ -176,7 +176,7 @@ fn each_metric_is_unique_and_found_by_its_own_name() {
         assert!(what.ends_with('.') && what.len() > 20, "{name} says too little: {what}");
     }
     assert_eq!(catalogue.find("lookup.tiem"), None);
-    for printed in ["Failed lookups", "recovery time (outage)", "Downtime of group web"] {
+    for printed in ["Failed lookups", "convergence time (outage)", "Downtime of group web"] {
         assert!(catalogue.find_by_printed_name(printed).next().is_some(), "{printed}");
     }
     for other in ["lookup tiem", "Lookup time of"] {

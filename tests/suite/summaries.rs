@@ -11,7 +11,7 @@ use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::SMALL;
-use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::{RunResult, lookups};
 use winstorm_test_support::digests::{events_of, on_two_threads};
 use winstorm_test_support::sized;
 
@@ -83,7 +83,111 @@ fn the_short_summary_keeps_failures_the_costliest_fault_and_tested_metrics() {
     let parts = ["1 failed, 20 passed", "FAIL  none fails", "outage (wins)", "Network traffic"];
     assert_contains(&text, &parts);
     assert_contains(&text, &["a server was overloaded", "digest", "--verbose"]);
-    assert!(!text.contains("fine") && !text.contains("wrong answer"), "{text}");
+    assert!(!text.contains("fine") && !text.contains(lookups::WRONG.title), "{text}");
+    assert!(result.metrics.iter().any(|it| it.name == lookups::WRONG.name && it.max == 0.0));
+}
+
+/// Returns the output of `winstorm COMMAND FILE OPTIONS`, where FILE holds `scenario`.
+fn output_for(code: i32, command: &str, scenario: &str, options: &[&str]) -> String {
+    let folder = temp_dir();
+    let file = folder.path().join("t.toml");
+    fs::write(&file, scenario).unwrap();
+    output_of(code, &[&[command, arg(&file)], options].concat())
+}
+
+#[test]
+fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
+    for (scenario, parts) in [
+        ("cluster/failover", &["Group \"files\" offline: 27.4 s", "8.98 s and 27.4 s"][..]),
+        ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
+        ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
+        ("cluster/swarm-four-nodes", &["costliest faults", "Overlapping", "Lost registry changes"]),
+    ] {
+        let text = output_of(0, &["run", &format!("scenarios/{scenario}.toml")]);
+        assert_contains(&text, parts);
+    }
+}
+
+#[test]
+fn faults_without_a_cost_are_not_called_costliest() {
+    let fault = "fault = [{ at = '10min', every = '5min', lasts = '5s', crash = 'spare' }]\n";
+    let text = short(&run(&(OFFICE.to_string() + fault)));
+    assert!(text.contains("\nfaults\n") && text.contains(" more\n"), "{text}");
+}
+
+#[test]
+fn slow_lookups_are_counted_and_do_not_read_as_an_outage() {
+    let text = OFFICE
+        .replace("servers = ['wins']", "servers = ['wins', 'b']")
+        .replace("wins = {}", "wins = { partners = ['b'], pull_interval = '5min' }")
+        + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5min' } }
+fault = [{ at = '30min', lasts = '10min', power_cut = 'wins' }]";
+    let text = short(&run(&text));
+    assert_contains(&text, &["Failed lookups: 0", "Wait for a name", lookups::SLOW.title]);
+    assert!(!text.contains(winstorm_scenario::metrics::faults::RECOVERY_TIME.title), "{text}");
+}
+
+#[test]
+fn databases_that_never_converge_are_reported() {
+    let text = OFFICE.replace("wins = {}", "wins = { partners = ['b'], pull_interval = '5h' }")
+        + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5h' } }
+host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
+fault = [{ at = '20min', lasts = '10min', crash = 'spare' }]";
+    let never = "Convergence time: not reached by the end (at least 1 h 30 min)";
+    assert_contains(&short(&run(&text)), &[never, "still divergent at the end"]);
+}
+
+#[test]
+fn a_verdict_prints_percentages_like_a_metric_and_times_without_zero_milliseconds() {
+    let result = run(&(OFFICE.to_string()
+        + "fault = [{ at = '30min', lasts = '10min', crash = 'wins' }]
+[[expect]]
+always = 'all succeed'
+lookups = { success = '100%' }
+[[expect]]
+always = 'some ran'
+metric = { name = 'lookup.count', at_least = 1 }"));
+    let success = result.metrics.iter().find(|it| it.name == lookups::SUCCESS.name).unwrap();
+    let percent = winstorm_base::figures::value(success.max, "%");
+    let detail = &result.expectations[0].detail;
+    assert!(detail.ends_with(&format!("({percent}) from 00:00:00 to 02:00:00")), "{detail}");
+    assert_contains(&short(&result), &["pass  some ran\n"]);
+}
+
+#[test]
+fn a_sweep_with_many_settings_keeps_the_baseline_the_worst_and_the_most_frequent_failure() {
+    let lengths = Vec::from_iter((1..=20).map(|n| format!("{n}min"))).join(",");
+    let vary = ["--seeds", "1..2", "--vary", &format!("fault.1.lasts={lengths}")];
+    let scenario =
+        OFFICE.to_string() + "fault = [{ at = '30min', lasts = '1s', crash = 'wins' }]\n";
+    let text = output_for(0, "sweep", &scenario, &vary);
+    assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", " more, of which 0"]);
+    let limit = "[[expect]]\nalways = 'few fail'\nmetric = { name = 'lookup.failed', at_most = 5 }";
+    let text = output_for(1, "sweep", &(scenario + limit), &vary);
+    assert!(text.lines().count() <= LINES_MAX, "{text}");
+    assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", "FAIL  lasts "]);
+    for failure in text.lines().filter_map(|line| line.strip_prefix("  FAIL  ")) {
+        assert_contains(&text, &[&format!("\n  {} ", failure.split_once(':').unwrap().0)]);
+    }
+}
+
+#[test]
+fn a_sweep_shows_a_loss_that_occurred_in_a_minority_of_runs() {
+    // Lookups end after 30 minutes, so only the earliest faults make any of them fail.
+    let scenario = OFFICE.replace("cache = false", "cache = false, until = '30min'")
+        + "fault = [{ between = '5min..110min', lasts = '5min', crash = 'wins' }]";
+    let options = ["--seeds", "1..20", "--vary", "fault.1.lasts=5min,6min"];
+    assert_contains(&output_for(0, "sweep", &scenario, &options), &["0 (worst "]);
+}
+
+#[test]
+fn a_sweep_says_when_its_seeds_made_no_difference() {
+    let same = "Every seed gave the same run";
+    let text = output_of(0, &["sweep", TWO_HOSTS, "--seeds", "1..3"]);
+    assert_contains(&text, &[same, "3 runs passed, 0 failed"]);
+    assert!(!output_for(0, "sweep", OFFICE, &["--seeds", "1..3"]).contains(same));
+    let one = output_of(0, &["sweep", TWO_HOSTS, "--seeds", "1"]);
+    assert!(one.contains("  value\n") && !one.contains(same), "{one}");
 }
 
 #[test]
@@ -116,14 +220,15 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let mut import = winstorm(&["import", "--out", "f.toml"]);
     import.args(exports.iter().map(|it| winstorm_test_support::root().join(it)));
     import.current_dir(&folder).finish().expect_code(0);
-    let seeds = sized("1..20", "1");
+    let seeds = sized("1..20", "1..2");
     let mut sweep = winstorm(&["sweep", "f.toml", "--seeds", seeds, "--metric", "impact.slowed"]);
     let text = sweep.current_dir(&folder).finish().expect_code(0).stdout;
-    assert!(text.lines().count() <= LINES_MAX + 2, "{text}");
+    assert!(text.lines().count() <= LINES_MAX, "{text}");
     let place = |part| text.find(part).unwrap_or_else(|| panic!("no {part} in {text}"));
     assert!(place("switch-off") < place("without-wins-a"));
     assert!(place("without-wins-a") < place("as-it-is"));
-    assert_contains(&text, &["21 hosts (", "FACTORY<1C>", "Warning: "]);
+    assert_contains(&text, &["up to 21 hosts per run (", "FACTORY<1C>", "Warning: "]);
+    assert!(!text.contains(" more)"), "a list must not count hosts in a second way: {text}");
 }
 
 /// Creates a folder as version 0.2 wrote it, with `header_file` as the file that defines the sweep.

@@ -37,12 +37,15 @@ fn a_host_that_never_resolves_again_counts_to_the_end() {
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
     let output = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
-    assert_contains(&output, &["not recovered: 1"]);
+    assert_contains(
+        &output,
+        &["not recovered: 1", "normal: not reached by the end (at least 10 min)"],
+    );
     assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
     assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
     let output = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
-    assert!(output.contains("Recovery time") && !output.contains("not recovered"), "{output}");
+    assert!(output.contains("lookups were normal") && !output.contains("not re"), "{output}");
 }
 
 #[test]

@@ -262,10 +262,11 @@ impl Collector for ClusterCollector {
                 outages.extend(group.down.map(|since| (since, None)));
                 group.end_downtime(end, &mut cluster.downtime);
                 let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
-                out.interrupted(format!("Group \"{}\"{of} offline", config.name), outages);
+                let key = super::lowering::refs::group_key(&config.name);
+                out.interrupted(format!("Group \"{key}\"{of} offline"), outages);
                 let downtime =
                     GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
-                let title = GROUP_DOWNTIME.title_for(&[name, &config.name]);
+                let title = GROUP_DOWNTIME.title_for(&[name, key]);
                 out.labels.extend(downtime.as_ref().map(|it| (it.name.clone(), title)));
                 out.under(Heading::FAILOVER).extend(downtime);
                 let chart = format!("owners-{}", plan.name);

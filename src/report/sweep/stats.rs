@@ -234,7 +234,7 @@ mod tests {
         assert_eq!(without_occurrence("fault.outage.recovery_time"), "fault.outage.recovery_time");
         assert_eq!(without_occurrence("cluster.2.x.downtime"), "cluster.2.x.downtime");
         let of =
-            |time: &str, value| faults::RECOVERY_TIME.count(&[&format!("outage.{time}")], value);
+            |time: &str, value| faults::CONVERGENCE_TIME.count(&[&format!("outage.{time}")], value);
         let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
         // In the second run, the fault never recovered.
@@ -242,8 +242,10 @@ mod tests {
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1)).collect();
-        let (median, worst) =
-            ("Recovery time (outage), median per run", "Recovery time (outage), worst per run");
+        let (median, worst) = (
+            "Convergence time (outage), median per run",
+            "Convergence time (outage), worst per run",
+        );
         assert_eq!(seen, [(median, 5.0), (worst, 9.0)]);
         assert_eq!(all[0].partial_coverage(&sweep, 0).as_deref(), Some("1 of 2 runs"));
     }

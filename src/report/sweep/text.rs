@@ -310,12 +310,12 @@ fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, st
         );
         finding(out, (Paint::Bad, "FAIL"), [&what, &g.detail], style);
         let command = replay_command(sweep, g.combination as usize, g.first_seed);
-        out.push_str(&format!("        {command}\n"));
+        out.push_str(&format!("  rerun  {command}\n"));
     }
     if let Some(first) =
         shown.iter().copied().chain(&groups).find(|group| group.expectation != INTERNAL_EXPECTATION)
     {
-        out.push_str(&format!("  cause {}\n", why_command(sweep, first)));
+        out.push_str(&format!("  cause  {}\n", why_command(sweep, first)));
     }
     if groups.len() > most {
         let more = pluralize((groups.len() - most) as u64, "more kind");
