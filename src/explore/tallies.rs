@@ -264,10 +264,7 @@ pub(super) fn evaluate_metric(
         _ if *figure == Figure::Count => format!("{which} is "),
         _ => String::new(),
     };
-    let bounds = match (at_least.map(in_unit), at_most.map(in_unit)) {
-        (Some(low), Some(high)) if low == high => format!("exactly {}", with_unit(low, unit)),
-        _ => limit.describe(" and ", |bound| with_unit(in_unit(bound), unit)),
-    };
+    let bounds = limit.describe(" and ", |bound| with_unit(in_unit(bound), unit));
     let text = with_unit(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
     let open = match open > 0.0 {

@@ -17,7 +17,6 @@ use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::sampled::{main_fault, most_damaging_fault};
 use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
 
 const LANES_MAX: usize = 8;
@@ -80,22 +79,6 @@ pub(super) fn describe_downtimes(result: &RunResult, fault: &FaultSpan) -> Vec<S
     downtimes(result, fault).into_iter().map(describe).collect()
 }
 
-/// Returns the index of the fault that cost the most lookups, or else the longest downtime.
-fn chosen_fault(result: &RunResult) -> usize {
-    let longest = |(index, fault)| {
-        let all = downtimes(result, fault).into_iter();
-        let lengths = all.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
-        Some((index, lengths.reduce(f64::max)?))
-    };
-    let by_downtime = || {
-        let all = result.faults.iter().enumerate().rev().filter_map(longest);
-        all.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| index)
-    };
-    most_damaging_fault(&result.series, &result.faults)
-        .or_else(by_downtime)
-        .unwrap_or_else(|| main_fault(&result.series, &result.faults))
-}
-
 /// Returns the convergence time that was measured after the fault with the given index, in seconds.
 fn convergence_time(result: &RunResult, index: usize) -> Option<f64> {
     let slug = result.faults[index].slug();
@@ -120,7 +103,7 @@ struct Overview<'a> {
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
-    let (index, end) = (chosen_fault(result), result.sim_time.as_secs_f64());
+    let (index, end) = (result.main_fault(), result.sim_time.as_secs_f64());
     let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
     let back = downtimes(result, fault).into_iter().filter_map(|(_, (_, up))| up);
     let settled = fault.until + convergence_time.unwrap_or(0.0);

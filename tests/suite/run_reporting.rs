@@ -61,7 +61,7 @@ fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     let idle = fault("client-n1", "client-s1");
     assert_eq!(idle.faults[0].packets.expect("counted").count, 0);
     for (place, text) in &shown(&idle)[..3] {
-        assert!(text.contains(" 0 packets dropped"), "the {place} does not report it:\n{text}");
+        assert!(text.contains("Packets dropped: 0"), "the {place} does not report it:\n{text}");
     }
     assert!(shown(&idle)[3].1.contains(r#""packets":{"how":"dropped","count":0}"#));
 }

@@ -143,7 +143,7 @@ fn a_verdict_prints_percentages_like_a_metric_and_times_without_zero_millisecond
         + "fault = [{ at = '30min', lasts = '10min', crash = 'wins' }]
 [[expect]]
 always = 'all succeed'
-lookups = { success = '100%' }
+lookup_success = { at_least = '100%' }
 [[expect]]
 always = 'some ran'
 metric = { name = 'lookup.count', at_least = 1 }"));
