@@ -3,13 +3,11 @@
 
 use super::run_metrics::{SLOW_AFTER, window_of};
 use winstorm_base::figures::{grouped, pluralize};
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sorted_by_key};
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 use winstorm_scenario::{HostRef, Plan};
 
-/// The maximum number of subnets that get a lane for their failed lookups.
-const SUBNETS_MAX: usize = 16;
 /// The largest number of hosts for which databases are compared record by record. The comparison
 /// keeps a hash of every record of every server.
 const COMPARED_HOSTS_MAX: usize = 50_000;
@@ -55,11 +53,12 @@ impl LookupTallies {
         windows.push((number, failed + u64::from(!is_correct), all + 1));
     }
 
-    /// Returns a lane for each subnet on which lookups failed, and the lookups of the whole run.
+    /// Returns a lane for each subnet on which lookups failed, most failures first, and the lookups
+    /// of the whole run.
     pub(super) fn finish(self, plan: &Plan) -> (Vec<TimeLane>, Activity) {
         let lane = |(&subnet, windows): (&u32, &Vec<(u64, u64, u64)>)| {
             let name = format!("lookups in {}", plan.subnets[subnet as usize].name);
-            let mut lane = TimeLane { name, host: None, spans: Vec::new() };
+            let mut lane = TimeLane::new(name, None);
             for run in windows.chunk_by(|a, b| (a.1 > 0) == (b.1 > 0)) {
                 let (failed, all) = run.iter().fold((0, 0), |sum, it| (sum.0 + it.1, sum.1 + it.2));
                 let text = format!("{} of {} failed", grouped(failed), pluralize(all, "lookup"));
@@ -68,8 +67,10 @@ impl LookupTallies {
             }
             lane
         };
-        let failing = self.subnets.iter().filter(|(_, windows)| windows.iter().any(|it| it.1 > 0));
-        (failing.take(SUBNETS_MAX).map(lane).collect(), self.activity)
+        let failed = |windows: &[(u64, u64, u64)]| windows.iter().map(|it| it.1).sum::<u64>();
+        let failing = self.subnets.iter().filter(|it| failed(it.1) > 0);
+        let failing = sorted_by_key(failing, |it| std::cmp::Reverse(failed(it.1)));
+        (failing.into_iter().map(lane).collect(), self.activity)
     }
 }
 
@@ -99,12 +100,12 @@ impl Databases {
         database: ActorId,
         records: &mut dyn Iterator<Item = (u64, u64)>,
     ) {
-        if !self.is_enabled {
-            return;
-        }
         let known = self.all.iter().position(|it| it.0 == database);
         let column = known.unwrap_or(self.all.len());
         self.all.extend(known.is_none().then_some((database, None)));
+        if !self.is_enabled {
+            return;
+        }
         self.all[column].1 = Some(host);
         let width = self.all.len();
         for row in self.records.values_mut() {
@@ -149,9 +150,18 @@ impl Databases {
         })
     }
 
-    /// Returns the number of differing records over time, or nothing for fewer than two databases.
-    pub(super) fn finish(self) -> Vec<(f64, f64)> {
-        if self.all.len() > 1 { self.points } else { Vec::new() }
+    /// Stores the number of differing records over time in `activity`, if there are at least two
+    /// databases.
+    pub(super) fn finish(self, activity: &mut Activity) {
+        match (self.all.len(), self.is_enabled) {
+            (..2, _) => {}
+            (_, true) => activity.differing_records = self.points,
+            (_, false) => activity.omissions.push(format!(
+                "Differences between databases are not shown, because the scenario has more than \
+                 {} hosts.",
+                grouped(COMPARED_HOSTS_MAX as u64)
+            )),
+        }
     }
 
     fn column_of(&self, host: HostRef) -> Option<usize> {
@@ -174,4 +184,41 @@ fn differences(row: &[u64], databases: &[(ActorId, Option<HostRef>)]) -> [u64; 2
         let first = values.next();
         u64::from(values.any(|value| Some(value) != first))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Opens two databases that differ in one record, stops one, and brings the other in line.
+    fn compare(is_enabled: bool) -> (Vec<Option<bool>>, Activity) {
+        let mut databases = Databases { is_enabled, ..Databases::default() };
+        let grain = SimDuration::from_secs(1);
+        let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
+        databases.open(HostRef(0), ActorId(0), &mut [(1, 10), (2, 20)].into_iter());
+        databases.open(HostRef(1), ActorId(1), &mut [(1, 10)].into_iter());
+        let mut diverged = vec![databases.settle(at(1), grain)];
+        databases.close(HostRef(0));
+        diverged.push(databases.settle(at(2), grain));
+        databases.set(HostRef(1), 2, 20);
+        diverged.push(databases.settle(at(3), grain));
+        let mut activity = Activity::default();
+        databases.finish(&mut activity);
+        (diverged, activity)
+    }
+
+    #[test]
+    fn a_stopped_database_counts_in_the_records_but_not_in_the_lanes() {
+        let (diverged, activity) = compare(true);
+        assert_eq!(diverged, [Some(true), Some(false), Some(false)]);
+        assert_eq!(activity.differing_records, [(1.0, 1.0), (2.0, 1.0), (3.0, 0.0)]);
+        assert!(activity.omissions.is_empty());
+    }
+
+    #[test]
+    fn a_skipped_comparison_is_reported() {
+        let (diverged, activity) = compare(false);
+        assert!(diverged == [None; 3] && activity.differing_records.is_empty());
+        assert!(activity.omissions[0].contains("more than 50,000 hosts"));
+    }
 }

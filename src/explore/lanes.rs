@@ -17,6 +17,9 @@ const ALL_UP_TO: usize = 32;
 /// Servers and the targets of faults also get lanes. `HOSTS_MAX` limits the total.
 const OF_EACH_ENTRY: usize = 4;
 const HOSTS_MAX: usize = 64;
+/// The maximum number of lanes for subnets with failed lookups, and also for the roles that
+/// collectors report.
+const SUBNETS_MAX: usize = 16;
 
 #[derive(Default)]
 pub(super) struct LaneRecorder {
@@ -33,7 +36,7 @@ pub(super) struct LaneRecorder {
 struct HostLane {
     lane: TimeLane,
     aspects: SortedMap<&'static str, (LaneTone, String)>,
-    answers: Tally,
+    answers: SortedMap<&'static str, Tally>,
 }
 
 impl LaneRecorder {
@@ -48,13 +51,10 @@ impl LaneRecorder {
         let mut hosts = SortedMap::new();
         for host in servers.chain(firsts).chain(victims) {
             if hosts.len() < HOSTS_MAX && !plan.hosts[host.index()].computer.is_empty() {
-                let spans = vec![(SimTime::ZERO, LaneTone::Off, "off".into())];
-                let name = plan.name_of(host).into();
-                let lane = TimeLane { name, host: Some(ActorId(host.0)), spans };
-                hosts.insert(
-                    host,
-                    HostLane { lane, aspects: SortedMap::new(), answers: Vec::new() },
-                );
+                let mut lane = TimeLane::new(plan.name_of(host).into(), Some(ActorId(host.0)));
+                lane.set(SimTime::ZERO, LaneTone::Off, "off");
+                let (aspects, answers) = Default::default();
+                hosts.insert(host, HostLane { lane, aspects, answers });
             }
         }
         let grain = SimDuration::from_secs(1 + plan.duration.secs() / 200_000);
@@ -139,14 +139,24 @@ impl LaneRecorder {
         }
     }
 
-    /// Returns the lanes (resources, then subnets with failed lookups, then hosts) and the activity.
-    pub(crate) fn finish(self, plan: &Plan) -> (Vec<TimeLane>, Activity) {
+    /// Returns the lanes (resources, `roles`, subnets with failed lookups, hosts) and the activity.
+    pub(crate) fn finish(self, plan: &Plan, roles: Vec<TimeLane>) -> (Vec<TimeLane>, Activity) {
+        if self.hosts.is_empty() {
+            return Default::default();
+        }
         let (subnets, mut activity) = self.lookups.finish(plan);
-        activity.differing_records = self.databases.finish();
+        self.databases.finish(&mut activity);
         let mut lanes = self.resources;
-        lanes.extend(subnets);
+        for (all, what) in [(roles, "subnet roles"), (subnets, "subnets with failed lookups")] {
+            if all.len() > SUBNETS_MAX {
+                let count = all.len();
+                activity.omissions.push(format!("Only {SUBNETS_MAX} of {count} {what} are shown."));
+            }
+            lanes.extend(all.into_iter().take(SUBNETS_MAX));
+        }
         for HostLane { lane, answers, .. } in self.hosts.into_values() {
-            activity.answers.extend((!answers.is_empty()).then(|| (lane.name.clone(), answers)));
+            let named = |(service, tally)| (service, lane.name.clone(), tally);
+            activity.answers.extend(answers.into_iter().map(named));
             lanes.push(lane);
         }
         (lanes, activity)
@@ -199,8 +209,8 @@ impl LaneMarker for LaneUpdate<'_> {
         self.has_changed |= self.own.set(aspect, state);
     }
 
-    fn count_answer(&mut self) {
-        count(&mut self.own.answers, self.at, self.grain);
+    fn count_answer(&mut self, service: &'static str) {
+        count(self.own.answers.entry(service).or_default(), self.at, self.grain);
     }
 
     fn open_database(&mut self, database: ActorId, records: &mut dyn Iterator<Item = (u64, u64)>) {
@@ -218,7 +228,7 @@ impl LaneMarker for LaneUpdate<'_> {
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str) {
         let Some(lane) = self.resources.iter_mut().find(|lane| lane.name == name) else {
             let spans = vec![(self.at, tone, description.into())];
-            return self.resources.push(TimeLane { name: name.into(), host: None, spans });
+            return self.resources.push(TimeLane { spans, ..TimeLane::new(name.into(), None) });
         };
         let home = lane.spans.iter().find(|span| span.1 == LaneTone::Serving);
         let is_away = tone == LaneTone::Serving && home.is_some_and(|home| home.2 != description);

@@ -245,7 +245,7 @@ fn evaluate(
     let occurrences = &driver.occurrences;
     let mut collectors = observers.metrics.collectors.finish();
     observers.timeline.add_notes(&mut collectors);
-    let Readings { metrics, labels, mut series, histograms, warnings, impact } =
+    let Readings { metrics, labels, mut series, histograms, lanes, warnings, impact } =
         observers.metrics.end(end, occurrences, &world.net.totals(), &mut collectors.all);
     // Conditions on intervals still need to query the collectors.
     observers.metrics.collectors = Collectors::new(collectors.all, false);
@@ -258,8 +258,9 @@ fn evaluate(
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
-    let faults = observers.timeline.spans(end, occurrences, hit);
-    let (lanes, activity) = observers.lanes.finish(plan);
+    let mut faults = observers.timeline.spans(end, occurrences, hit);
+    observers.metrics.lookups.attribute_to(&mut faults);
+    let (lanes, activity) = observers.lanes.finish(plan, lanes);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),
         title: plan.title.clone(),

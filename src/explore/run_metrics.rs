@@ -21,7 +21,7 @@ pub(super) const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
 /// The metrics common to all protocols, and the protocols' own collectors.
 pub(super) struct RunMetrics {
     plan: Arc<Plan>,
-    lookups: Lookups,
+    pub(super) lookups: Lookups,
     losses: Losses,
     impact: Option<ImpactCollector>,
     pub(super) damage: Damages,

@@ -112,7 +112,7 @@ impl Timeline {
                 (true, Some(why)) => format!("{}, {why}", hosts()),
             },
             had_no_effect: o.no_effect_reason.is_some(),
-            packets: None,
+            ..FaultSpan::default()
         }
     }
 

@@ -48,6 +48,8 @@ pub struct Chart {
     /// The palette index of the first strip. A chart that omits the first setting of a sweep starts
     /// at 1, so that each setting has the same color in all charts.
     pub(super) first_colour: usize,
+    /// Whether each line of a time chart has its own row, instead of being overlaid on the others.
+    pub(super) has_rows: bool,
     /// The shapes of a drawing, without its title.
     pub(super) shapes: Vec<Shape>,
     pub(super) placement: Placement,
@@ -174,10 +176,6 @@ impl Chart {
         Chart { kind, subtitle, placement, shapes, ..Chart::strips(name, title, String::new(), "") }
     }
 
-    pub(super) fn with_kind(self, kind: ChartKind) -> Chart {
-        Chart { kind, ..self }
-    }
-
     /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
     pub(super) fn changes_within(&self, from: f64, until: f64) -> bool {
         self.lines.iter().any(|line| {
@@ -268,7 +266,7 @@ pub(super) fn series_charts(result: &RunResult) -> Vec<Chart> {
         let kind = ChartKind::Distribution;
         find_or_add_chart(&mut all, (&h.chart, &h.unit, kind), result).lines.push(line);
     }
-    let fault = main_fault(&result.series, &result.faults);
+    let fault = main_fault(&result.faults);
     all.iter_mut().for_each(|chart| chart.close_up_fault = fault);
     finish(all, result.sim_time.as_secs_f64())
 }
@@ -368,7 +366,14 @@ mod tests {
             let (mut result, mut points) = (RunResult::default(), vec![(0.0, 100.0)]);
             for (from, low) in [3600.0, 7200.0, 10_800.0].into_iter().zip(lows) {
                 let (name, until) = (format!("cut at {from}"), from + 20.0);
-                result.faults.push(FaultSpan { name, from, until, ..FaultSpan::default() });
+                let harmed_lookups = (100.0 - low) as u64;
+                result.faults.push(FaultSpan {
+                    name,
+                    from,
+                    until,
+                    harmed_lookups,
+                    ..FaultSpan::default()
+                });
                 points.extend([(from + 1.0, low), (until, 100.0)]);
             }
             let (chart, line, unit) = ("resolution".into(), "all".into(), "%".into());

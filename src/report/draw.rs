@@ -35,7 +35,7 @@ const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 
 /// The maximum number of lines with a colour and a legend entry. Further lines are drawn in grey
 /// underneath.
-pub(super) const LINES_MAX: usize = 14;
+const LINES_MAX: usize = 14;
 /// The maximum number of label rows for faults and steps. Further labels are omitted, but their
 /// shading and marks are drawn.
 const ROWS_MAX: usize = 4;
@@ -100,7 +100,11 @@ pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
 /// Draws the legend, faults, axes and lines of a time chart or a distribution.
 fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, height) = (f64::from(SIZE.0), f64::from(SIZE.1));
-    let below_legend = if chart.has_lanes() { 84.0 - ROW / 2.0 } else { legend(out, chart, 84.0) };
+    let below_legend = if chart.has_lanes() || chart.has_rows {
+        84.0 - ROW / 2.0
+    } else {
+        legend(out, chart, 84.0)
+    };
 
     let (y_top, y_ticks) = y_axis(chart);
     let widest = y_ticks.iter().map(|(_, l)| text_width(l, TEXT)).fold(0.0, f64::max);
@@ -120,10 +124,32 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
 
     faults_and_steps(out, &plot, &rows, below_legend + 2.0);
     axes(out, &plot, chart, &x_ticks, &y_ticks);
-    bands(out, &plot, chart);
-    match chart.has_lanes() {
-        true => lanes(out, &plot, chart),
-        false => lines(out, &plot, chart),
+    if chart.has_lanes() {
+        lanes(out, &plot, chart);
+    } else if chart.has_rows {
+        line_rows(out, &plot, chart);
+    } else {
+        for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
+            band(out, &plot, line, colour(index));
+        }
+        lines(out, &plot, chart.kind, &chart.lines);
+    }
+}
+
+/// Draws each line of a time chart in its own row. All rows have the same scale.
+fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
+    let ((y_top, marks), height) = (value_axis(chart), (plot.bottom - plot.top) / plot.y_top);
+    for (index, line) in chart.lines.iter().enumerate().take(LANES_MAX - 1) {
+        let top = plot.top + index as f64 * height;
+        let row = Plot { top: top + height * 0.12, bottom: top + height * 0.88, y_top, ..*plot };
+        let (from, to) = ((row.left, row.top), (row.right, row.bottom));
+        out.push(Shape::Rect { from, to, colour: AXIS, alpha: 0.14 });
+        band(out, &row, line, colour(index));
+        one_line(out, &row, chart.kind, line, 1.5, colour(index));
+    }
+    if let Some((_, top)) = marks.last() {
+        let scale = format!("each row runs from 0 to {top}");
+        text(out, (plot.right, plot.top - 21.0), &scale, TEXT, Anchor::End, SOFT);
     }
 }
 
@@ -230,9 +256,11 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     if chart.kind == ChartKind::Distribution {
         return ticks::value(100.0, "%", false);
     }
-    if chart.has_lanes() {
-        return lane_names(chart);
-    }
+    if chart.has_lanes() || chart.has_rows { lane_names(chart) } else { value_axis(chart) }
+}
+
+/// Returns the top and the ticks of an axis that includes all values of a time chart.
+fn value_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     let tops = || chart.lines.iter().flat_map(|l| &l.band).map(|b| b.2);
     let points = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.1);
     let values = || points().chain(tops()).filter(|v| v.is_finite());
@@ -408,7 +436,9 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     for (v, label) in y_ticks {
         let y = plot.y(*v);
         let colour = if *v == 0.0 { AXIS } else { GRID };
-        stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
+        if !chart.has_rows {
+            stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
+        }
         text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
     }
     let mut free_from = 0.0;
@@ -436,36 +466,43 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     text(out, (MARGIN, plot.top - 21.0), &y_name, TEXT, Anchor::Start, SOFT);
 }
 
-/// Draws the band in which most values lie as a shade under each line.
-fn bands(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let ChartKind::Time { from, until } = chart.kind else { return };
-    for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
-        let changes = || line.band.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)).map(|same| same[0]);
-        let ends = changes().skip(1).map(|b| b.0).chain([until]);
-        for ((start, low, high), end) in changes().zip(ends) {
-            if low.is_finite() && end > from && start < until {
-                let (a, b) = (plot.x(start.max(from)), plot.x(end.min(until)));
-                let (from, to) = ((a, plot.y(high) - 1.0), (b, plot.y(low) + 1.0));
-                out.push(Shape::Rect { from, to, colour: colour(index), alpha: 0.16 });
-            }
+/// Draws the band in which most values of a line in a time chart lie.
+fn band(out: &mut Vec<Shape>, plot: &Plot, line: &ChartLine, colour: Colour) {
+    let (from, until) = plot.x;
+    let changes = || line.band.chunk_by(|a, b| (a.1, a.2) == (b.1, b.2)).map(|same| same[0]);
+    let ends = changes().skip(1).map(|b| b.0).chain([until]);
+    for ((start, low, high), end) in changes().zip(ends) {
+        if low.is_finite() && end > from && start < until {
+            let (from, to) =
+                ((plot.x(start), plot.y(high) - 1.0), (plot.x(end), plot.y(low) + 1.0));
+            out.push(Shape::Rect { from, to, colour, alpha: 0.16 });
         }
     }
 }
 
-pub(super) fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let count = chart.lines.len();
-    let indexes = (LINES_MAX.min(count)..count).chain(0..LINES_MAX.min(count));
-    for index in indexes {
-        let line = &chart.lines[index];
-        let paths = match chart.kind {
-            ChartKind::Time { from, until } if line.steps => step_paths(plot, line, from, until),
-            ChartKind::Time { from, until } => window_paths(plot, line, from, until),
-            _ => vec![cumulative(plot, line)],
-        };
-        for points in paths.into_iter().filter(|p| p.len() > 1) {
-            let width = thickness(index, count);
-            out.push(Shape::Line { points: decimate(points), width, colour: colour(index) });
-        }
+/// Draws `lines` on top of each other, the gray ones first.
+pub(super) fn lines(out: &mut Vec<Shape>, plot: &Plot, kind: ChartKind, lines: &[ChartLine]) {
+    let count = lines.len();
+    for index in (LINES_MAX.min(count)..count).chain(0..LINES_MAX.min(count)) {
+        one_line(out, plot, kind, &lines[index], thickness(index, count), colour(index));
+    }
+}
+
+fn one_line(
+    out: &mut Vec<Shape>,
+    plot: &Plot,
+    kind: ChartKind,
+    line: &ChartLine,
+    width: f64,
+    colour: Colour,
+) {
+    let paths = match kind {
+        ChartKind::Time { from, until } if line.steps => step_paths(plot, line, from, until),
+        ChartKind::Time { from, until } => window_paths(plot, line, from, until),
+        _ => vec![cumulative(plot, line)],
+    };
+    for points in paths.into_iter().filter(|p| p.len() > 1) {
+        out.push(Shape::Line { points: decimate(points), width, colour });
     }
 }
 

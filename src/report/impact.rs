@@ -263,6 +263,13 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
     text
 }
 
+/// Returns the settings in the order in which the terminal and the page list them.
+fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
+    sorted_by_key(all.iter().cloned(), |(_, it)| {
+        Reverse((it.cut_off, it.names_lost(), it.slowed, it.lookups == 0))
+    })
+}
+
 /// Returns the heading of the table of one setting.
 fn title((plan, impact): &(String, Impact)) -> String {
     let plan = if plan.is_empty() { String::new() } else { format!("{plan}, ") };
@@ -271,6 +278,7 @@ fn title((plan, impact): &(String, Impact)) -> String {
 
 /// Appends the impact of each setting, and the caveats, to the text summary of a run or sweep.
 pub(super) fn text(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
+    let all = &worst_first(all);
     match limits.verbose {
         true => tables(out, all, limits, style),
         false => sentences(out, all, limits, style),
@@ -290,9 +298,7 @@ fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         title += &format!(" after {}", clock(seconds(first.since_ns)));
     }
     heading(out, &(title + if all.len() > 1 { ", worst plan first" } else { "" }), style);
-    let mut shown = sorted_by_key(all, |(_, it)| {
-        Reverse((it.cut_off, it.names_lost(), it.slowed, it.lookups == 0))
-    });
+    let mut shown = Vec::from_iter(all);
     shown.truncate(limits.settings);
     let label = |plan: &str| if plan.is_empty() { String::new() } else { one_line(plan) + "  " };
     let column =
@@ -375,6 +381,7 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
     if all.is_empty() {
         return;
     }
+    let all = &worst_first(all);
     page.heading("What breaks");
     caveats(all).iter().for_each(|caveat| page.paragraph("not-judged", caveat));
     if all.len() > 1 {

@@ -11,14 +11,15 @@ use super::chart::{
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
-use super::format::{capitalize, duration, title_of};
+use super::format::{capitalize, duration, metric_label_in, pluralize, title_of, value};
 use super::{network, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
+use winstorm_scenario::metrics::definition::Prominence;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::sampled::{main_fault, most_damaging_fault};
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, Metric, RunResult, Tally, TimeLane};
 
 const LANES_MAX: usize = 8;
 const PANELS_MAX: usize = 3;
@@ -32,8 +33,40 @@ const PANEL_HEIGHT: f64 = 104.0;
 const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 
-/// A period during which a resource was out of service, in seconds. `None` means until the end.
-type Downtime = (f64, Option<f64>);
+/// A period during which a resource was out of service, in seconds.
+struct Downtime<'a> {
+    lane: &'a TimeLane,
+    from: f64,
+    /// The end of the period, or the end of the run.
+    until: f64,
+    is_over: bool,
+}
+
+impl Downtime<'_> {
+    fn length(&self) -> f64 {
+        self.until - self.from
+    }
+
+    /// Describes the downtime. Other faults that were active between the start of `fault` and the
+    /// end of the downtime may have caused or prolonged it, so they are counted.
+    fn describe(&self, result: &RunResult, fault: &FaultSpan) -> String {
+        let length = match self.is_over {
+            true => format!("for {}", duration(self.length())),
+            false => format!("until the end of the run (at least {})", duration(self.length())),
+        };
+        let overlaps = |it: &&FaultSpan| it.from < self.until && it.until >= fault.from;
+        let others = result
+            .faults
+            .iter()
+            .filter(overlaps)
+            .filter(|it| !it.had_no_effect && !it.is_like(fault));
+        let shared = match others.count() {
+            0 => String::new(),
+            count => format!(", shared with {}", pluralize(count as u64, "other fault")),
+        };
+        format!("{} {} {length}{shared}", self.lane.name, self.lane.when_down)
+    }
+}
 
 /// A stacked series of a panel: its name, its color, and its value in each bar.
 type Layer = (String, Colour, Vec<f64>);
@@ -57,43 +90,50 @@ pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Ve
     with_unique_names(charts(result).into_iter().chain(diagrams).collect())
 }
 
-/// Returns each resource that went out of service during `fault`, with the first such period.
-fn downtimes<'a>(result: &'a RunResult, fault: &FaultSpan) -> Vec<(&'a TimeLane, Downtime)> {
-    let downtime = |lane: &'a TimeLane| {
+/// Returns the longest of `downtimes`, or the first if several are equally long.
+fn longest<'a>(downtimes: impl Iterator<Item = Downtime<'a>>) -> Option<Downtime<'a>> {
+    downtimes.reduce(|a, b| if b.length() > a.length() { b } else { a })
+}
+
+/// Returns, for each resource, the longest downtime that began during `fault`.
+fn downtimes<'a>(result: &'a RunResult, fault: &FaultSpan) -> impl Iterator<Item = Downtime<'a>> {
+    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(|lane| {
         let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
         let at = |n: usize| lane.spans[n].0.as_secs_f64();
-        let mut changes = 1..lane.spans.len();
-        let down = changes.find(|&n| {
-            serves(n - 1) && !serves(n) && (fault.from..=fault.until).contains(&at(n))
-        })?;
-        Some((lane, (at(down), changes.find(|&n| serves(n)).map(at))))
-    };
-    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(downtime).collect()
+        let first = lane.spans.partition_point(|span| span.0.as_secs_f64() < fault.from).max(1);
+        let during = (first..lane.spans.len()).take_while(|&n| at(n) <= fault.until);
+        longest(during.filter(|&n| serves(n - 1) && !serves(n)).map(|down| {
+            let up = (down..lane.spans.len()).find(|&n| serves(n)).map(at);
+            let until = up.unwrap_or(result.sim_time.as_secs_f64());
+            Downtime { lane, from: at(down), until, is_over: up.is_some() }
+        }))
+    })
 }
 
-/// Describes, for each resource that moves between hosts, the downtime that began during `fault`.
+/// Describes, for each resource that moves between hosts, the longest downtime that began during
+/// `fault`.
 pub(super) fn describe_downtimes(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
-    let describe = |(lane, (down, up)): (&TimeLane, Downtime)| match up {
-        Some(up) => format!("{} was offline for {}", lane.name, duration(up - down)),
-        None => format!("{} was offline until the end", lane.name),
-    };
-    downtimes(result, fault).into_iter().map(describe).collect()
+    downtimes(result, fault).map(|it| it.describe(result, fault)).collect()
 }
 
-/// Returns the index of the fault that cost the most lookups, or else the longest downtime.
+/// Returns the index of the fault that harmed the most lookups, or else of the last fault that was
+/// active when the longest downtime began.
 fn chosen_fault(result: &RunResult) -> usize {
-    let longest = |(index, fault)| {
-        let all = downtimes(result, fault).into_iter();
-        let lengths = all.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
-        Some((index, lengths.reduce(f64::max)?))
-    };
     let by_downtime = || {
-        let all = result.faults.iter().enumerate().rev().filter_map(longest);
-        all.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| index)
+        let all = result.faults.iter().enumerate().filter(|(_, fault)| !fault.had_no_effect);
+        let lengths = all.filter_map(|(i, fault)| Some((i, longest(downtimes(result, fault))?)));
+        lengths.max_by(|a, b| a.1.length().total_cmp(&b.1.length())).map(|(index, _)| index)
     };
-    most_damaging_fault(&result.series, &result.faults)
+    most_damaging_fault(&result.faults)
         .or_else(by_downtime)
-        .unwrap_or_else(|| main_fault(&result.series, &result.faults))
+        .unwrap_or_else(|| main_fault(&result.faults))
+}
+
+/// Returns whether the databases differed from the end of `fault` until the end of the run.
+fn never_converges(result: &RunResult, fault: &FaultSpan) -> bool {
+    let points = &result.activity.differing_records;
+    let since = &points[points.partition_point(|it| it.0 <= fault.until).saturating_sub(1)..];
+    !since.is_empty() && since.iter().all(|it| it.1 > 0.0)
 }
 
 /// Returns the convergence time that was measured after the fault with the given index, in seconds.
@@ -112,6 +152,8 @@ struct Overview<'a> {
     result: &'a RunResult,
     fault: &'a FaultSpan,
     convergence_time: Option<f64>,
+    /// Whether the databases did not converge after the fault.
+    stays_diverged: bool,
     from: f64,
     until: f64,
     /// The width of a bar, in seconds.
@@ -122,8 +164,9 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
     let (index, end) = (chosen_fault(result), result.sim_time.as_secs_f64());
     let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
-    let back = downtimes(result, fault).into_iter().filter_map(|(_, (_, up))| up);
-    let settled = fault.until + convergence_time.unwrap_or(0.0);
+    let back = downtimes(result, fault).map(|it| it.until);
+    let stays_diverged = convergence_time.is_none() && never_converges(result, fault);
+    let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
     // Without clients to show, the failover itself is of more interest than the end of the fault.
     let has_clients = !result.activity.lookups.is_empty();
     let recovered =
@@ -141,7 +184,7 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
     let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
     let from = (from / bar).floor() * bar;
-    Overview { result, fault, convergence_time, from, until, bar }.chart(others)
+    Overview { result, fault, convergence_time, stays_diverged, from, until, bar }.chart(others)
 }
 
 impl Overview<'_> {
@@ -173,19 +216,35 @@ impl Overview<'_> {
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, bottom as u32 + 58)))
     }
 
-    /// Returns the title, which states the longest downtime or the convergence time.
+    /// Returns the title. It states the longest downtime, or else whether and when the databases
+    /// converged, or else the first cost that the run measured.
     fn headline(&self) -> String {
-        let downtimes = downtimes(self.result, self.fault).into_iter();
-        let lengths = downtimes.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
-        let described = lengths.zip(describe_downtimes(self.result, self.fault));
-        let longest = described.max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, text)| text);
-        let converged = self.convergence_time.filter(|&time| time > 0.0);
-        let converged = converged
-            .map(|time| format!("the databases converged {} after it ended", duration(time)));
-        let fault = format!("Fault “{}”", shorten(&self.fault.title(), TEXT, 280.0));
-        longest
-            .or(converged)
-            .map_or(format!("{fault} and its effects"), |text| format!("{fault}: {text}"))
+        let (result, name) = (self.result, shorten(&self.fault.title(), TEXT, 280.0));
+        if let Some(downtime) = longest(downtimes(result, self.fault)) {
+            return format!("During fault \"{name}\", {}", downtime.describe(result, self.fault));
+        }
+        let is_cost = |it: &&Metric| {
+            it.max > 0.0 && result.catalogue.prominence(&it.name) == Prominence::Cost
+        };
+        let mut costs =
+            result.metrics.iter().filter(|it| !it.name.starts_with("fault.")).filter(is_cost);
+        let outcome = if self.stays_diverged {
+            ": the databases still differed at the end of the run".into()
+        } else if let Some(time) = self.convergence_time.filter(|&time| time > 0.0) {
+            format!(": the databases converged {} after the fault ended", duration(time))
+        } else if let Some(cost) = costs.next() {
+            let (label, figure) =
+                (metric_label_in(result, &cost.name), value(cost.max, &cost.unit));
+            format!(" · {label} in this run: {}{figure}", if cost.n > 1 { "up to " } else { "" })
+        } else {
+            " and its effects".into()
+        };
+        format!("Fault \"{name}\"{outcome}")
+    }
+
+    /// Returns whether the fault hit the host `name`.
+    fn hits(&self, name: &str) -> bool {
+        self.fault.hit.split([' ', ',']).any(|it| it == name)
     }
 
     /// Returns the spans of `lane` within the chart, as (start, end, tone, description).
@@ -199,7 +258,7 @@ impl Overview<'_> {
     /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
     /// those that the fault hit and those that change are preferred.
     fn lanes(&self) -> Vec<&TimeLane> {
-        let is_hit = |lane: &TimeLane| self.fault.hit.split([' ', ',']).any(|it| it == lane.name);
+        let is_hit = |lane: &TimeLane| self.hits(&lane.name);
         let serves = |lane: &TimeLane| {
             let mut tones = self.spans(lane).into_iter().map(|span| span.2);
             tones.any(|tone| match tone {
@@ -225,13 +284,17 @@ impl Overview<'_> {
         bars
     }
 
-    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
-        let (activity, mut panels) = (&self.result.activity, Vec::new());
-        let is_used = |bars: &[f64]| bars.iter().any(|&count| count > 0.0);
+    /// Returns the panel of the requests that each server answered. It shows one service: the
+    /// busiest among those of the hosts that the fault hit, or else the busiest of all.
+    fn answers(&self) -> Option<Panel<'static>> {
+        let all = self.result.activity.answers.iter();
+        let all =
+            Vec::from_iter(all.map(|(service, host, tally)| (*service, host, self.bars(tally))));
+        let total = |bars: &[f64]| bars.iter().sum::<f64>() as u64;
+        let service = all.iter().max_by_key(|it| (self.hits(it.1), total(&it.2)))?.0;
         let mut layers: Vec<Layer> = Vec::new();
-        for (name, bars) in activity.answers.iter().map(|(name, tally)| (name, self.bars(tally))) {
+        for (_, name, bars) in all.into_iter().filter(|it| it.0 == service && total(&it.2) > 0) {
             match layers.get_mut(SERVERS_MAX) {
-                _ if !is_used(&bars) => {}
                 Some(rest) => {
                     rest.0 = "others".into();
                     rest.2.iter_mut().zip(bars).for_each(|(sum, count)| *sum += count);
@@ -239,14 +302,16 @@ impl Overview<'_> {
                 None => layers.push((name.clone(), draw::colour(layers.len()), bars)),
             }
         }
-        if !layers.is_empty() {
-            let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
-            let title = format!("Requests answered per {}, by server", period);
-            panels.push(Panel::Bars { title, unit: "1", layers });
-        }
+        let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
+        let title = format!("{service} requests answered per {period}, by server");
+        (!layers.is_empty()).then_some(Panel::Bars { title, unit: "1", layers })
+    }
+
+    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
+        let (activity, mut panels) = (&self.result.activity, Vec::from_iter(self.answers()));
         let [all, correct, prompt] =
             [&activity.lookups, &activity.correct, &activity.prompt].map(|it| self.bars(it));
-        if is_used(&all) {
+        if all.iter().any(|&count| count > 0.0) {
             let share = |part: &dyn Fn(usize) -> f64| {
                 Vec::from_iter((0..all.len()).map(|i| 100.0 * part(i) / all[i].max(1.0)))
             };
@@ -306,16 +371,8 @@ impl Overview<'_> {
     fn lane(&self, out: &mut Vec<Shape>, plot: &Plot, lane: &TimeLane) {
         for (from, until, tone, description) in self.spans(lane) {
             let (left, right) = (plot.x(from), plot.x(until));
-            let (fill, ink) = match tone {
-                LaneTone::On => (RGBColor(0xDB, 0xE7, 0xF6), INK),
-                LaneTone::Serving => (RGBColor(0xB5, 0xE3, 0xCF), INK),
-                LaneTone::FailedOver => (RGBColor(0xF9, 0xD9, 0x8C), INK),
-                LaneTone::Diverged => (RGBColor(0xDD, 0xC8, 0xEE), INK),
-                LaneTone::Troubled => (RGBColor(0xEE, 0x8F, 0x82), INK),
-                LaneTone::Booting => (RGBColor(0xC5, 0xCA, 0xD2), INK),
-                LaneTone::Off => (SOFT, draw::PAPER),
-            };
-            rect(out, (left, plot.top), (right, plot.bottom), fill, 1.0);
+            let ink = if tone == LaneTone::Off { draw::PAPER } else { INK };
+            rect(out, (left, plot.top), (right, plot.bottom), fill(tone), 1.0);
             // In a short bar, fall back to one clause, a smaller font, or no text.
             let mut clauses = description.split(", ");
             // The note that databases differ comes last, and explains the bar's color.
@@ -364,7 +421,7 @@ impl Overview<'_> {
                 let scale = (max.fold(0.0, f64::max), &*chart.unit);
                 heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, scale);
                 let kind = ChartKind::Time { from: self.from, until: self.until };
-                draw::lines(out, &plot, &(*chart).clone().with_kind(kind));
+                draw::lines(out, &plot, kind, &chart.lines);
             }
         }
     }
@@ -403,6 +460,19 @@ impl Overview<'_> {
     }
 }
 
+/// Returns the color of a lane, which is the same as on the report page.
+fn fill(tone: LaneTone) -> Colour {
+    match tone {
+        LaneTone::On => RGBColor(0xDB, 0xE7, 0xF6),
+        LaneTone::Serving => RGBColor(0xB5, 0xE3, 0xCF),
+        LaneTone::FailedOver => RGBColor(0xF9, 0xD9, 0x8C),
+        LaneTone::Diverged => RGBColor(0xDD, 0xC8, 0xEE),
+        LaneTone::Troubled => RGBColor(0xEE, 0x8F, 0x82),
+        LaneTone::Booting => RGBColor(0xC5, 0xCA, 0xD2),
+        LaneTone::Off => SOFT,
+    }
+}
+
 /// Draws the title, legend and value axis of a panel, and scales `plot` to include `max`.
 fn heading_and_scale(
     out: &mut Vec<Shape>,
@@ -421,15 +491,93 @@ fn heading_and_scale(
         text(out, (x + 20.0, y), name, TEXT, Anchor::Start, SOFT);
         x += 36.0 + text_width(name, TEXT);
     }
+    // A panel is too low to show small percentages on an axis that ends at 100 %.
+    let (unit, suffix) = if unit == "%" && max < 50.0 { ("1", " %") } else { (unit, "") };
     let (top, marks) = ticks::value(max, unit, max.fract() == 0.0);
     plot.y_top = top;
     for (value, label) in [marks.first(), marks.last()].into_iter().flatten() {
         let y = plot.y(*value);
         stroke(out, (plot.left, y), (plot.right, y), 1.0, if *value == 0.0 { AXIS } else { GRID });
-        text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
+        text(out, (plot.left - 10.0, y), &format!("{label}{suffix}"), TEXT, Anchor::End, SOFT);
     }
 }
 
 fn rect(out: &mut Vec<Shape>, from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64) {
     out.push(Shape::Rect { from, to, colour, alpha });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use winstorm_base::{SimDuration, SimTime};
+
+    /// Returns a run of 1,000 s with the given faults and downtimes of one group, in seconds.
+    fn run(faults: &[(&str, f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
+        let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
+        let mut lane = TimeLane::new("files".into(), None);
+        lane.set(at(0), LaneTone::Serving, "online");
+        for &(down, up) in downtimes {
+            lane.set(at(down), LaneTone::Off, "no owner");
+            if up < 1000 {
+                lane.set(at(up), LaneTone::Serving, "online");
+            }
+        }
+        let fault = |&(name, from, until): &(&str, _, _)| FaultSpan {
+            name: name.into(),
+            from,
+            until,
+            ..FaultSpan::default()
+        };
+        let (faults, sim_time) = (faults.iter().map(fault).collect(), SimDuration::from_secs(1000));
+        RunResult { faults, lanes: vec![lane], sim_time, ..RunResult::default() }
+    }
+
+    fn title(result: &RunResult) -> String {
+        overview(result, &[]).expect("an overview").title
+    }
+
+    #[test]
+    fn the_title_states_the_longest_downtime_and_the_faults_that_share_it() {
+        let (harmless, cut) = (("harmless", 10.0, 20.0), ("cut", 100.0, 400.0));
+        let downtimes = [(110, 115), (300, 330)];
+        assert_eq!(
+            title(&run(&[harmless, cut], &downtimes)),
+            "During fault \"cut\", files was offline for 30 s"
+        );
+        assert_eq!(
+            title(&run(&[harmless, cut, ("crash", 290.0, 350.0)], &downtimes)),
+            "During fault \"crash\", files was offline for 30 s, shared with 1 other fault"
+        );
+        assert!(
+            title(&run(&[cut], &[(400, 1000)]))
+                .ends_with("until the end of the run (at least 10 min)")
+        );
+    }
+
+    #[test]
+    fn harmed_lookups_outrank_downtime() {
+        let mut result = run(&[("cut", 100.0, 200.0), ("split", 500.0, 600.0)], &[(110, 115)]);
+        assert_eq!(chosen_fault(&result), 0);
+        result.faults[1].harmed_lookups = 1;
+        assert_eq!(chosen_fault(&result), 1);
+    }
+
+    #[test]
+    fn databases_that_differ_again_later_have_still_converged() {
+        let mut result = run(&[("split", 100.0, 200.0)], &[]);
+        result.activity.differing_records = vec![(0.0, 0.0), (150.0, 3.0)];
+        assert!(title(&result).ends_with("still differed at the end of the run"));
+        result.activity.differing_records.extend([(250.0, 0.0), (990.0, 1.0)]);
+        assert!(!title(&result).contains("differed"));
+    }
+
+    #[test]
+    fn lanes_have_the_colors_of_the_page() {
+        use LaneTone::*;
+        let style = include_str!("style.css");
+        for tone in [On, Serving, FailedOver, Diverged, Troubled, Booting, Off] {
+            let RGBColor(red, green, blue) = fill(tone);
+            assert!(style.contains(&format!("#{red:02x}{green:02x}{blue:02x};")), "{tone:?}");
+        }
+    }
 }

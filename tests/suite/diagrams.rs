@@ -3,7 +3,10 @@
 
 use crate::lab;
 use crate::support::assert_contains;
+use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::expect_code;
 use crate::support::runs::{plan_of, run_plan, stop_at, time_at};
+use pcap_file::pcapng::{Block, PcapNgReader};
 use std::cell::RefCell;
 use std::rc::Rc;
 use winstorm_explore::RunOptions;
@@ -60,7 +63,109 @@ fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
             < page.find(">Expectations</h2>").expect("a table")
     );
     assert_eq!(charts[0].name(), "overview");
-    assert_contains(&charts[0].svg(), &["by server", "answered within 1 s", "convergence time: "]);
+    assert_contains(
+        &charts[0].svg(),
+        &["WINS requests answered per ", "answered within 1 s", "convergence time: "],
+    );
+}
+
+fn overview_of(result: &RunResult) -> String {
+    winstorm_report::charts(result)[0].svg().replace("&quot;", "'")
+}
+
+#[test]
+fn the_overview_skips_a_harmless_fault_that_comes_first() {
+    let harmless = r#"fault = [{ label = "blip", at = "5min", lasts = "5s", link_down = "wan" }, "#;
+    let result = run_with_lanes(&SPLIT.replace("fault = [", harmless));
+    assert_contains(&overview_of(&result), &["Fault 'split'", "after the fault ended"]);
+}
+
+#[test]
+fn the_overview_of_databases_that_never_converge_says_so_and_reaches_the_end() {
+    let result = run_with_lanes(&SPLIT.replace("interval = \"10min\"", "interval = \"5h\""));
+    assert_contains(&overview_of(&result), &["still differed at the end of the run", "01:00"]);
+}
+
+#[test]
+fn the_overview_states_what_a_fault_cost_in_each_protocol() {
+    for (scenario, expected) in [
+        ("cluster/failover", &["group 'files' was offline for ", "group 'cluster-group'"][..]),
+        ("dhcp/server-dies", &["DHCP requests answered", "running hosts in this run: 100"]),
+        ("browser/master-dies", &["subnet 'office' had no master browser for 2 min", "\n10 %"]),
+    ] {
+        let plan = plan_of(format!("scenarios/{scenario}.toml"), &[]);
+        let result = run_plan(&plan, RunOptions { lanes: true, ..RunOptions::default() });
+        assert_contains(&overview_of(&result).replace('>', "\n"), expected);
+    }
+}
+
+#[test]
+fn the_page_says_that_it_omits_some_subnets_with_failed_lookups() {
+    let mut text = "title = \"many\"\nduration = \"5min\"\n".to_string();
+    for n in 0..18 {
+        text += &format!("subnet.s{n} = \"10.{n}.0.0/24\"\n");
+        text += &format!("host.h{n} = {{ on = \"s{n}\", nbt.node_type = \"b\" }}\n");
+    }
+    text += r#"workload.day.lookups = { hosts = "h{1..17}", names = "h0", every = "20s", from = "1min" }"#;
+    let plan = lab::plan(&text);
+    let page = winstorm_report::page(&run_with_lanes(&text), Some(&plan), &[]);
+    assert_contains(&page, &["Only 16 of 17 subnets with failed lookups are shown."]);
+}
+
+#[test]
+fn a_sweep_compares_settings_by_when_a_group_had_no_owner() {
+    let (out, scenario) = (temp_dir(), "scenarios/cluster/crash-loses-last-change.toml");
+    expect_code(0, &["sweep", scenario, "--seeds", "1", "--out", arg(out.path())]);
+    let page = read_file(out.path().join("report.html")).replace("&quot;", "'");
+    assert_contains(&page, &["Periods in which group 'count' had no owner"]);
+    assert!(!page.contains("Group owners in") && !page.contains("median +0"));
+    let place = |text| page.find(text).expect(text);
+    assert!(place("dots: runs") < place("difference on the same seed"), "values come first");
+}
+
+#[test]
+fn a_retirement_page_lists_the_worst_plan_first_and_gives_each_plan_a_row() {
+    let plans = r#"
+        title = "retirement"
+        duration = "1h"
+        subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24" }
+        link.wan = { joins = ["north", "south"], delay = "20ms" }
+        host.wins = { on = "north", wins = true }
+        host.spare = { on = "north", wins = true }
+        host.files = { on = "north", boot = "1min", nbt.servers = ["wins"] }
+        host.client = { on = "south", boot = "1min", nbt.servers = ["wins"] }
+        workload.day.lookups = { hosts = "client", names = "files", every = "30s", from = "5min" }
+        impact = { since = "20min" }
+        vary.way.harmless.step = [{ at = "20min", stop_wins = "spare" }]
+        vary.way.also-harmless.step = [{ at = "20min", stop_wins = "spare" }]
+        vary.way.harmful.step = [{ at = "20min", stop_wins = "wins" }]
+    "#;
+    let ((_folder, file), out) = (temp_file("plans.toml", plans), temp_dir());
+    expect_code(0, &["sweep", arg(&file), "--seeds", "1", "--out", arg(out.path())]);
+    let page = read_file(out.path().join("report.html"));
+    let place = |text| page.find(text).expect(text);
+    assert!(place("<h3>harmful, ") < place("<h3>harmless, "));
+    assert_contains(&page, &["each row runs from 0 to 100 %", "the change begins"]);
+}
+
+#[test]
+fn a_captured_dhcp_request_comes_from_the_ethernet_address_in_its_chaddr() {
+    let (out, scenario) = (temp_dir(), "scenarios/dhcp/server-dies.toml");
+    let mut run =
+        crate::support::program::winstorm(&["run", scenario, "--until", "10min", "--pcap"]);
+    run.args(["--out", arg(out.path())]).output().expect("winstorm runs");
+    let file = std::fs::File::open(out.path().join("packets.pcapng")).expect("a capture");
+    let (mut reader, mut requests) = (PcapNgReader::new(file).expect("pcapng"), 0);
+    while let Some(block) = reader.next_block() {
+        // The UDP source port follows the Ethernet and IP headers, and `chaddr` is at offset 28.
+        if let Block::EnhancedPacket(packet) = block.expect("a block")
+            && packet.data[34..36] == [0, 68]
+        {
+            assert_eq!(packet.data[6..12], packet.data[70..76]);
+            requests += 1;
+        }
+    }
+    assert!(requests > 0);
 }
 
 #[test]

@@ -169,7 +169,7 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
         "booting; serving WINS; off; booting; serving WINS"
     );
     assert!(lane(&sites, "client-n1").starts_with("off; booting; on; failed over to wins-b"));
-    let group = lane(&shipped("cluster/crash-loses-last-change"), "group count");
+    let group = lane(&shipped("cluster/crash-loses-last-change"), "group \"count\"");
     assert!(
         ["; on node-1", "; no owner", "; on node-2"].iter().all(|it| group.contains(it)),
         "{group}"

@@ -267,7 +267,12 @@ impl Collector for ClusterCollector {
                         group.owners.iter().map(|&(at, node)| (at, f64::from(node == number))),
                     );
                     if owns.iter().any(|point| point.1 > 0.0) {
-                        out.steps(&chart, &format!("{}: {owner}", config.name), YES_OR_NO, owns);
+                        out.steps(
+                            &chart,
+                            &format!("{}: {owner}", super::lowering::refs::group_key(&config.name)),
+                            YES_OR_NO,
+                            owns,
+                        );
                     }
                 }
             }

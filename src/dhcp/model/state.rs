@@ -4,7 +4,7 @@
 use super::addressing::owner_of;
 use super::client::lease_of;
 use super::server::server_of;
-use crate::Lease;
+use crate::{Lease, ServerEvent};
 use winstorm_base::{SimDuration, WallTime};
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
@@ -35,5 +35,8 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
     if matches!(what, HostEventKind::Up) || what.moves_roles() {
         let state = server_of(view.host()).map(|_| (LaneTone::Serving, "serving DHCP".into()));
         out.set_host_state("dhcp", state);
+    }
+    if let Some(ServerEvent::Leased { .. } | ServerEvent::Refused { .. }) = what.protocol_event() {
+        out.count_answer("DHCP");
     }
 }

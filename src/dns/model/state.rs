@@ -3,9 +3,9 @@
 
 use super::client::ResolverService;
 use super::plan::DnsPlanExt;
-use super::server::DnsService;
+use super::server::{DnsProtocolEvent, DnsService};
 use super::zones::describe_record;
-use crate::DnsServerConfig;
+use crate::{DnsServerConfig, DnsServerEvent};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
@@ -51,5 +51,8 @@ pub(super) fn topology(plan: &winstorm_scenario::Plan) -> Topology {
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     if matches!(what, HostEventKind::Up) && view.plan.dns_server_of(view.me).is_some() {
         out.set_host_state("dns", Some((LaneTone::Serving, "serving DNS".into())));
+    }
+    if let Some(DnsProtocolEvent(_, DnsServerEvent::Answered(_))) = what.protocol_event() {
+        out.count_answer("DNS");
     }
 }

@@ -17,7 +17,7 @@ const DESCRIBED_MAX: usize = 12;
 
 /// The CSS class and the legend text of each tone.
 const TONES: [(LaneTone, &str, &str); 7] = [
-    (LaneTone::Off, "off", "off"),
+    (LaneTone::Off, "off", "off, or without an owner"),
     (LaneTone::Booting, "booting", "starting or stopping"),
     (LaneTone::On, "on", "running"),
     (LaneTone::Serving, "serving", "serving"),
@@ -46,6 +46,7 @@ pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
     let rest = "hosts are not shown. Lanes are drawn for servers, for hosts that a fault hit, and for \
                 the first few hosts of each group";
     page.more(hosts, drawn, rest);
+    result.activity.omissions.iter().for_each(|omission| page.paragraph("soft", omission));
     page.more(result.faults.len(), MARKS_MAX, "faults are not shown");
 }
 

@@ -10,6 +10,7 @@ use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
     unique_in_order, value,
 };
+use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_scenario::metrics::sweep::{CommonFaults, Sweep};
@@ -19,14 +20,17 @@ use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue};
 const METRICS_MAX: usize = 10;
 /// The maximum number of time charts.
 const LINES_MAX: usize = 10;
-/// The maximum number of lines with bands in a chart. More bands would cover each other.
-const BANDS_MAX: usize = 4;
+/// The maximum number of settings whose lines are drawn on top of each other. More lines and their
+/// bands would cover each other, so each gets its own row.
+const OVERLAID_MAX: usize = 4;
+/// The same limit for the share of correct lookups, which jumps from one time window to the next.
+const OVERLAID_SHARES_MAX: usize = 2;
 
 /// Returns all charts of a sweep.
 pub(super) fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let mut all = Vec::from_iter(losses::chart(sweep, subtitle(sweep)));
-    all.extend(difference_charts(sweep));
     all.extend(strips(sweep, chosen));
+    all.extend(difference_charts(sweep));
     all.extend(over_time(sweep));
     with_unique_names(all)
 }
@@ -122,6 +126,11 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     let several = (0..sweep.combinations.len()).any(|c| sweep.rows_of(c).len() > 1);
     keys.retain(|(_, _, unit)| !several || catalogue::is_quantity(unit));
     let compared = sweep.combinations.len() > 1;
+    // Settings are compared by when no host had a role, and not by which host had it.
+    keys.retain(|(_, line, unit)| {
+        !compared || catalogue::is_quantity(unit) || line.ends_with(NONE_SERIES_SUFFIX)
+    });
+    let first = catalogue::FIRST_CHARTS[0].id;
     let until = sweep.combinations.iter().map(|c| c.duration.as_secs_f64()).fold(0.0, f64::max);
     let faults = common_faults(sweep);
     let mut all: Vec<(&str, Chart)> = Vec::new();
@@ -130,7 +139,13 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
         let known = all.iter().position(|(c, made)| !compared && *c == chart && made.unit == unit);
         let place = known.unwrap_or_else(|| {
             let mut made = Chart::over_time(&sweep.catalogue, chart, named, unit, until);
-            made.title.push_str(", median of the runs");
+            if compared && made.has_lanes() {
+                describe_vacancy(&mut made, line);
+            }
+            made.title.extend(several.then_some(", median of the runs"));
+            let overlaid_max = if chart == first { OVERLAID_SHARES_MAX } else { OVERLAID_MAX };
+            made.has_rows = !made.has_lanes() && sweep.combinations.len() > overlaid_max;
+            made.steps.extend(common_change(sweep).map(|at| (at, "the change begins".into())));
             made.subtitle = subtitle(sweep);
             made.faults = faults.clone();
             made.close_up_fault = common_close_up_fault(sweep, chart, &faults);
@@ -146,23 +161,24 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             let end = sweep.combinations[c].duration.as_secs_f64();
             let fault = faults.get(all[place].1.close_up_fault);
             let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
-            // Add an empty line, so that the other lines keep their colours.
-            let whole =
-                drawn((0.0, end)).unwrap_or(ChartLine::new(String::new(), true, Vec::new()));
+            // Add an empty line, so that the other lines keep their colors. It has no entry in a
+            // legend, but a row needs its name.
+            let is_row = all[place].1.has_rows || all[place].1.has_lanes();
+            let label = if is_row { name.clone() } else { String::new() };
+            let whole = drawn((0.0, end)).unwrap_or(ChartLine::new(label, true, Vec::new()));
             all[place].1.close_up_lines.push(close.unwrap_or_else(|| whole.clone()));
             all[place].1.lines.push(whole);
         }
     }
     all.retain(|(_, chart)| !is_flat(chart));
     // Put overall charts before those of a single site or server.
-    let first = catalogue::FIRST_CHARTS[0].id;
     all = sorted_by_key(all, |(id, made)| (*id != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {
-        if chart.lines.len() > BANDS_MAX {
+        if chart.lines.len() > OVERLAID_MAX && !chart.has_rows {
             let lines = chart.lines.iter_mut().chain(&mut chart.close_up_lines);
             lines.for_each(|line| line.band.clear());
-        } else {
+        } else if several {
             chart.subtitle.push_str(" · shade: 10th to 90th percentile");
         }
         if sweep.combinations.iter().any(|c| c.faults == CommonFaults::Different) {
@@ -170,6 +186,23 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
         }
     }
     finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
+}
+
+/// Titles the chart of a boolean series such as `files: (none)`, whose axis is `group: owner`, as
+/// `Periods in which group "files" had no owner`.
+fn describe_vacancy(chart: &mut Chart, line: &str) {
+    let axis = std::mem::take(&mut chart.axis_label);
+    if let Some(((kind, role), (subject, _))) = axis.split_once(": ").zip(line.rsplit_once(": ")) {
+        chart.title = format!("Periods in which {kind} \"{subject}\" had no {role}");
+    }
+}
+
+/// Returns the time in seconds at which the change of an impact analysis began, if it is the same in
+/// all runs.
+fn common_change(sweep: &Sweep) -> Option<f64> {
+    let mut times = sweep.rows.iter().filter_map(|row| Some(row.impact.as_ref()?.since_ns));
+    let first = times.next()?;
+    times.all(|at| at == first).then_some(first as f64 / 1e9)
 }
 
 /// Returns `true` if all lines of the chart, including those in its close-up view, have the same
@@ -279,10 +312,11 @@ mod tests {
             from,
             until: from + 20.0,
             packets: Some(PacketsHit { how: "stopped", count }),
+            harmed_lookups: count,
             ..FaultSpan::default()
         };
         // A fault that lasts half of the run needs no close-up.
-        let long = FaultSpan { until: 36_000.0, ..fault(18_000.0, 1) };
+        let long = FaultSpan { until: 36_000.0, harmed_lookups: 0, ..fault(18_000.0, 1) };
         let run = |stopped: [u64; 2]| {
             vec![fault(3600.0, stopped[0]), fault(7200.0, stopped[1]), long.clone()]
         };

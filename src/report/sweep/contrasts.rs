@@ -35,9 +35,15 @@ fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
     })
 }
 
-/// Formats a difference with its sign, such as `+3 s` or `-12 %`.
+/// Formats a difference with its sign, such as `+3 s` or `-12 %`. Zero has no sign.
 pub(super) fn signed(difference: f64, unit: &str) -> String {
-    let sign = if difference < 0.0 { "-" } else { "+" };
+    let sign = if difference < 0.0 {
+        "-"
+    } else if difference > 0.0 {
+        "+"
+    } else {
+        ""
+    };
     format!("{sign}{}", value(difference.abs(), unit))
 }
 

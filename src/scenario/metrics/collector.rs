@@ -69,7 +69,8 @@ pub struct Caption {
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,
-    /// The label of the value axis.
+    /// The label of the value axis. For boolean series named `SUBJECT: HOST`, it describes the two
+    /// parts of the name, as in `group: owner`.
     pub axis: &'static str,
 }
 
@@ -84,6 +85,8 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
+    /// The lanes of roles that move between hosts and that only the collector can follow.
+    pub lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

@@ -3,6 +3,7 @@
 
 use super::definition::metrics;
 use super::distribution::Distribution;
+use super::outcomes::FaultSpan;
 use super::values::{Histogram, Metric, Series};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -266,6 +267,19 @@ impl Lookups {
         histograms.extend(self.outages.histogram("unresolved-time", "all clients and names"));
     }
 
+    /// Attributes the failed, wrong and slow lookups of each time window to one of `faults`, which
+    /// must be in order of their start.
+    pub fn attribute_to(&self, faults: &mut [FaultSpan]) {
+        let harmed = |w: &Window| {
+            let bad = EVALUATED_RESULTS.into_iter().filter(|&it| it != LookupResult::Right);
+            bad.map(|it| u64::from(w.answers[it as usize])).sum::<u64>() + u64::from(w.slow)
+        };
+        for (index, row) in (0..).zip(self.windows.chunks(self.sites.len().max(1))) {
+            let [start, end] = [index, index + 1].map(|n| SimTime(n * self.window.0).as_secs_f64());
+            super::sampled::attribute(faults, (start, end), row.iter().map(harmed).sum());
+        }
+    }
+
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
         let mut points = Vec::new();
         for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
@@ -305,6 +319,20 @@ mod tests {
 
     fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {
         Lookup { client: 1, site: 1, target: 7, started: at(from), ended: at(to), answer }
+    }
+
+    #[test]
+    fn faults_are_ranked_by_the_number_of_lookups_and_not_by_their_share() {
+        let mut l = lookups();
+        l.record(&lookup(700, 701, LookupResult::Failed));
+        for answer in [LookupResult::Right, LookupResult::Failed].repeat(5) {
+            l.record(&lookup(1300, 1300, answer));
+        }
+        let fault = |from| FaultSpan { from, until: from + 200.0, ..FaultSpan::default() };
+        let mut faults = [10.0, 610.0, 1210.0].map(fault);
+        l.attribute_to(&mut faults);
+        assert_eq!(faults.each_ref().map(|it| it.harmed_lookups), [0, 1, 5]);
+        assert_eq!(super::super::sampled::main_fault(&faults), 2);
     }
 
     #[test]

@@ -172,6 +172,10 @@ pub struct FaultSpan {
     pub had_no_effect: bool,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
+    /// The number of failed, wrong or slow lookups that are attributed to this fault. Charts use it
+    /// to choose the fault that they show.
+    #[serde(skip)]
+    pub harmed_lookups: u64,
 }
 
 /// The effect of a fault on packets.

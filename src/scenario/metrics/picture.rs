@@ -34,9 +34,16 @@ pub struct TimeLane {
     pub host: Option<ActorId>,
     /// The state changes, as `(start time, tone, description)`.
     pub spans: Vec<(SimTime, LaneTone, String)>,
+    /// The words that follow the name of a resource while it is out of service.
+    pub when_down: &'static str,
 }
 
 impl TimeLane {
+    /// Creates an empty lane for `host`, or for a resource if `host` is `None`.
+    pub fn new(name: String, host: Option<ActorId>) -> TimeLane {
+        TimeLane { name, host, spans: Vec::new(), when_down: "was offline" }
+    }
+
     /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no
     /// span if the state is unchanged.
     pub fn set(&mut self, at: SimTime, tone: LaneTone, description: &str) {
@@ -59,8 +66,9 @@ pub trait LaneMarker {
     /// resource is shown as failed over.
     fn set_resource_state(&mut self, name: &str, tone: LaneTone, description: &str);
 
-    /// Counts one client request that the host has answered.
-    fn count_answer(&mut self);
+    /// Counts one client request that the host has answered. `service` names the protocol, such as
+    /// `DNS`.
+    fn count_answer(&mut self, service: &'static str);
 
     /// Reports that the host has opened the replicated database `database`. A database is identified
     /// by one host, even if it moves between the nodes of a cluster.
@@ -82,8 +90,8 @@ pub type Tally = Vec<(f64, u32)>;
 /// The activity of clients and servers during a run, at a finer resolution than its time series.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Activity {
-    /// The client requests that each server answered, with the name of its host.
-    pub answers: Vec<(String, Tally)>,
+    /// The client requests that each server answered, as `(service, host name, requests)`.
+    pub answers: Vec<(&'static str, String, Tally)>,
     /// The lookups that could have succeeded.
     pub lookups: Tally,
     /// The lookups that returned a correct answer.
@@ -93,6 +101,8 @@ pub struct Activity {
     /// The number of records on which the replicated databases disagree, as `(seconds, records)`.
     /// A stopped server counts with the records that it last had. Empty if not measured.
     pub differing_records: Vec<(f64, f64)>,
+    /// Sentences that state what was not recorded because the run is too large.
+    pub omissions: Vec<String>,
 }
 
 /// The roles and replication partners that a protocol adds to the network diagrams.

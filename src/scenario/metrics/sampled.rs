@@ -71,7 +71,7 @@ pub fn sample(
 ) -> Vec<SampledSeries> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
-    let reported = [faults.first(), faults.get(main_fault(series, faults))];
+    let reported = [faults.first(), faults.get(main_fault(faults))];
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
         for span in reported.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
@@ -84,38 +84,34 @@ pub fn sample(
     series.iter().filter(finite).take(LINES_MAX).flat_map(one).collect()
 }
 
-/// Returns the index of the fault that cost the most lookups, or `None` if no lookup failed or was
-/// slow after the first fault began.
-///
-/// A loss is attributed to the most recent fault that was active at the time, or to the most recent
-/// fault if none was active.
-pub fn most_damaging_fault(series: &[Series], faults: &[FaultSpan]) -> Option<usize> {
-    let mut damage = vec![0.0; faults.len()];
-    for line in series.iter().filter(|line| line.chart == CLOSE_UP_CHARTS[0]) {
-        for pair in line.points.windows(2).filter(|pair| pair[1].1 < 100.0) {
-            let [(start, _), (end, percent)] = [pair[0], pair[1]];
-            let begun = faults.partition_point(|fault| fault.from < end);
-            let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
-            let active = recent.clone().find(|&i| faults[i].until >= start);
-            if let Some(index) = active.or_else(|| recent.next()) {
-                damage[index] += 100.0 - percent;
-            }
-        }
+/// Adds `count` failed or slow lookups, which ended between `start` and `end` seconds, to the most
+/// recent fault that was active at the time, or to the most recent fault if none was active.
+pub(super) fn attribute(faults: &mut [FaultSpan], (start, end): (f64, f64), count: u64) {
+    let begun = faults.partition_point(|fault| fault.from < end);
+    let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
+    let active = recent.clone().find(|&i| faults[i].until >= start);
+    if let Some(index) = active.or_else(|| recent.next()) {
+        faults[index].harmed_lookups += count;
     }
-    let harmful = (0..faults.len()).rev().filter(|&i| damage[i] > 0.0);
-    harmful.max_by(|&a, &b| damage[a].total_cmp(&damage[b]))
+}
+
+/// Returns the index of the first fault that harmed the most lookups, or `None` if no fault harmed
+/// any.
+pub fn most_damaging_fault(faults: &[FaultSpan]) -> Option<usize> {
+    let harmful = (0..faults.len()).rev().filter(|&i| faults[i].harmed_lookups > 0);
+    harmful.max_by_key(|&i| faults[i].harmed_lookups)
 }
 
 /// Returns the index of the fault that close-ups show: the most damaging fault, or else the first
 /// fault that may have had an effect, or else 0.
-pub fn main_fault(series: &[Series], faults: &[FaultSpan]) -> usize {
+pub fn main_fault(faults: &[FaultSpan]) -> usize {
     let effective = || faults.iter().position(|fault| !is_idle(fault));
-    most_damaging_fault(series, faults).or_else(effective).unwrap_or(0)
+    most_damaging_fault(faults).or_else(effective).unwrap_or(0)
 }
 
-/// Returns whether `fault` acts on packets but affected none.
+/// Returns whether `fault` had no effect, or acts on packets but affected none.
 fn is_idle(fault: &FaultSpan) -> bool {
-    fault.packets.is_some_and(|packets| packets.count == 0)
+    fault.had_no_effect || fault.packets.is_some_and(|packets| packets.count == 0)
 }
 
 /// Returns the interval of a close-up, from shortly before `fault` until a while after it, in

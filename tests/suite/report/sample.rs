@@ -45,8 +45,8 @@ pub(super) fn failover() -> RunResult {
             from: NINE,
             until: HALF_PAST,
             hit: "wins-a".into(),
-            had_no_effect: false,
             packets: Some(PacketsHit { how: "dropped", count: 1234 }),
+            ..FaultSpan::default()
         }],
         notable: notable(),
 

@@ -24,7 +24,9 @@ use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of, sort_by_key};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Caption, Collector, Heading, Metric, Readings};
+use winstorm_scenario::metrics::{
+    Caption, Collector, Heading, LaneTone, Metric, Readings, TimeLane,
+};
 use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
@@ -97,7 +99,7 @@ pub(super) const CHARTS: [Caption; 3] = [
         title: "Browse list staleness",
         axis: "of listed servers no longer running",
     },
-    Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: host" },
+    Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: master browser" },
 ];
 
 /// Creates the browser collector, or returns `None` if the plan has no browsers.
@@ -268,12 +270,43 @@ impl BrowserCollector {
         for it in all {
             let terms = it.mastership.terms.iter();
             let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
+            out.lanes.extend(master_lane(
+                &name(&it.electorate),
+                terms.clone().map(|(who, terms)| (who, terms.points())),
+            ));
             for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
                 let line = format!("{}: {who}", name(&it.electorate));
                 out.steps(masters, &line, YES_OR_NO, intervals.points());
             }
         }
     }
+}
+
+/// Returns a lane that shows the master browsers of `subnet`, or `None` if it never had one. `terms`
+/// has a boolean series for each host that was a master browser.
+fn master_lane<'a>(
+    subnet: &str,
+    terms: impl Iterator<Item = (&'a str, Vec<(f64, f64)>)>,
+) -> Option<TimeLane> {
+    let changes = terms.flat_map(|(who, points)| {
+        points.into_iter().map(move |(at, is)| (SimTime((at * 1e9).round() as u64), who, is > 0.0))
+    });
+    let mut lane = TimeLane::new(format!("subnet \"{subnet}\""), None);
+    lane.when_down = "had no master browser";
+    let mut masters = Vec::new();
+    for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |change| change.0) {
+        masters.retain(|&other| other != who);
+        masters.extend(is_master.then_some(who));
+        match masters.len() {
+            0 => lane.set(at, LaneTone::Off, "no master browser"),
+            _ => lane.set(
+                at,
+                LaneTone::Serving,
+                &format!("master browser: {}", masters.join(" and ")),
+            ),
+        }
+    }
+    (!lane.spans.is_empty()).then_some(lane)
 }
 
 fn electorate_metrics(

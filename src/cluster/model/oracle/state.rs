@@ -4,6 +4,7 @@
 use super::key_parts::differences;
 use crate::model::current::{at_owner, group_online, name_of, service};
 use crate::model::events::ClusterProtocolEvent;
+use crate::model::lowering::refs::group_key;
 use crate::model::plan::ClusterPlanExt;
 use crate::model::{ClusterSite, ClusterWorld};
 use crate::{ClusterObservation, GroupId, NodeId};
@@ -66,7 +67,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         _ => return,
     }
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
-    let of = if view.plan.clusters().len() > 1 { &plan.name } else { "group" };
+    let of = if view.plan.clusters().len() > 1 { format!("{}/", plan.name) } else { String::new() };
     for (id, group) in (0..).map(GroupId).zip(&plan.config.groups) {
         let owner = site.owner_host(id).map(|host| view.plan.name_of(HostRef(host.0)));
         let (tone, label) = match owner {
@@ -76,7 +77,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
             }
             Some(owner) => (LaneTone::Troubled, format!("not online, on {owner}")),
         };
-        out.set_resource_state(&format!("{of} {}", group.name), tone, &label);
+        out.set_resource_state(&format!("group \"{of}{}\"", group_key(&group.name)), tone, &label);
     }
 }
 

@@ -76,7 +76,7 @@ pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
             }
             out.set_record(hash_bytes(name.as_bytes()), value);
         }
-        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer(),
+        Some(WinsProtocolEvent::Observed(Observation::Answered { .. })) => out.count_answer("WINS"),
         _ => {}
     }
 }
