@@ -122,8 +122,8 @@ fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
     let used = rows.iter().map(|r| r.row + 1).max().unwrap_or(0).min(ROWS_MAX);
     plot.top += used as f64 * ROW;
 
-    faults_and_steps(out, &plot, &rows, below_legend + 2.0);
     axes(out, &plot, chart, &x_ticks, &y_ticks);
+    faults_and_steps(out, &plot, &rows, below_legend + 2.0);
     if chart.has_lanes() {
         lanes(out, &plot, chart);
     } else if chart.has_rows {
