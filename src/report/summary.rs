@@ -13,6 +13,7 @@ use std::cmp::Reverse;
 use std::path::PathBuf;
 use winstorm_base::escape_controls;
 use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
+use winstorm_scenario::metrics::convergence;
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::faults::{
@@ -21,7 +22,6 @@ use winstorm_scenario::metrics::faults::{
 use winstorm_scenario::metrics::{
     Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict,
 };
-use winstorm_scenario::metrics::{convergence, lookups};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -316,11 +316,8 @@ fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
 fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let (all, metrics) = (result.faults.len(), result.fault_metrics());
     let ranking = result.faults_by_cost();
-    // Only the first faults of a run have metrics, so a ranking of the others would ignore lookups.
-    let has_lookups = result.metrics.iter().any(|metric| metric.name == lookups::COUNT.name);
-    let is_ranked = !limits.verbose
-        && ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default())
-        && !(has_lookups && metrics.last().is_some_and(Vec::is_empty));
+    let is_ranked =
+        !limits.verbose && ranking.first().is_some_and(|it| it.1 > FaultCost::default());
     let mut shown = match limits.verbose {
         true => Vec::from_iter(0..all.min(limits.faults)),
         false => ranking.iter().take(limits.faults).map(|&(index, _)| index).collect(),

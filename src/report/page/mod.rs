@@ -10,7 +10,6 @@ use super::format::{
     clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
 };
 use super::html::{Html, Markup, td};
-use super::overview::describe_downtimes;
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
@@ -160,8 +159,7 @@ fn faults(page: &mut Html, result: &RunResult) {
         );
     }
     let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
-        let figures =
-            [describe_downtimes(result, fault), fault_figures(result, i)].concat().join(" · ");
+        let figures = fault_figures(result, i).join(" · ");
         let data = format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit));
         let time = time_cell(fault.from, &data, &fault_time(fault, result));
         time + td("", fault.title()) + td("", figures)

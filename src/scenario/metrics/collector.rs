@@ -70,7 +70,8 @@ pub struct Caption {
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,
-    /// The label of the value axis.
+    /// The label of the value axis. For boolean series named `SUBJECT: HOST`, it describes the two
+    /// parts of the name, as in `group: owner`.
     pub axis: &'static str,
 }
 
@@ -87,6 +88,8 @@ pub struct Readings {
     pub histograms: Vec<Histogram>,
     /// The periods in which services were unavailable. See [`Readings::interrupted`].
     pub interruptions: Vec<Interruptions>,
+    /// The lanes of roles that move between hosts and that only the collector can follow.
+    pub lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
