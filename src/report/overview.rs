@@ -541,9 +541,9 @@ mod tests {
     #[test]
     fn harmed_lookups_outrank_downtime() {
         let mut result = run(&[("cut", 100.0, 200.0), ("split", 500.0, 600.0)], &[(110, 115)]);
-        assert_eq!(chosen_fault(&result), 0);
+        assert_eq!(result.main_fault(), 0);
         result.faults[1].harmed_lookups = 1;
-        assert_eq!(chosen_fault(&result), 1);
+        assert_eq!(result.main_fault(), 1);
     }
 
     #[test]

@@ -375,7 +375,11 @@ fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>
     for (time, what, figures) in rows {
         out.push_str(&format!("  {time:column$}  {}\n", hanging(&what, column + 4, style.width)));
         for line in wrap(figures.iter().map(String::as_str), " · ", style.width - column - 4) {
-            out.push_str(&format!("  {:column$}  {line}\n", ""));
+            out.push_str(&format!(
+                "  {:column$}  {}\n",
+                "",
+                hanging(&line, column + 4, style.width)
+            ));
         }
     }
 }

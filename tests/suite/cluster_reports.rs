@@ -102,7 +102,7 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let result = run_with(&(edit.concat() + limits));
     assert_eq!(lost(&result), 1.0);
     expectation(&result, "something is lost", Verdict::Pass);
-    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; the value is now 1, as saved at 00:08:";
+    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00; the value is now 1, as saved at 00:08:";
     let failed = expectation(&result, "nothing is lost", Verdict::Fail);
     assert!(failed.detail.contains(text), "{}", failed.detail);
     assert!(timeline(&result).contains(&format!("node-1 loses {text}")), "{}", timeline(&result));
@@ -259,8 +259,7 @@ fn a_condition_on_the_owner_is_not_violated_between_two_owners() {
     expectation(&result, "the owner has it", Verdict::Pass);
     expectation(&result, "and keeps it", Verdict::Pass);
     let failed = expectation(&result, "for ever", Verdict::Fail);
-    let text =
-        "false from 00:10:00.000 (1 min later) until the end (the registry of node-1 changes)";
+    let text = "false from 00:10:00 (1 min later) until the end (the registry of node-1 changes)";
     assert!(failed.detail.contains(text), "{}", failed.detail);
 }
 

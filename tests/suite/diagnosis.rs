@@ -308,7 +308,7 @@ group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#
     let out = temp_dir();
     ask(1, &["run", "--out", arg(out.path())], &[cluster]);
     let page = read_file(out.path().join("report.html"));
-    assert!(page.contains("group &quot;sales&quot; was offline for "));
+    assert!(page.contains("Group &quot;sales&quot; offline: "));
 }
 
 #[test]

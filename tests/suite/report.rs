@@ -27,16 +27,16 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
                                                       first CLIENT-17<00> version 0x2a1, registered at
                                                       09:12:44.020 with wins-a
       inconclusive  no stale answer after a release   no name was released
-      pass          names resolve again               within 4.5 s of the power cut; allowed: 1 min
+      pass          names resolve again
 
     faults
       09:00:00 to 09:30:00  power cut of wins-a
-                            Recovery time: 31 min · 1,234 packets dropped
+                            Packets dropped: 1,234
 
     metrics
       Lookups answered correctly  99.98 %
-      Lookup time                 median 900 µs, max 4.5 s
-      Replication lag             median 15 min 12 s, max 1 h
+      Lookup time                 median 900 µs, max 4.5 s (48,211 values)
+      Replication lag             median 15 min 12 s, max 1 h (2,310 values)
 
     files  out/report.html
     hint   add --verbose for the full summary

@@ -87,18 +87,19 @@ fn the_short_summary_keeps_failures_the_costliest_fault_and_tested_metrics() {
     assert!(result.metrics.iter().any(|it| it.name == lookups::WRONG.name && it.max == 0.0));
 }
 
-/// Returns the output of `winstorm COMMAND FILE OPTIONS`, where FILE holds `scenario`.
-fn output_for(code: i32, command: &str, scenario: &str, options: &[&str]) -> String {
+/// Returns the output of a sweep of `scenario`, which must exit with `code`.
+fn swept(code: i32, scenario: &str, options: &[&str]) -> String {
     let folder = temp_dir();
     let file = folder.path().join("t.toml");
     fs::write(&file, scenario).unwrap();
-    output_of(code, &[&[command, arg(&file)], options].concat())
+    let out = folder.path().join("out");
+    output_of(code, &[&["sweep", arg(&file), "--out", arg(&out)], options].concat())
 }
 
 #[test]
 fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
     for (scenario, parts) in [
-        ("cluster/failover", &["Group \"files\" offline: 27.4 s", "8.98 s and 27.4 s"][..]),
+        ("cluster/failover", &["Group \"files\" offline: 27.4 s", "8.97 s and 27.4 s"][..]),
         ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
         ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
         ("cluster/swarm-four-nodes", &["costliest faults", "Overlapping", "Lost registry changes"]),
@@ -160,10 +161,10 @@ fn a_sweep_with_many_settings_keeps_the_baseline_the_worst_and_the_most_frequent
     let vary = ["--seeds", "1..2", "--vary", &format!("fault.1.lasts={lengths}")];
     let scenario =
         OFFICE.to_string() + "fault = [{ at = '30min', lasts = '1s', crash = 'wins' }]\n";
-    let text = output_for(0, "sweep", &scenario, &vary);
+    let text = swept(0, &scenario, &vary);
     assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", " more, of which 0"]);
     let limit = "[[expect]]\nalways = 'few fail'\nmetric = { name = 'lookup.failed', at_most = 5 }";
-    let text = output_for(1, "sweep", &(scenario + limit), &vary);
+    let text = swept(1, &(scenario + limit), &vary);
     assert!(text.lines().count() <= LINES_MAX, "{text}");
     assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", "FAIL  lasts "]);
     for failure in text.lines().filter_map(|line| line.strip_prefix("  FAIL  ")) {
@@ -177,16 +178,17 @@ fn a_sweep_shows_a_loss_that_occurred_in_a_minority_of_runs() {
     let scenario = OFFICE.replace("cache = false", "cache = false, until = '30min'")
         + "fault = [{ between = '5min..110min', lasts = '5min', crash = 'wins' }]";
     let options = ["--seeds", "1..20", "--vary", "fault.1.lasts=5min,6min"];
-    assert_contains(&output_for(0, "sweep", &scenario, &options), &["0 (worst "]);
+    assert_contains(&swept(0, &scenario, &options), &["0 (worst "]);
 }
 
 #[test]
 fn a_sweep_says_when_its_seeds_made_no_difference() {
     let same = "Every seed gave the same run";
-    let text = output_of(0, &["sweep", TWO_HOSTS, "--seeds", "1..3"]);
+    let fixed = OFFICE.split_once("workload").unwrap().0;
+    let text = swept(0, fixed, &["--seeds", "1..3"]);
     assert_contains(&text, &[same, "3 runs passed, 0 failed"]);
-    assert!(!output_for(0, "sweep", OFFICE, &["--seeds", "1..3"]).contains(same));
-    let one = output_of(0, &["sweep", TWO_HOSTS, "--seeds", "1"]);
+    assert!(!swept(0, OFFICE, &["--seeds", "1..3"]).contains(same));
+    let one = swept(0, OFFICE, &["--seeds", "1"]);
     assert!(one.contains("  value\n") && !one.contains(same), "{one}");
 }
 

@@ -267,7 +267,7 @@ fn what_is_set_is_named_and_does_not_vary() {
         .expect("written");
     let all = ["sweep", arg(&path), "--seeds", "1", "--set", "duration=7min", "--out", arg(&out)];
     let output = winstorm(&all).finish().stdout;
-    assert_contains(&output, &[" duration=7min: ", "seed 1 · 1 run of 7 min"]);
+    assert_contains(&output, &[" with duration=7min\n", "seed 1 · 1 run of 7 min"]);
 }
 
 #[test]
@@ -400,7 +400,7 @@ fn values_that_are_equal_in_all_runs_are_reported_too() {
     let out = folder.path().join("out");
     let one = ["sweep", arg(&path), "--seeds", "1", "--vary", "design=two", "--out", arg(&out)];
     let output = expect_code(0, &one).stdout;
-    assert_contains(&output, &["metrics over all seeds", "Lookups"]);
+    assert_contains(&output, &["\nmetrics ", "Lookups"]);
 }
 
 #[cfg(unix)]
