@@ -108,8 +108,8 @@ pub(super) fn evaluate_tallies(
         return (Verdict::Inconclusive, format!("{}{ghosts}", tally.none));
     }
     let text = |t: &CountedLookups| {
-        let share = t.hits as f64 * 100.0 / t.all as f64;
-        format!("{} of {} ({share:.2} %)", grouped(t.hits), pluralize(t.all, "lookup"))
+        let share = with_unit(t.hits as f64 * 100.0 / t.all as f64, "%");
+        format!("{} of {} ({share})", grouped(t.hits), pluralize(t.all, "lookup"))
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());

@@ -156,6 +156,12 @@ impl Collector for BrowserCollector {
         all.retain(|electorate| electorate.mastership.has_had_members());
         sort_by_key(&mut all, |electorate| &electorate.electorate);
         self.draw(&all, out);
+        for ElectorateState { electorate, mastership, .. } in &all {
+            let of = describe_electorate(&self.plan, electorate);
+            out.interrupted(format!("No master browser for {of}"), mastership.vacant.0.clone());
+            let contested = mastership.contested.0.clone();
+            out.interrupted(format!("Several master browsers for {of}"), contested);
+        }
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
             let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
@@ -292,7 +298,6 @@ fn master_lane<'a>(
         points.into_iter().map(move |(at, is)| (SimTime((at * 1e9).round() as u64), who, is > 0.0))
     });
     let mut lane = TimeLane::new(format!("subnet \"{subnet}\""), None);
-    lane.when_down = "had no master browser";
     let mut masters = Vec::new();
     for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |change| change.0) {
         masters.retain(|&other| other != who);
