@@ -250,8 +250,8 @@ fn evaluate(
         labels,
         mut series,
         histograms,
-        interruptions,
         lanes,
+        interruptions,
         warnings,
         impact,
     } = observers.metrics.end(end, occurrences, &world.net.totals(), &mut collectors.all);
@@ -270,8 +270,7 @@ fn evaluate(
         violation.into_iter().chain([&mut one.detail]).for_each(remove_zero_milliseconds);
     }
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
-    let mut faults = observers.timeline.spans(end, occurrences, hit);
-    observers.metrics.lookups.attribute_to(&mut faults);
+    let faults = observers.timeline.spans(end, occurrences, hit);
     let (lanes, activity) = observers.lanes.finish(plan, lanes);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),

@@ -11,14 +11,14 @@ use super::chart::{
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
-use super::format::{capitalize, duration, metric_label_in, pluralize, title_of, value};
+use super::format::{capitalize, duration, pluralize, title_of};
+use super::timeline::{interruptions, overlapping_faults};
 use super::{network, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
-use winstorm_scenario::metrics::definition::Prominence;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, Metric, RunResult, Tally, TimeLane};
+use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
 
 const LANES_MAX: usize = 8;
 const PANELS_MAX: usize = 3;
@@ -31,41 +31,6 @@ const PANEL_HEIGHT: f64 = 104.0;
 /// The possible widths of a bar, in seconds.
 const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
-
-/// A period during which a resource was out of service, in seconds.
-struct Downtime<'a> {
-    lane: &'a TimeLane,
-    from: f64,
-    /// The end of the period, or the end of the run.
-    until: f64,
-    is_over: bool,
-}
-
-impl Downtime<'_> {
-    fn length(&self) -> f64 {
-        self.until - self.from
-    }
-
-    /// Describes the downtime. Other faults that were active between the start of `fault` and the
-    /// end of the downtime may have caused or prolonged it, so they are counted.
-    fn describe(&self, result: &RunResult, fault: &FaultSpan) -> String {
-        let length = match self.is_over {
-            true => format!("for {}", duration(self.length())),
-            false => format!("until the end of the run (at least {})", duration(self.length())),
-        };
-        let overlaps = |it: &&FaultSpan| it.from < self.until && it.until >= fault.from;
-        let others = result
-            .faults
-            .iter()
-            .filter(overlaps)
-            .filter(|it| !it.had_no_effect && !it.is_like(fault));
-        let shared = match others.count() {
-            0 => String::new(),
-            count => format!(", shared with {}", pluralize(count as u64, "other fault")),
-        };
-        format!("{} {} {length}{shared}", self.lane.name, self.lane.when_down)
-    }
-}
 
 /// A stacked series of a panel: its name, its color, and its value in each bar.
 type Layer = (String, Colour, Vec<f64>);
@@ -89,48 +54,11 @@ pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Ve
     with_unique_names(charts(result).into_iter().chain(diagrams).collect())
 }
 
-/// Returns the longest of `downtimes`, or the first if several are equally long.
-fn longest<'a>(downtimes: impl Iterator<Item = Downtime<'a>>) -> Option<Downtime<'a>> {
-    downtimes.reduce(|a, b| if b.length() > a.length() { b } else { a })
-}
-
-/// Returns, for each resource, the longest downtime that began during `fault`.
-fn downtimes<'a>(result: &'a RunResult, fault: &FaultSpan) -> impl Iterator<Item = Downtime<'a>> {
-    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(|lane| {
-        let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
-        let at = |n: usize| lane.spans[n].0.as_secs_f64();
-        let first = lane.spans.partition_point(|span| span.0.as_secs_f64() < fault.from).max(1);
-        let during = (first..lane.spans.len()).take_while(|&n| at(n) <= fault.until);
-        longest(during.filter(|&n| serves(n - 1) && !serves(n)).map(|down| {
-            let up = (down..lane.spans.len()).find(|&n| serves(n)).map(at);
-            let until = up.unwrap_or(result.sim_time.as_secs_f64());
-            Downtime { lane, from: at(down), until, is_over: up.is_some() }
-        }))
-    })
-}
-
-/// Returns whether the databases differed from the end of `fault` until the end of the run.
-fn never_converges(result: &RunResult, fault: &FaultSpan) -> bool {
-    let points = &result.activity.differing_records;
-    let since = &points[points.partition_point(|it| it.0 <= fault.until).saturating_sub(1)..];
-    !since.is_empty() && since.iter().all(|it| it.1 > 0.0)
-}
-
-/// Returns the convergence time that was measured after the fault with the given index, in seconds.
-fn convergence_time(result: &RunResult, index: usize) -> Option<f64> {
-    let slug = result.faults[index].slug();
-    let nth = result.faults[..=index].iter().filter(|other| other.slug() == slug).count();
-    let labels = [format!("{slug}.{nth}")].into_iter().chain((nth == 1).then_some(slug));
-    let mut names = labels.map(|label| CONVERGENCE_TIME.count(&[&label], 0.0).name);
-    names
-        .find_map(|name| result.metrics.iter().find(|it| it.name == name && it.n > 0))
-        .map(|it| it.max)
-}
-
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
     fault: &'a FaultSpan,
+    /// The convergence time after the fault, in seconds, if it was measured and is not 0.
     convergence_time: Option<f64>,
     /// Whether the databases did not converge after the fault.
     stays_diverged: bool,
@@ -143,9 +71,15 @@ struct Overview<'a> {
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
     let (index, end) = (result.main_fault(), result.sim_time.as_secs_f64());
-    let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
-    let back = downtimes(result, fault).map(|it| it.until);
-    let stays_diverged = convergence_time.is_none() && never_converges(result, fault);
+    let (fault, metrics) = (result.faults.get(index)?, result.fault_metrics().swap_remove(index));
+    let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
+    let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0);
+    let stays_diverged = result.time_without_convergence(fault, &metrics).is_some();
+    // The end of the longest interruption of each service.
+    let back = result.interruptions.iter().filter_map(|all| {
+        let longest = all.during(fault).iter().max_by_key(|period| result.length_of(period))?;
+        Some(longest.1.map_or(end, |until| until.as_secs_f64()))
+    });
     let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
     // Without clients to show, the failover itself is of more interest than the end of the fault.
     let has_clients = !result.activity.lookups.is_empty();
@@ -196,28 +130,25 @@ impl Overview<'_> {
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, bottom as u32 + 58)))
     }
 
-    /// Returns the title. It states the longest downtime, or else whether and when the databases
-    /// converged, or else the first cost that the run measured.
+    /// Returns the title. It states the longest interruption of a service, or else whether and when
+    /// the databases converged.
     fn headline(&self) -> String {
-        let (result, name) = (self.result, shorten(&self.fault.title(), TEXT, 280.0));
-        if let Some(downtime) = longest(downtimes(result, self.fault)) {
-            return format!("During fault \"{name}\", {}", downtime.describe(result, self.fault));
+        let name = shorten(&self.fault.title(), TEXT, 280.0);
+        if let Some(longest) = interruptions(self.result, self.fault).first() {
+            let others = match overlapping_faults(self.result, self.fault) {
+                0 => String::new(),
+                count => format!(" and {}", pluralize(count, "overlapping fault")),
+            };
+            return format!("During fault \"{name}\"{others} · {longest}");
         }
-        let is_cost = |it: &&Metric| {
-            it.max > 0.0 && result.catalogue.prominence(&it.name) == Prominence::Cost
-        };
-        let mut costs =
-            result.metrics.iter().filter(|it| !it.name.starts_with("fault.")).filter(is_cost);
-        let outcome = if self.stays_diverged {
-            ": the databases still differed at the end of the run".into()
-        } else if let Some(time) = self.convergence_time.filter(|&time| time > 0.0) {
-            format!(": the databases converged {} after the fault ended", duration(time))
-        } else if let Some(cost) = costs.next() {
-            let (label, figure) =
-                (metric_label_in(result, &cost.name), value(cost.max, &cost.unit));
-            format!(" · {label} in this run: {}{figure}", if cost.n > 1 { "up to " } else { "" })
-        } else {
-            " and its effects".into()
+        let outcome = match self.convergence_time {
+            Some(time) => {
+                format!(": the databases converged {} after the fault ended", duration(time))
+            }
+            None if self.stays_diverged => {
+                ": the databases had not converged by the end of the run".into()
+            }
+            None => " and its effects".into(),
         };
         format!("Fault \"{name}\"{outcome}")
     }
@@ -427,7 +358,7 @@ impl Overview<'_> {
                 peak = 0.0;
             }
         }
-        if let Some(time) = self.convergence_time.filter(|&time| time > 0.0) {
+        if let Some(time) = self.convergence_time {
             let x = plot.x(self.fault.until + time);
             stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, INK);
             let label = format!("convergence time: {}", duration(time));
@@ -497,23 +428,17 @@ mod tests {
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
         let mut lane = TimeLane::new("files".into(), None);
         lane.set(at(0), LaneTone::Serving, "online");
-        for &(down, up) in downtimes {
-            lane.set(at(down), LaneTone::Off, "no owner");
-            if up < 1000 {
-                lane.set(at(up), LaneTone::Serving, "online");
-            }
-        }
+        let period = |&(down, up): &(u64, u64)| (at(down), (up < 1000).then(|| at(up)));
+        let periods = downtimes.iter().map(period).collect();
+        let interruptions = vec![Interruptions { title: "Offline".into(), periods }];
         let fault = |&(name, from, until): &(&str, _, _)| FaultSpan {
             name: name.into(),
             from,
             until,
             ..FaultSpan::default()
         };
-        let period = |&(down, up): &(u64, u64)| (at(down), (up < 1000).then(|| at(up)));
-        let periods = downtimes.iter().map(period).collect();
-        let interruptions = vec![Interruptions { title: String::new(), periods }];
         let (faults, sim_time) = (faults.iter().map(fault).collect(), SimDuration::from_secs(1000));
-        RunResult { faults, lanes: vec![lane], interruptions, sim_time, ..RunResult::default() }
+        RunResult { faults, interruptions, lanes: vec![lane], sim_time, ..RunResult::default() }
     }
 
     fn title(result: &RunResult) -> String {
@@ -526,33 +451,13 @@ mod tests {
         let downtimes = [(110, 115), (300, 330)];
         assert_eq!(
             title(&run(&[harmless, cut], &downtimes)),
-            "During fault \"cut\", files was offline for 30 s"
+            "During fault \"cut\" · Offline: 2 times, longest 30 s"
         );
         assert_eq!(
             title(&run(&[harmless, cut, ("crash", 290.0, 350.0)], &downtimes)),
-            "During fault \"crash\", files was offline for 30 s, shared with 1 other fault"
+            "During fault \"crash\" and 1 overlapping fault · Offline: 30 s"
         );
-        assert!(
-            title(&run(&[cut], &[(400, 1000)]))
-                .ends_with("until the end of the run (at least 10 min)")
-        );
-    }
-
-    #[test]
-    fn harmed_lookups_outrank_downtime() {
-        let mut result = run(&[("cut", 100.0, 200.0), ("split", 500.0, 600.0)], &[(110, 115)]);
-        assert_eq!(result.main_fault(), 0);
-        result.faults[1].harmed_lookups = 1;
-        assert_eq!(result.main_fault(), 1);
-    }
-
-    #[test]
-    fn databases_that_differ_again_later_have_still_converged() {
-        let mut result = run(&[("split", 100.0, 200.0)], &[]);
-        result.activity.differing_records = vec![(0.0, 0.0), (150.0, 3.0)];
-        assert!(title(&result).ends_with("still differed at the end of the run"));
-        result.activity.differing_records.extend([(250.0, 0.0), (990.0, 1.0)]);
-        assert!(!title(&result).contains("differed"));
+        assert!(title(&run(&[cut], &[(400, 1000)])).ends_with("until the end (at least 10 min)"));
     }
 
     #[test]

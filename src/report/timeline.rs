@@ -63,18 +63,23 @@ pub(super) fn describe_cost(
     let has_cost = !figures.is_empty();
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));
-    // Costs are charged to every fault that was active, whichever caused them.
-    let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
-    let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
-    let others = others.filter(|other| !other.had_no_effect).count() as u64;
+    let others = overlapping_faults(result, fault);
     if has_cost && others > 0 {
         figures.push(format!("Overlapping faults: {}", grouped(others)));
     }
     figures
 }
 
-/// Describes the interruptions of the services that were down longest during `fault`.
-fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
+/// Returns the number of other faults that overlap `fault`. Costs are charged to every fault that
+/// was active, whichever caused them.
+pub(super) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
+    let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
+    let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
+    others.filter(|other| !other.had_no_effect).count() as u64
+}
+
+/// Describes the interruptions of the services that were down longest during `fault`, longest first.
+pub(super) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     let describe = |all: &Interruptions| {
         let periods = all.during(fault);
         let longest = periods.iter().max_by_key(|period| result.length_of(period))?;

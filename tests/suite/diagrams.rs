@@ -83,15 +83,15 @@ fn the_overview_skips_a_harmless_fault_that_comes_first() {
 #[test]
 fn the_overview_of_databases_that_never_converge_says_so_and_reaches_the_end() {
     let result = run_with_lanes(&SPLIT.replace("interval = \"10min\"", "interval = \"5h\""));
-    assert_contains(&overview_of(&result), &["still differed at the end of the run", "01:00"]);
+    assert_contains(&overview_of(&result), &["had not converged by the end of the run", "01:00"]);
 }
 
 #[test]
 fn the_overview_states_what_a_fault_cost_in_each_protocol() {
     for (scenario, expected) in [
-        ("cluster/failover", &["group 'files' was offline for ", "group 'cluster-group'"][..]),
-        ("dhcp/server-dies", &["DHCP requests answered", "running hosts in this run: 100"]),
-        ("browser/master-dies", &["subnet 'office' had no master browser for 2 min", "\n10 %"]),
+        ("cluster/failover", &["Group 'files' offline: ", "group 'cluster-group'"][..]),
+        ("dhcp/server-dies", &["DHCP requests answered", "leased address: 100 times"]),
+        ("browser/master-dies", &["No master browser for", "subnet 'office'", "\n10 %"]),
     ] {
         let plan = plan_of(format!("scenarios/{scenario}.toml"), &[]);
         let result = run_plan(&plan, RunOptions { lanes: true, ..RunOptions::default() });

@@ -34,14 +34,12 @@ pub struct TimeLane {
     pub host: Option<ActorId>,
     /// The state changes, as `(start time, tone, description)`.
     pub spans: Vec<(SimTime, LaneTone, String)>,
-    /// The words that follow the name of a resource while it is out of service.
-    pub when_down: &'static str,
 }
 
 impl TimeLane {
     /// Creates an empty lane for `host`, or for a resource if `host` is `None`.
     pub fn new(name: String, host: Option<ActorId>) -> TimeLane {
-        TimeLane { name, host, spans: Vec::new(), when_down: "was offline" }
+        TimeLane { name, host, spans: Vec::new() }
     }
 
     /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no

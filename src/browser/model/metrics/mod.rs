@@ -298,7 +298,6 @@ fn master_lane<'a>(
         points.into_iter().map(move |(at, is)| (SimTime((at * 1e9).round() as u64), who, is > 0.0))
     });
     let mut lane = TimeLane::new(format!("subnet \"{subnet}\""), None);
-    lane.when_down = "had no master browser";
     let mut masters = Vec::new();
     for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |change| change.0) {
         masters.retain(|&other| other != who);
