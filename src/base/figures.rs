@@ -37,6 +37,13 @@ pub fn value(v: f64, unit: &str) -> String {
     }
 }
 
+/// Formats the value of a metric. A duration, percentage or size has its unit. A count has none,
+/// because the title of its metric names what is counted.
+pub fn metric_value(v: f64, unit: &str) -> String {
+    let has_unit = seconds_per(unit).is_some() || matches!(unit, "%" | "bytes");
+    value(v, if has_unit { unit } else { "1" })
+}
+
 /// Formats a count with a singular or plural noun, as in `1 run`, `12,345 runs` or `2 addresses`.
 pub fn pluralize(n: u64, thing: &str) -> String {
     let ending = match n {

@@ -67,7 +67,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
     noteln!("  from    {}", shrunk.before);
     noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
-    noteln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
+    noteln!("  fails   {} {}", shrunk.fingerprint, shrunk.describe_seeds());
     shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
     shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
     match &arguments.out {

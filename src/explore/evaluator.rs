@@ -249,10 +249,15 @@ impl Evaluator {
             }
             let seen = one.tracking.lookups();
             if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
-                let few = format!("only {} (at least {least} required)", pluralize(seen, "lookup"));
+                let few = match seen {
+                    0 => format!("no lookups (at least {least} required)"),
+                    _ => format!("only {} (at least {least} required)", pluralize(seen, "lookup")),
+                };
                 evaluated = match (until > end, evaluated.0) {
                     (true, Verdict::Fail) => evaluated,
-                    (true, _) => (Verdict::Inconclusive, format!("{few} by {until}")),
+                    (true, _) => {
+                        (Verdict::Inconclusive, format!("{few} before the run ended at {end}"))
+                    }
                     (false, _) => (Verdict::Fail, few),
                 };
             }

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use winstorm_base::SimTime;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The maximum number of host names that a fingerprint takes from the description of a violation.
@@ -17,8 +16,8 @@ const HOSTS_MAX: usize = 2;
 
 /// A summary of a failure, used to classify similar failures together.
 ///
-/// The display form, such as `one-holder/node/during-fault`, begins with the violated property and
-/// the roles of the hosts involved. The roles are omitted if the failure names no host.
+/// The display form follows the verb "violates", as in `"one-holder" during a fault (hosts: node)`.
+/// The roles are omitted if the failure names no host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
@@ -69,15 +68,16 @@ impl Fingerprint {
 
 impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/", slug(&self.violated))?;
+        let phase = match self.phase {
+            FaultPhase::NoFault => "without a fault",
+            FaultPhase::AfterHeal => "after a fault",
+            FaultPhase::DuringFault => "during a fault",
+        };
+        write!(f, "\"{}\" {phase}", self.violated)?;
         if !self.roles.is_empty() {
-            write!(f, "{}/", Vec::from_iter(self.roles.iter().cloned()).join("+"))?;
+            write!(f, " (hosts: {})", Vec::from_iter(self.roles.iter().cloned()).join(", "))?;
         }
-        f.write_str(match self.phase {
-            FaultPhase::NoFault => "no-fault",
-            FaultPhase::AfterHeal => "after-heal",
-            FaultPhase::DuringFault => "during-fault",
-        })
+        Ok(())
     }
 }
 

@@ -446,7 +446,9 @@ impl Signal {
     ) -> String {
         let mut runs = held(changes, true, from, end);
         match runs.next() {
-            None => format!("not reached by the deadline ({until}) or later{}", self.found(until)),
+            None => {
+                format!("not reached by the deadline ({until}) or afterward{}", self.found(until))
+            }
             Some((at, _)) if at > until => {
                 format!("missed the deadline ({until}); reached at {at}{}", self.cause(at))
             }
@@ -581,7 +583,7 @@ mod tests {
         assert_eq!(text(&[(110, true), (200, false)]).1, broken("until the end"));
         let late = "missed the deadline (00:02:40.000); reached at 00:05:00.000 (event 300)";
         assert_eq!(text(&[(300, true)]).1, late);
-        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40.000) or later");
+        assert_eq!(text(&[]).1, "not reached by the deadline (00:02:40.000) or afterward");
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! windows could be evaluated.
 
 use super::signal::{Mode, VerdictWithDetail};
-use winstorm_base::figures::{grouped, pluralize, value as with_unit};
+use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_unit};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
@@ -109,7 +109,12 @@ pub(super) fn evaluate_tallies(
     }
     let text = |t: &CountedLookups| {
         let share = t.hits as f64 * 100.0 / t.all as f64;
-        format!("{} of {} ({share:.2} %)", grouped(t.hits), pluralize(t.all, "lookup"))
+        format!(
+            "{} of {} {} ({share:.2} %)",
+            grouped(t.hits),
+            pluralize(t.all, "lookup"),
+            tally.outcome
+        )
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());
@@ -219,7 +224,7 @@ pub(super) fn metric_is_final(
     grows && limit.is_final(holds)
 }
 
-/// Returns the verdict on a metric, with a detail that gives its name, value and limits.
+/// Returns the verdict on a metric, with a detail that gives its title, value and limits.
 pub(super) fn evaluate_metric(
     measured: &MetricCondition,
     mode: Mode,
@@ -264,14 +269,14 @@ pub(super) fn evaluate_metric(
         _ if *figure == Figure::Count => format!("{which} is "),
         _ => String::new(),
     };
-    let bounds = limit.describe(" and ", |bound| with_unit(in_unit(bound), unit));
-    let text = with_unit(value, unit);
+    let bounds = limit.describe(|bound| metric_value(in_unit(bound), unit));
+    let text = metric_value(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
     let open = match open > 0.0 {
         true => format!("; {} had not recovered when the run ended", with_unit(open, "pairs")),
         false => String::new(),
     };
-    (verdict, format!("{name}: {which}{text} ({wanted} {bounds}){open}"))
+    (verdict, format!("{}: {which}{text} ({wanted} {bounds}){open}", measured.title()))
 }
 
 /// If the condition is on the recovery time of a fault, returns how many (client, name) pairs had

@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
 };
 use winstorm_scenario::{
-    Annotation, HostRef, Occurrence, Oracle, Plan, StepRef, describe_hosts, host_name_at,
+    Annotation, HostRef, Occurrence, Oracle, Plan, Selection, StepRef, describe_hosts, host_name_at,
 };
 use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
 
@@ -102,15 +102,21 @@ impl Timeline {
         let last = if fault.what.is_instantaneous { o.from } else { end };
         let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
         let hosts = || describe_hosts(&self.plan, &o.hosts);
+        let hit = match (hits_hosts, o.no_effect_reason) {
+            (false, why) => why.unwrap_or_default().into(),
+            (true, None) => hosts(),
+            (true, Some(why)) => format!("{}, {why}", hosts()),
+        };
+        let action = &fault.what.description;
+        let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
+        let is_implied = !is_chosen && action.contains(&hit);
         FaultSpan {
             name: fault.label.clone(),
+            description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
+            has_default_name: !fault.has_own_label,
             from: o.from.as_secs_f64(),
             until: o.until.unwrap_or(last).min(end).as_secs_f64(),
-            hit: match (hits_hosts, o.no_effect_reason) {
-                (false, why) => why.unwrap_or_default().into(),
-                (true, None) => hosts(),
-                (true, Some(why)) => format!("{}, {why}", hosts()),
-            },
+            hit,
             had_no_effect: o.no_effect_reason.is_some(),
             packets: None,
         }
@@ -126,8 +132,9 @@ impl Timeline {
         kind: IncidentKind,
     ) {
         if self.incidents.is_some() {
-            let what = if kind == IncidentKind::Fault { "starts" } else { "ends" };
-            let description = format!("{}: {what}", self.span(at, occurrence).title());
+            let span = self.span(at, occurrence);
+            let description =
+                if kind == IncidentKind::Fault { span.start_text() } else { span.end_text() };
             let victims =
                 occurrence.hosts.iter().map(|&host| self.plan.name_of(host).into()).collect();
             self.trace(at, by, || Annotation::new(kind, description, victims));

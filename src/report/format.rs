@@ -3,6 +3,7 @@
 
 use chrono::{Datelike, NaiveDate};
 use winstorm_base::figures;
+pub(super) use winstorm_base::figures::metric_value as value;
 pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per};
 pub(super) use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
@@ -29,13 +30,6 @@ pub(super) fn date(days: u64) -> String {
         Some(date) => format!("{}, {date}", WEEKDAYS[date.weekday() as usize]),
         None => "-".to_string(),
     }
-}
-
-/// Formats the value of a metric. A duration, percentage or size has its unit. A count has none,
-/// because the title of its metric names what is counted.
-pub(super) fn value(v: f64, unit: &str) -> String {
-    let has_unit = seconds_per(unit).is_some() || matches!(unit, "%" | "bytes");
-    figures::value(v, if has_unit { unit } else { "1" })
 }
 
 /// Replaces the separators in the ID of a chart by spaces, as in `queue length`.

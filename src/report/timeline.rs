@@ -75,21 +75,22 @@ pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
     let end = result.sim_time.as_secs_f64();
     let mut all = Vec::with_capacity(result.faults.len() * 2 + result.notable.len());
     for fault in &result.faults {
-        let entry = |at, what: &str| TimelineEntry {
+        let entry = |at, what| TimelineEntry {
             at,
             who: "fault".to_string(),
-            what: format!("{}{what}", fault.title()),
+            what,
             fault: true,
             step: false,
         };
         let figures = packets(fault).map_or(String::new(), |text| format!(", {text}"));
         if fault.until <= fault.from {
-            all.push(entry(fault.from, ""));
+            let what = if fault.has_default_name { fault.start_text() } else { fault.title() };
+            all.push(entry(fault.from, what));
             continue;
         }
-        all.push(entry(fault.from, ": starts"));
+        all.push(entry(fault.from, fault.start_text()));
         if fault.until < end {
-            all.push(entry(fault.until, &format!(": ends{figures}")));
+            all.push(entry(fault.until, fault.end_text() + &figures));
         }
     }
     all.extend(result.notable.iter().map(|e| TimelineEntry {

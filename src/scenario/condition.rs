@@ -104,6 +104,8 @@ pub struct Tally {
     /// Whether a limit that has been exceeded stays exceeded, whatever the outcome of later
     /// lookups.
     pub is_final: bool,
+    /// The predicate for the lookups that count against the limit, such as `succeeded`.
+    pub outcome: &'static str,
     /// The message reported if no lookup was counted.
     pub none: &'static str,
 }
@@ -119,6 +121,14 @@ pub struct MetricCondition {
     pub figure: Figure,
     /// The limit that the statistic must satisfy.
     pub limit: Limit,
+}
+
+impl MetricCondition {
+    /// Returns the title of the metric, or its name if the metric has no definition.
+    pub fn title(&self) -> String {
+        let title = self.definition.and_then(|it| Some(it.title_for(&it.parts(&self.name)?)));
+        title.unwrap_or_else(|| self.name.clone())
+    }
 }
 
 /// A condition evaluated from the observations within an interval.

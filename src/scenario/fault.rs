@@ -13,6 +13,8 @@ use winstorm_sim::{HostState, World};
 pub struct FaultPlan {
     /// A unique label, given in the file or derived from the fault's action (`power_cut wins-a`).
     pub label: String,
+    /// Whether the file gives the label.
+    pub has_own_label: bool,
     /// The behavior of the fault.
     pub what: Fault,
     /// The name of the family to which the fault belongs. A swarm uses the name to group related

@@ -36,12 +36,15 @@ impl<T: Copy> Bounds<T> {
         if holds { self.at_most.is_none() } else { self.at_least.is_none() }
     }
 
-    /// Describes the bounds, as in `at least 5s, at most 10s`. `between` is the separator between
-    /// the two bounds, and `value` formats each bound.
-    pub fn describe(&self, between: &str, value: impl Fn(T) -> String) -> String {
-        let low = self.at_least.map(|low| format!("at least {}", value(low)));
-        let high = self.at_most.map(|high| format!("at most {}", value(high)));
-        Vec::from_iter(low.into_iter().chain(high)).join(between)
+    /// Describes the bounds, as in `at least 5 s and at most 10 s`. `value` formats each bound.
+    pub fn describe(&self, value: impl Fn(T) -> String) -> String {
+        match (self.at_least.map(&value), self.at_most.map(&value)) {
+            (Some(low), Some(high)) if low == high => format!("exactly {low}"),
+            (Some(low), Some(high)) => format!("at least {low} and at most {high}"),
+            (Some(low), None) => format!("at least {low}"),
+            (None, Some(high)) => format!("at most {high}"),
+            (None, None) => String::new(),
+        }
     }
 }
 

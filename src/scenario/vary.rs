@@ -55,7 +55,14 @@ impl Axis {
     pub(crate) fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
-            let set = v.set.iter().map(|it| format!("{} = {}", it.key, write_value(&it.node)));
+            let set = v.set.iter().map(|it| match &it.node.value {
+                // Arrays of tables, such as all steps, are too long to read on one line.
+                Toml::List(items) if items.iter().any(|item| item.table().is_some()) => {
+                    let noun = if items.len() == 1 { "entry" } else { "entries" };
+                    format!("replaces [[{}]] with {} {noun}", it.key, items.len())
+                }
+                _ => format!("{} = {}", it.key, write_value(&it.node)),
+            });
             let changes = removed.chain(set).collect();
             VaryValue { name: v.name.clone(), pick: v.pick.clone(), changes }
         };

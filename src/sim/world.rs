@@ -614,7 +614,7 @@ impl World {
             of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
         };
         for queued in hardware.cpu.remove_matching(is_dropped) {
-            self.net.mark_lost(queued.packet, DropCause::InterfaceDown);
+            self.net.mark_lost(queued.packet, DropCause::ServiceStopped);
             self.net.release(queued.packet);
         }
         if !hardware.cpu.is_busy() {

@@ -142,13 +142,13 @@ fn both_servers_come_to_hold_just_the_records() {
 fn each_plan_has_its_own_outcome() {
     let text = scenario(&office());
     let plans = [
-        ("as-it-is", 0),
+        ("unchanged", 0),
         ("switch-off", 4),
         ("without-dc", 1),
         ("option-44-first", 4),
         ("dns-first", 0),
         ("step-by-step", 0),
-        ("one-stays", 0),
+        ("one-server", 0),
         ("replacement", 0),
     ];
     for (plan, cut_off) in plans {

@@ -171,7 +171,10 @@ fn what_dns_cannot_use_causes_a_warning_or_an_error() {
         (zone("records.'a b' = '10.0.0.3'"), "is not a valid DNS name"),
         (step("set_zone = { server = 'x', zone = 'b.example', wins = [] }"), "has no zone"),
         (step("netbios_off = 'wins'"), "needs NetBIOS"),
-        (step("lookup = { host = 'client', name = 'files', by = 'locator' }"), "names with the suffix 1C"),
+        (
+            step("lookup = { host = 'client', name = 'files', by = 'locator' }"),
+            "names with the suffix 1C",
+        ),
     ] {
         assert!(refused(&more, &[]).contains(expected), "{}", refused(&more, &[]));
     }

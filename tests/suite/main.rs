@@ -46,6 +46,7 @@ mod net_support;
 mod net_topology;
 mod old_metric_names;
 mod packet_costs;
+mod plain_statements;
 mod printed_commands;
 mod readme;
 mod real_traffic;

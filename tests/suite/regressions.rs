@@ -51,7 +51,7 @@ fn each_fails_only_with_its_injected_bug() {
             if sound.is_some() {
                 let found = failure_of(&plan, seed).unwrap_or("nothing".into());
                 assert!(
-                    text.contains(&format!("# Fails as {found} ")),
+                    text.contains(&format!("# Violates {found} ")),
                     "{name}, seed {seed}: {found}"
                 );
             }

@@ -81,7 +81,8 @@ impl ShrinkFixture {
         for seed in [1, 77_777, 88_888] {
             let found = failure_of(&plan, seed).expect("it fails");
             assert!(
-                text.contains(&format!("# Fails as {found} with its own seed and with 50 of 50"))
+                text.replace("\n# ", " ")
+                    .contains(&format!("Violates {found} with its own seed and with 50 of 50"))
             );
         }
         (output, text, plan)
@@ -129,7 +130,7 @@ fn overrides_are_written_into_the_result_and_remain_the_cause() {
 fn an_unrelated_fault_is_removed_although_the_fault_phase_changes() {
     let fixture = ShrinkFixture::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
     let (output, _, plan) = fixture.shrunk("--set host.files.on=hall");
-    assert!(plan.faults.is_empty() && output.contains("/during-fault; the fault phase differs"));
+    assert!(plan.faults.is_empty() && output.contains("; the fault phase differs"));
 }
 
 #[test]
@@ -272,8 +273,14 @@ fn another_failure_does_not_count() {
          expect = [{ always = 'found', hosts_resolve = { hosts = ['client', 'laptop'], \
          name = 'files' } }]",
     );
-    assert!(fixture.shrunk("--log tried.txt").0.contains("as found/laptop/during-fault"));
-    assert!(fixture.read("tried.txt").contains("different failure: found/client/during-fault"));
+    assert!(
+        fixture.shrunk("--log tried.txt").0.contains("\"found\" during a fault (hosts: laptop)")
+    );
+    assert!(
+        fixture
+            .read("tried.txt")
+            .contains("different failure: \"found\" during a fault (hosts: client)")
+    );
 }
 
 #[test]

@@ -239,8 +239,9 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let filter = read_filter(builder, table, entry.key_span)?;
     let count = table.count("count").unwrap_or(1) as usize;
     let each = if filter.subnet.is_none() { " on each subnet" } else { "" };
+    let are = if count == 1 { "is" } else { "are" };
     let masters = amounts::plural(count, "master browser");
-    let description = format!("{masters}{}{each}", filter.describe(&builder.plan));
+    let description = format!("there {are} {masters}{}{each}", filter.describe(&builder.plan));
     let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
     let condition = electorate_condition(description, filter, affects_roles, fits, |it, view| {
         let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
@@ -304,8 +305,10 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let (entries, what) = entries_in(builder, table, entry.key_span)?;
     let at = table.optional("at", |node| browsers_in(builder, node))?;
     let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
-    let description =
-        format!("{what} {}in the browse lists of {whose}", if wanted { "" } else { "not " });
+    let are = if entries.len() == 1 { "is" } else { "are" };
+    let not = if wanted { "" } else { " not" };
+    let noun = if at.as_ref().is_some_and(|at| at.hosts.len() == 1) { "list" } else { "lists" };
+    let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
     let mismatch = move |view: &View<'_>| {
@@ -398,8 +401,9 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
 fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let range = builder.count_range(table, ["at_least", "at_most"], true);
     let hosts = named_browsers(builder, table.get("hosts")?)?;
-    let (who, many) = (builder.describer().hosts(&hosts), range.describe(", ", |n| n.to_string()));
-    let description = format!("{} frames sent by {who}: {many}", table.text("frame")?);
+    let (who, many) = (builder.describer().hosts(&hosts), range.describe(|n| n.to_string()));
+    let description =
+        format!("the number of {} frames sent by {who} is {many}", table.text("frame")?);
     let which = CountedFrames(table.value("frame")?, hosts.clone());
     let reported = which.clone();
     let interval = IntervalCondition {

@@ -1,6 +1,9 @@
 //! Describes datagrams, browser frames (MS-BRWS 2.2) and list sessions as text.
 
-use crate::wire::browse::{BrowseFrame, ServerType, peek_frame, to_netbios_name};
+use crate::wire::browse::{
+    BrowseFrame, RESET_CLEAR_ALL, RESET_STOP, RESET_STOP_MASTER, ServerType, peek_frame,
+    to_netbios_name,
+};
 use crate::wire::session::SessionPacket;
 use crate::wire::smb::SmbMessage;
 use crate::wire::{datagram, session, smb};
@@ -83,7 +86,19 @@ fn describe_frame(
             format!("a master announcement for {}", text(name))
         }
         BrowseFrame::ResetState { options } => {
-            format!("a browser reset request, options {options}")
+            let actions = [
+                (RESET_STOP_MASTER, "stop being the master browser"),
+                (RESET_CLEAR_ALL, "discard its lists"),
+                (RESET_STOP, "stop its service"),
+            ];
+            let asked =
+                Vec::from_iter(actions.iter().filter(|it| options & it.0 != 0).map(|it| it.1));
+            match asked.is_empty() {
+                true => format!("a browser reset request with no known option ({options:#04x})"),
+                false => {
+                    format!("a reset request that tells the browser to {}", asked.join(" and "))
+                }
+            }
         }
     };
     let label = keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame");
@@ -126,6 +141,11 @@ fn describe_session(payload: &[u8]) -> PacketDescription {
         _ => "other",
     };
     let label = format!("{command} {}", if header.is_reply { "reply" } else { "request" });
-    let error = (header.status != 0).then(|| format!(" with error {:#x}", header.status));
-    PacketDescription::new(&label, format!("an SMB {label}{}", error.unwrap_or_default()))
+    let error = match header.status {
+        0 => String::new(),
+        smb::ACCESS_DENIED => " with the error \"access denied\"".into(),
+        smb::NOT_SUPPORTED => " with the error \"not supported\"".into(),
+        status => format!(" with error {status:#x}"),
+    };
+    PacketDescription::new(&label, format!("an SMB {label}{error}"))
 }

@@ -88,7 +88,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             };
             let many = amounts::limits(range, "resource");
             let description =
-                format!("{many} of {} online", describe_group(builder, cluster, group));
+                format!("{} has {many} online", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
             Some(on_state(builder, cluster, description, now, move |site, view| {
                 Some(format!("{} online", there(site, view.world)))
@@ -583,19 +583,30 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let name = || builder.plan.cluster(cluster).name.clone();
     let of = id.map_or_else(name, |id| describe_resource(builder, cluster, id));
     let many = amounts::limits(range, "change");
-    let description = format!("{many} lost from the checkpointed keys of {of}");
+    let description = format!("the checkpointed keys of {of} lose {many}");
     let is_final = move |holds| range.is_final(holds);
-    Some(on_interval(builder, cluster, description, is_final, move |seen, within| {
-        let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
-        let mut losses = seen.lost(id, within);
-        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
-        let rest: u64 = losses.map(|loss| loss.count).sum();
-        let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
-        let why = named.join("; ") + &rest;
-        let why = if why.is_empty() { why } else { format!(": {why}") };
-        let text = during(&format!("{} lost", pluralize(lost, "change")), within);
-        (range.holds(lost), text + &why)
-    }))
+    let mut condition =
+        on_interval(builder, cluster, description, is_final, move |seen, within| {
+            let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
+            let mut losses = seen.lost(id, within);
+            let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
+            let rest: u64 = losses.map(|loss| loss.count).sum();
+            let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
+            let why = named.join("; ") + &rest;
+            let why = if why.is_empty() { why } else { format!(": {why}") };
+            let text = during(&format!("{} lost", pluralize(lost, "change")), within);
+            (range.holds(lost), text + &why)
+        });
+    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation {
+        interval.inconclusive_reason = Box::new(move |view| {
+            let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
+            (!seen.had_checkpoint(id)).then_some(match id {
+                Some(_) => "the resource has no `checkpoints`, so its changes were not tracked",
+                None => "no resource has `checkpoints`, so no changes were tracked",
+            })
+        });
+    }
+    Some(condition)
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -603,14 +614,13 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let found = group_named(builder, node);
     let range = builder.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
-    let (who, long) =
-        (describe_group(builder, cluster, group), range.describe(", ", amounts::time));
+    let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
     let is_final = move |holds| range.is_final(holds);
     let description = format!("the longest downtime of {who} is {long}");
     let judge = move |observed: &ObservedCluster, within| {
         let outage = observed.longest_outage(group, within);
         let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let mut text = during("longest downtime", within) + &format!(": {longest}");
+        let mut text = during("longest downtime", within) + &format!(": {longest} (limit: {long})");
         if let Some((_, outage)) = outage {
             text += &format!("; it began at {} ({})", outage.from, outage.why);
             text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));

@@ -19,7 +19,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
             return Some(PacketDescription::routine("heartbeat", "a heartbeat"));
         }
         ClusterBody::Regroup(it) => {
-            let text = format!("a message for regroup {}, stage {:?}", it.epoch, it.stage);
+            let text = format!("a regroup message (epoch {}, {:?} stage)", it.epoch, it.stage);
             let regroup = PacketDescription::new("regroup", text.to_lowercase());
             return Some(PacketDescription {
                 transaction: Some(!transaction_id(it.epoch)),

@@ -18,7 +18,7 @@ pub(super) fn packet(
     let mut description = format!("a {label}");
     description.extend(address.iter().map(|address| format!(" for {address}")));
     let client = owner_of(message.hardware.as_bytes(), plan);
-    description.extend(client.map(|client| format!(", client {client}")));
+    description.extend(client.map(|client| format!(" (client: {client})")));
     let lease = message.options.number(OptionCode::AddressLeaseTime);
     description.extend(lease.map(|lease| format!(", lease {lease} s")));
     // RFC 2131 4.3.6: a request with `ciaddr` set is a renewal if unicast, and a rebinding if

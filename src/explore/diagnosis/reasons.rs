@@ -170,27 +170,44 @@ fn weight_at(relevance: Relevance) -> usize {
 /// Describes an action as a phrase that follows the name of its actor.
 fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
     let Some(delivery) = &action.message else { return action.incident.description.clone() };
-    let (message, fate) = (&action.incident.description, fate(action, delivery, trace));
+    let message = &action.incident.description;
+    let fate = fate(action, delivery, trace).map_or(String::new(), |it| format!(", which {it}"));
     match delivery.to {
         Some(to) => format!("sends {} {message}{fate}", trace.name(to)),
         None => format!("sends {message}{fate}"),
     }
 }
 
-/// Describes the loss or delay of a message as a relative clause; empty if it arrived on time.
-fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) -> String {
-    match (delivery.lost.first(), delivery.to) {
+/// Describes the loss or delay of a message as a predicate, such as `is lost in transit`. Returns
+/// `None` if the message arrived on time.
+fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) -> Option<String> {
+    Some(match (delivery.lost.first(), delivery.to) {
         (Some((cause, Some(_))), _) => {
             let missed = delivery.lost.iter().filter_map(|lost| lost.1).map(|it| trace.name(it));
-            format!(", which does not reach {} ({cause})", abbreviate_list(missed))
+            format!("does not reach {} {}", abbreviate_list(missed), because(*cause))
         }
-        (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => {
-            ", which is lost in transit".into()
-        }
-        (Some((cause, _)), _) => format!(", which is dropped ({cause})"),
-        (None, _) => {
-            lateness(action, delivery).map_or(String::new(), |took| format!(", which takes {took}"))
-        }
+        (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => "is lost in transit".into(),
+        (Some((cause, _)), _) => format!("is dropped {}", because(*cause)),
+        (None, _) => format!("takes {} to arrive", lateness(action, delivery)?),
+    })
+}
+
+/// Returns the clause that explains why a packet was dropped.
+fn because(cause: DropCause) -> &'static str {
+    match cause {
+        DropCause::Loss | DropCause::RuleLoss => "because of packet loss",
+        DropCause::Corrupted => "because it is corrupted",
+        DropCause::Partition => "because of a network partition",
+        DropCause::Filtered => "because a packet filter blocks it",
+        DropCause::QueueFull => "because a queue is full",
+        DropCause::MediumDown => "because a link or subnet is down",
+        DropCause::RouterDown => "because a router is down",
+        DropCause::InterfaceDown => "because a host is down or disconnected",
+        DropCause::ServiceStopped => "because the receiving service stops",
+        DropCause::NoRoute => "because no route leads to its destination",
+        DropCause::NoHost => "because no host has its destination address",
+        DropCause::TtlExpired => "because its time to live expires",
+        DropCause::BroadcastRefused => "because the router does not forward directed broadcasts",
     }
 }
 
@@ -232,8 +249,8 @@ fn describe_trigger<'a>(
         Some(to) => format!(" to {}", trace.name(to)),
         None => String::new(),
     };
-    let (label, fate) = (&delivery.label, fate(awaited, delivery, trace));
-    Some(format!("; timed out after the {label}{way}{fate}"))
+    let (label, fate) = (&delivery.label, fate(awaited, delivery, trace)?);
+    Some(format!("; the wait times out: the {label}{way} {fate}"))
 }
 
 /// Removes times, durations and counts from a sentence. Names and addresses are kept.

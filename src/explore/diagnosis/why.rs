@@ -168,7 +168,7 @@ impl Diagnosis<'_> {
         if !self.failure.detail.contains(&self.violation.description) {
             description += &format!("; however, {}", self.violation.description);
         }
-        Some(Reason { at, who: "the goal".into(), description })
+        Some(Reason { at, who: "the expectation".into(), description })
     }
 
     /// Returns a clue for each fault and step that preceded the failure. As far as the budget
@@ -210,22 +210,23 @@ impl Diagnosis<'_> {
                 matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect);
             let guess = if may_be && !had_no_effect { TOUCHING } else { UNRELATED };
             let needed = NEEDED + 2 * i32::from(is_fault && hits);
+            let this = if is_fault { "this fault" } else { "this step" };
             let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
                 None => (guess, String::new()),
                 Some(None) if is_open => {
-                    (guess - 1, "; without this, the expectation is inconclusive".into())
+                    (guess - 1, format!("; without {this}, the expectation is inconclusive"))
                 }
                 Some(None) => {
                     let bonus = if is_fault { 3 } else { 1 };
-                    (needed + bonus, "; without this, the failure does not occur".into())
+                    (needed + bonus, format!("; without {this}, the failure does not occur"))
                 }
                 Some(Some(other)) if !is_soon(other) => {
-                    (needed, format!("; without this, the failure is delayed until {}", other.at))
+                    (needed, format!("; without {this}, the failure is delayed until {}", other.at))
                 }
                 Some(Some(other)) if !is_alike(other) => {
-                    (TOUCHING + 1, "; without this, a different failure occurs".into())
+                    (TOUCHING + 1, format!("; without {this}, a different failure occurs"))
                 }
-                Some(Some(_)) => (guess - 1, "; the failure also occurs without this".into()),
+                Some(Some(_)) => (guess - 1, format!("; the failure also occurs without {this}")),
             };
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
@@ -255,13 +256,6 @@ impl Diagnosis<'_> {
             return action.incident.description.clone();
         };
         let span = &self.result.faults[occurrence];
-        let fault =
-            self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);
-        let does = fault.map_or(span.name.as_str(), |fault| &fault.description);
-        let target = fault.and_then(|fault| fault.hosts.as_ref());
-        let is_chosen = target.is_some_and(|it| it.selection != Selection::All);
-        let is_implied = !is_chosen && does.contains(&span.hit);
-        let hit = if is_implied { String::new() } else { format!(" ({})", span.hit) };
         let length = match span.until - span.from {
             _ if span.until >= self.result.sim_time.as_secs_f64() => {
                 ", until the end of the run".into()
@@ -269,7 +263,7 @@ impl Diagnosis<'_> {
             0.0 => String::new(),
             length => format!(", for {}", duration(length)),
         };
-        format!("{does}{hit}{length}")
+        format!("{}{length}", span.description)
     }
 }
 

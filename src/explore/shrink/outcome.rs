@@ -132,8 +132,9 @@ impl ShrunkScenario {
         if !self.passes.is_empty() {
             origin += &format!(" Passes {}.", self.passes.join(", and "));
         }
-        let fails = format!("# Fails as {} {}.", self.fingerprint, self.describe_seeds());
-        let head = format!("{}\n{fails}\n", comment(&escape_controls(&origin)));
+        let fails = format!("Violates {} {}.", self.fingerprint, self.describe_seeds());
+        let head =
+            String::from_iter([origin, fails].map(|text| comment(&escape_controls(&text)) + "\n"));
         let pretty = head.clone() + &pretty_toml_of(&scenario);
         if pretty.lines().count() <= SCREEN_LINES { pretty } else { head + &toml_of(&scenario) }
     }

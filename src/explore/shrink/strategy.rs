@@ -236,7 +236,7 @@ fn warnings(
     if best.fingerprint != first.fingerprint {
         let original = &first.fingerprint;
         let why = "the fault phase differs because unnecessary faults were removed";
-        all.push(format!("the original failure was {original}; {why}"));
+        all.push(format!("the original violates {original}; {why}"));
     }
     if trial.passes(first, &ControlRun::OtherSeed) == Ok(false) {
         all.push(format!(

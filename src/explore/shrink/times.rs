@@ -2,7 +2,8 @@
 
 use super::candidate::{Candidate, Counterexample, PropertyKind};
 use super::node::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
-use winstorm_base::{RngStream, SimDuration, sort_by_key};
+use winstorm_base::{RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_scenario::amounts;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::values;
 
@@ -80,7 +81,9 @@ pub(super) fn earlier_ends(best: &Counterexample) -> Vec<Candidate> {
 }
 
 pub(super) fn ending_at(end: u64) -> Candidate {
-    Candidate::new(format!("end the run at {}", exactly(end)), move |it| end_at(it, end))
+    Candidate::new(format!("end the run after {}", amounts::time(SimDuration(end))), move |it| {
+        end_at(it, end)
+    })
 }
 
 fn end_at(scenario: &mut ScenarioNode, end: u64) {
@@ -113,8 +116,11 @@ pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let ways = pauses.flat_map(|(until, long)| [long / 8 * 7, long / 2].map(|by| (until, by)));
     ways.map(|(from, by)| {
         let by = by - by % grain_within(by / 2);
-        let description =
-            format!("move everything from {} onward {} earlier", exactly(from), exactly(by));
+        let description = format!(
+            "move everything from {} onward {} earlier",
+            amounts::clock(SimTime(from)),
+            amounts::time(SimDuration(by))
+        );
         Candidate::new(description, move |scenario| {
             retime(scenario, |time| if time >= from { time - by } else { time });
         })
@@ -158,11 +164,14 @@ pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
     for grain in [MINUTE, SECOND, MILLI] {
         let finer = Vec::from_iter(times.iter().filter(|it| is_finer(it.1, grain)).cloned());
         if finer.len() > 1 {
-            all.push(Candidate::new(format!("round all times to {}", exactly(grain)), move |it| {
-                for (path, time) in &finer {
-                    it.at_mut(path).form = time_form(time - time % grain);
-                }
-            }));
+            all.push(Candidate::new(
+                format!("round all times to {}", amounts::time(SimDuration(grain))),
+                move |it| {
+                    for (path, time) in &finer {
+                        it.at_mut(path).form = time_form(time - time % grain);
+                    }
+                },
+            ));
         }
     }
     for (path, time) in times {

@@ -104,7 +104,7 @@ impl ImportedNetwork {
 
     pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlWriter) {
         page.heading("Plans");
-        plan(page, "as-it-is", "Make no changes.", &[]);
+        plan(page, "unchanged", "Make no changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
         if live.is_empty() {
             let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
@@ -163,7 +163,7 @@ impl ImportedNetwork {
                 (self.manual_steps(change, &kept), self.stop(change + HOUR, others));
             let about =
                 "Keep one WINS server for the clients that need it, and point all clients to it.";
-            plan(page, "one-stays", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
+            plan(page, "one-server", about, &[&into_dns, &by_dhcp, &by_hand, &later]);
             self.write_short_leases(page);
         }
         let exchanges = (0..).zip(live).flat_map(|(n, server)| {

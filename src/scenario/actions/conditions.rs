@@ -22,8 +22,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
          change took to reach every server.",
         |builder, table| {
             let measured = builder.metric(table)?;
-            let description =
-                amounts::metric_limit(&measured.name, measured.figure, &measured.limit);
+            let description = amounts::metric_limit(&measured);
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Metric(measured)))
         },
     ),
@@ -39,8 +38,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let (plugins, plan) = (builder.plugins.iter(), &builder.plan);
             let used = plugins.filter(|plugin| plugin.setup.is_none_or(|it| it.is_used_by(plan)));
             let events = catalogue::sorted_events(used.flat_map(|it| (it.reporting.events)()));
+            let any = if hosts.len() == 1 { "" } else { "at least one of " };
             let description =
-                format!("{} is logged on any of {on}", catalogue::describe_event(id, &events));
+                format!("{} is logged on {any}{on}", catalogue::describe_event(id, &events));
             Some(Condition::new(description, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
         },
     ),

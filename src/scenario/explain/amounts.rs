@@ -1,6 +1,7 @@
 //! Formats times, probabilities, sizes and counts for `explain`.
 
-use crate::limits::{Amount, CountRange, Figure, Limit, LimitValue};
+use crate::condition::MetricCondition;
+use crate::limits::{Amount, CountRange, Figure, LimitValue};
 use crate::types::DurationRange;
 use crate::values::SIZES;
 use winstorm_base::figures::pluralize;
@@ -18,9 +19,12 @@ pub fn clock(at: SimTime) -> String {
     text.strip_suffix(":00").unwrap_or(text).to_string()
 }
 
-/// Formats a duration without rounding, such as `1h 5min 30s`.
+/// Formats a duration without rounding, such as `1 h 5 min 30 s`.
 pub fn time(d: SimDuration) -> String {
-    d.to_exact_string()
+    let exact = d.to_exact_string();
+    let parts = exact.split(' ').map(winstorm_base::parse::split_unit);
+    Vec::from_iter(parts.map(|(number, unit)| format!("{number} {}", unit.replace('u', "µ"))))
+        .join(" ")
 }
 
 /// Formats a fixed duration or a range of durations.
@@ -30,7 +34,7 @@ pub fn drawn(range: DurationRange) -> String {
 
 /// Formats the range from `low` to `high`, or a single duration if they are equal.
 pub fn between((low, high): (SimDuration, SimDuration)) -> String {
-    if low == high { time(low) } else { format!("{}..{}", time(low), time(high)) }
+    if low == high { time(low) } else { format!("{} to {}", time(low), time(high)) }
 }
 
 /// Formats a probability as a percentage if that is exact to two decimals, and as a ratio
@@ -92,14 +96,23 @@ pub fn count_range(within: &CountRange) -> String {
 }
 
 /// Describes the limit that an expectation places on a metric.
-pub(crate) fn metric_limit(name: &str, figure: Figure, limit: &Limit) -> String {
+pub(crate) fn metric_limit(metric: &MetricCondition) -> String {
+    let MetricCondition { definition, name, figure, limit } = metric;
     let value = |v: LimitValue| match v {
         LimitValue::Duration(d) => time(d),
         LimitValue::Count(n) => n.to_string(),
         LimitValue::Share(o) => odds(o),
     };
-    let figure = format!("{figure:?}").to_lowercase();
-    format!("{figure} of {name} is {}", limit.describe(" and ", value))
+    let figure = match figure {
+        Figure::Max if definition.is_some_and(|it| !it.each) => "",
+        Figure::Max => "the maximum of ",
+        Figure::Min => "the minimum of ",
+        Figure::P50 => "the median of ",
+        Figure::P90 => "the 90th percentile of ",
+        Figure::P99 => "the 99th percentile of ",
+        Figure::Count => "the number of values of ",
+    };
+    format!("{figure}\"{}\" ({name}) is {}", metric.title(), limit.describe(value))
 }
 
 /// Formats a range of counts with its noun, such as `at least 2 nodes`.

@@ -55,7 +55,17 @@ impl PlanBuilder<'_> {
             self.plain_labels.insert(slug(&label), label.clone());
             self.fault_labels.insert(label.clone(), Some(FaultRef(self.plan.faults.len() as u32)));
             let background = table.text("background").map(str::to_string);
-            let fault = FaultPlan { label, what, family, schedule, lasts, background, bundle };
+            let has_own_label = table.get("label").is_some();
+            let fault = FaultPlan {
+                label,
+                has_own_label,
+                what,
+                family,
+                schedule,
+                lasts,
+                background,
+                bundle,
+            };
             self.plan.faults.push(fault);
         }
     }

@@ -25,7 +25,7 @@ metrics! {
     DISAGREE_TIME = each "databases.divergence_time", "Database divergence time",
         "s", Less, has_two_servers,
         "The length of each period in which the databases of the running servers differed.";
-    AGREE_SINCE = latest "databases.agree_since", "Databases in agreement since",
+    AGREE_SINCE = latest "databases.agree_since", "Time until final database agreement",
         "s", Less, has_two_servers,
         "The time from the start of the run until the databases reached the agreement that lasted \
          to the end of the run.";

@@ -160,6 +160,12 @@ impl SwarmResult {
 pub struct FaultSpan {
     /// The fault's name in the scenario, such as `power cut of wins-a`.
     pub name: String,
+    /// What the fault does and to which hosts, such as `one of wins-a, wins-b reboots (wins-a)`.
+    #[serde(skip)]
+    pub description: String,
+    /// Whether `name` was derived from the fault's keyword because the scenario gives no label.
+    #[serde(skip)]
+    pub has_default_name: bool,
     /// The start time of the fault.
     pub from: SimTimeSecs,
     /// The end time of the fault, or the end of the run if the fault never ended.
@@ -218,6 +224,23 @@ impl FaultSpan {
         match self.hit.is_empty() || is_mentioned {
             true => self.name.clone(),
             false => format!("{} ({})", self.name, self.hit),
+        }
+    }
+
+    /// Returns the text for the start of the fault in a timeline or trace. A fault without a label
+    /// of its own is described, because its default name is scenario syntax.
+    pub fn start_text(&self) -> String {
+        match self.has_default_name {
+            true => self.description.clone(),
+            false => format!("{}: starts", self.title()),
+        }
+    }
+
+    /// Returns the text for the end of the fault in a timeline or trace.
+    pub fn end_text(&self) -> String {
+        match self.has_default_name {
+            true => format!("ends: {}", self.description),
+            false => format!("{}: ends", self.title()),
         }
     }
 

@@ -14,14 +14,18 @@ pub enum DropCause {
     Corrupted,
     /// A partition rule separates the sender from the receiver.
     Partition,
+    /// A packet filter blocks the destination port, or broadcasts.
+    Filtered,
     /// The queue of a bandwidth-limited link was full.
     QueueFull,
     /// The link or subnet is down, or went down while the packet was on it.
     MediumDown,
     /// The router is down.
     RouterDown,
-    /// The sending or receiving interface is down or has been detached.
+    /// The sending or receiving host is not running, or its interface is down or detached.
     InterfaceDown,
+    /// The packet was waiting in the queue of a service that stopped.
+    ServiceStopped,
     /// There is no route to the destination.
     NoRoute,
     /// No host has the destination address.
@@ -60,10 +64,12 @@ impl fmt::Display for DropCause {
             DropCause::RuleLoss => "dropped by a fault",
             DropCause::Corrupted => "corrupted",
             DropCause::Partition => "partition",
+            DropCause::Filtered => "packet filter",
             DropCause::QueueFull => "queue full",
             DropCause::MediumDown => "link down",
             DropCause::RouterDown => "router down",
-            DropCause::InterfaceDown => "interface down",
+            DropCause::InterfaceDown => "host down or disconnected",
+            DropCause::ServiceStopped => "service stopped",
             DropCause::NoRoute => "no route",
             DropCause::NoHost => "no such host",
             DropCause::TtlExpired => "time to live expired",

@@ -536,8 +536,8 @@ impl Network {
             let port = Some((self.packets.header(handle.0).destination.port(), true));
             let between =
                 PacketAttributes::between(self.interfaces[slot.from.0 as usize], listener);
-            if self.rules.blocks(&PacketAttributes { port, ..between }, now) {
-                self.packet_events.lost(handle.0, DropCause::Partition, Some(listener.host));
+            if let Some(cause) = self.rules.block(&PacketAttributes { port, ..between }, now) {
+                self.packet_events.lost(handle.0, cause, Some(listener.host));
                 return false;
             }
         }

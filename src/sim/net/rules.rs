@@ -255,8 +255,15 @@ impl Rules {
     /// Returns `true` if a partition or filter rule prevents a broadcast from reaching the host
     /// that is the destination of `packet`. If so, the drop is added to that rule's counters.
     pub(super) fn blocks(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
+        self.block(packet, now).is_some()
+    }
+
+    /// Like [`Self::blocks`], but returns the cause of the drop.
+    pub(super) fn block(&mut self, packet: &PacketAttributes, now: SimTime) -> Option<DropCause> {
         let rule = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
-        rule.inspect(|&i| self.entries[i].counters.count(now)).is_some()
+        let entry = &mut self.entries[rule?];
+        entry.counters.count(now);
+        Some(entry.rule.effect.drop_cause())
     }
 
     /// Returns the index of the first partition or filter rule that would drop `packet` at time
@@ -314,11 +321,19 @@ impl RuleEffect {
         }
     }
 
+    /// Returns the cause to report for a packet that this partition or filter drops.
+    fn drop_cause(&self) -> DropCause {
+        match self {
+            RuleEffect::Block(_) => DropCause::Filtered,
+            _ => DropCause::Partition,
+        }
+    }
+
     /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
     fn act(&self, stream: &mut RngStream, fate: &mut PacketFate) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { impairment: how, .. } = *self else {
-            fate.dropped = Some(DropCause::Partition);
+            fate.dropped = Some(self.drop_cause());
             return true;
         };
         match how {

@@ -148,12 +148,12 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     }
     let describer = builder.describer();
     let description = format!(
-        "datagrams{}{} received by {}: {}{}",
+        "the number of datagrams{}{} received by {}{} is {}",
         sender.map_or(String::new(), |host| format!(" from {}", describer.host(host))),
         to.map_or(String::new(), |to| format!(" to {}", describe_destination(to))),
+        if hosts.len() > 1 { "each of " } else { "" },
         describer.hosts(&hosts),
-        within.describe(", ", |n| n.to_string()),
-        if hosts.len() > 1 { " each" } else { "" },
+        within.describe(|n| n.to_string()),
     );
     let count = move |host: HostRef, view: &View<'_>| {
         let all =

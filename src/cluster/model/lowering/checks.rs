@@ -5,9 +5,10 @@ use super::draft::Draft;
 use crate::model::explain::describe_profile;
 use crate::{ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind};
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_scenario::PlanBuilder;
+use winstorm_registry::KeyPath;
 use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
+use winstorm_scenario::{HostRef, PlanBuilder};
 
 /// Reads and validates the quorum setting.
 pub(super) fn read_quorum(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
@@ -272,6 +273,36 @@ fn check_program(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceI
     let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
     let hosts = Vec::from_iter(owners(draft, resource).iter().map(|node| draft.plan.host(node)));
     builder.require_program(&hosts, service, draft.span_of(id, "service"));
+    warn_unused_checkpoints(builder, draft, id, &hosts, service);
+}
+
+/// Warns if a resource has checkpoints, but none of them covers a key that its service writes. A
+/// misspelled key would otherwise go unnoticed, because only checkpointed keys are checked for lost
+/// changes.
+fn warn_unused_checkpoints(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    id: ResourceId,
+    hosts: &[HostRef],
+    service: &str,
+) {
+    let checkpoints = &draft.config().resources[usize::from(id.0)].checkpoints;
+    let checkpoints = Vec::from_iter(checkpoints.iter().filter_map(|key| KeyPath::parse(key).ok()));
+    let programs = hosts.iter().flat_map(|&host| &builder.plan.group_of(host).programs);
+    // A cluster-aware service writes to the cluster registry, which needs no checkpoint.
+    let own = programs.filter(|it| it.name.eq_ignore_ascii_case(service) && it.hive.is_none());
+    let written = Vec::from_iter(own.flat_map(|it| &it.writes).map(|write| &write.key));
+    let is_covered = |key: &&KeyPath| checkpoints.iter().any(|above| key.is_within(above));
+    if let Some(key) = written.first()
+        && !checkpoints.is_empty()
+        && !written.iter().any(is_covered)
+    {
+        let message = format!("no checkpoint covers `{key}`, which service `{service}` writes");
+        let warning = Diagnostic::new(draft.span_of(id, "checkpoints"), message)
+            .hint("check the spelling, or add the key to `checkpoints`")
+            .note("changes to this key do not move with the resource, and `lost_changes` ignores them");
+        builder.out.warn(warning);
+    }
 }
 
 /// Checks that single-instance resource types occur only once, and that no disk belongs to more

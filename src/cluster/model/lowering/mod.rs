@@ -46,6 +46,16 @@ const FIRST_SIGNATURE: u32 = 0x5743_0001;
 
 /// Reads all clusters of the scenario into the plan.
 pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
+    for (host, table) in builder.first_hosts() {
+        let group = builder.plan.hosts[host.index()].group;
+        for program in &mut builder.plan.groups[group.index()].programs {
+            // A cluster-aware program writes through the cluster registry, so its changes reach
+            // every node.
+            if table.inner("service").inner(&program.name).is_on("cluster_aware") {
+                program.hive = Some(CLUSTER_KEY);
+            }
+        }
+    }
     for entry in builder.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
         let mut draft = read_draft(builder, entry, table);
@@ -62,16 +72,6 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
         publish(&mut builder.plan, &mut draft.plan, draft.wins);
         mark_nodes(builder, &draft.plan);
         builder.plan.parts.of_mut().push(draft.plan);
-    }
-    for (host, table) in builder.first_hosts() {
-        let group = builder.plan.hosts[host.index()].group;
-        for program in &mut builder.plan.groups[group.index()].programs {
-            // A cluster-aware program writes through the cluster registry, so its changes reach
-            // every node.
-            if table.inner("service").inner(&program.name).is_on("cluster_aware") {
-                program.hive = Some(CLUSTER_KEY);
-            }
-        }
     }
 }
 

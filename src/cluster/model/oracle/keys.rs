@@ -105,6 +105,8 @@ pub(super) struct KeyTracker {
     saves: SortedMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current simulated time.
     changed_nodes: SortedSet<NodeId>,
+    /// The resources that have had a checkpointed key at any time.
+    pub checkpointed: SortedSet<ResourceId>,
     pub losses: Vec<KeyLoss>,
     /// Findings about losses that have not been emitted yet.
     pub pending_findings: Vec<ClusterFinding>,
@@ -115,7 +117,9 @@ pub(super) struct KeyTracker {
 impl KeyTracker {
     /// Creates a tracker for a cluster's initial checkpoints.
     pub(super) fn new(config: &ClusterConfig) -> KeyTracker {
-        KeyTracker { listed: listed(&Database::initial(config)), ..KeyTracker::default() }
+        let listed = listed(&Database::initial(config));
+        let checkpointed = listed.keys().map(|id| id.0).collect();
+        KeyTracker { listed, checkpointed, ..KeyTracker::default() }
     }
 
     /// Processes one event from a node.
@@ -227,6 +231,7 @@ impl KeyTracker {
         self.saves.retain(|id, _| stays(id));
         self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
         self.copies.retain(|(_, key), _| listed.values().any(|listed| listed == key));
+        self.checkpointed.extend(listed.keys().map(|id| id.0));
         self.listed = listed;
         for node in now.plan.config.node_ids() {
             for key in self.keys() {
@@ -479,16 +484,18 @@ impl KeyLoss {
                 place.text(&self.lost_content)
             ),
         };
-        let is = match &self.current_content {
-            PartContent::Value(value) => format!("the value is now {}", display_value(value)),
-            PartContent::Nothing => "it does not exist".to_string(),
-            PartContent::Key => "it exists".to_string(),
-            PartContent::Rights(_) => "the permissions now differ".to_string(),
+        let source = match self.saved {
+            Some(saved) => format!("the checkpoint saved at {saved}"),
+            None => "the registry now".to_string(),
         };
-        match self.saved {
-            Some(saved) => format!("{what}; {is}, as saved at {saved}"),
-            None => format!("{what}; {is}"),
-        }
+        let has = match (&self.current_content, &self.lost_content) {
+            (PartContent::Value(value), _) => format!("has the value {}", display_value(value)),
+            (PartContent::Nothing, PartContent::Value(_)) => "lacks the value".to_string(),
+            (PartContent::Nothing, _) => "lacks the key".to_string(),
+            (PartContent::Key, _) => "contains the key".to_string(),
+            (PartContent::Rights(_), _) => "has different permissions".to_string(),
+        };
+        format!("{what}; {source} {has}")
     }
 }
 

@@ -233,6 +233,12 @@ impl ObservedCluster {
         all.filter(move |violation| violation.at >= from && violation.at <= until)
     }
 
+    /// Returns whether the resource `of`, or any resource if `of` is `None`, had a checkpointed key
+    /// at some time in the run.
+    pub fn had_checkpoint(&self, of: Option<ResourceId>) -> bool {
+        self.keys.checkpointed.iter().any(|&resource| of.is_none_or(|of| resource == of))
+    }
+
     /// Returns the records of checkpointed registry changes that were lost within a time interval.
     /// If `of` is given, only the losses of that resource are returned.
     pub fn lost(

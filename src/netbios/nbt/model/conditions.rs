@@ -42,8 +42,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 address.or(server.map(|it| builder.plan.virtual_servers()[it.index()].address));
             let right = address.map(|address| address.to_string());
             let right = right.unwrap_or("the current address of its owner".to_string());
+            let resolve = if hosts.len() == 1 { "resolves" } else { "resolve" };
             let description =
-                format!("{} resolve {name} to {right}", builder.describer().hosts(&hosts));
+                format!("{} {resolve} {name} to {right}", builder.describer().hosts(&hosts));
             Some(lookup_condition(description, hosts, Some(name), move |ended| match address {
                 Some(address) => ended.found.first() == Some(&address),
                 None => ended.lookup.answer == LookupResult::Right,
@@ -67,7 +68,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 builder.report_error(node.span, "`window` must be at least 1 s");
                 return None;
             }
-            let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
+            let each = window
+                .map_or(String::new(), |w| format!(" in each window of {}", amounts::time(w)));
             let (share, who) = (amounts::odds(at_least), builder.describer().hosts(&hosts));
             let description = format!("at least {share} of lookups by {who} succeed{each}");
             let tally = Tally {
@@ -82,6 +84,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 },
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
+                outcome: "succeeded",
                 none: "no lookup that could have succeeded finished in that period",
             };
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
@@ -100,8 +103,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let hosts = querying_hosts(builder, table);
             let what = name.map_or("lookups".into(), |name| format!("lookups of {name}"));
             let who = builder.describer().hosts(&hosts);
-            let description =
-                format!("{what} by {who} take {}", within.describe(", ", amounts::time));
+            let description = format!("{what} by {who} take {}", within.describe(amounts::time));
             Some(lookup_condition(description, hosts, name, move |ended| {
                 within.holds(ended.lookup.ended.since(ended.lookup.started))
             }))
@@ -113,7 +115,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         |builder, table| {
             let limited =
                 |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
-            answer_limit(builder, table, "are stale", limited)
+            answer_limit(builder, table, ["are stale", "returned a stale answer"], limited)
         },
     ),
     table_keyword(
@@ -125,7 +127,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         "A user is directed to a computer that never had this name.",
         |builder, table| {
             let limited = |answer| (answer == LookupResult::Wrong, true);
-            answer_limit(builder, table, "are wrong", limited)
+            answer_limit(builder, table, ["are wrong", "returned a wrong answer"], limited)
         },
     ),
     keyword(
@@ -197,8 +199,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 });
                 format!("{} uses {uses}", view.plan.name_of(host))
             };
+            let verb = if hosts.len() == 1 { "uses" } else { "use" };
             Some(per_host_condition(
-                format!("{who} use {which}"),
+                format!("{who} {verb} {which}"),
                 hosts,
                 ALL,
                 concerns,
@@ -390,11 +393,11 @@ fn per_host_condition(
 }
 
 /// Builds a condition that limits the number or share of answers of one kind. `are` ends the
-/// description, and `counts` is as in [`Tally`].
+/// description, and `outcome` and `counts` are as in [`Tally`].
 fn answer_limit(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
-    are: &str,
+    [are, outcome]: [&'static str; 2],
     counts: fn(LookupResult) -> (bool, bool),
 ) -> Option<Condition> {
     let hosts = querying_hosts(builder, table);
@@ -419,6 +422,7 @@ fn answer_limit(
             Amount::Count(_) => true,
             Amount::Share(share) => share.is_never(),
         },
+        outcome,
         none: "no lookup finished in that period",
     };
     Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))

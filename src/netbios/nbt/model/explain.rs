@@ -16,7 +16,8 @@ pub(crate) fn describe_targets(describer: &Describer<'_>, targets: &[LookupTarge
         names.push(format!("{} more names", bare.count() - Describer::LISTED));
     }
     if !hosts.is_empty() {
-        names.insert(0, describer.hosts(&hosts));
+        let noun = if hosts.len() == 1 { "name" } else { "names" };
+        names.insert(0, format!("the {noun} of {}", describer.hosts(&hosts)));
     }
     names.join(", ")
 }
@@ -51,9 +52,7 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let servers = Vec::from_iter(
         all.map(|(at, host)| host.map_or(at.to_string(), |h| describe_server(describer, h))),
     );
-    if !servers.is_empty() {
-        text.push_str(&format!(", uses WINS on {}", servers.join(", then ")));
-    }
+
     let role = match nbt.role {
         Role::Minimal => "workstation without file sharing",
         Role::Workstation => "workstation",
@@ -75,6 +74,10 @@ fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     }
     if nbt.local_master {
         text.push_str(", master browser of its subnet");
+    }
+    if !servers.is_empty() {
+        let noun = if servers.len() == 1 { "server" } else { "servers" };
+        text.push_str(&format!("; WINS {noun}: {}", servers.join(", ")));
     }
     text
 }

@@ -110,13 +110,19 @@ impl ServerHistory {
         let holder = holders(new, who);
         let of = if is_own { String::new() } else { format!(", owner {}", who(new.owner.0)) };
         let does = if is_own { "registers" } else { "stores a replica of" };
-        let enters = format!("{does} {name} for {holder}, version {version}{of}");
+        // The record of a normal group has no member addresses.
+        let is_group = new.addresses().eq([Ipv4Addr::BROADCAST]);
+        let subject = |preposition| match is_group {
+            true => format!("the group name {name}"),
+            false => format!("{name} {preposition} {holder}"),
+        };
+        let enters = format!("{does} {}, version {version}{of}", subject("for"));
         let addresses = |record: &NameRecord| SortedSet::from_iter(record.addresses());
         let moved = |old: &NameRecord| {
             old.kind.has_single_holder() && !old.addresses().any(|it| new.has_address(it))
         };
         let decision = match (new.state, old.filter(|old| old.state == new.state)) {
-            (RecordState::Released, None) => format!("marks {name} of {holder} as released"),
+            (RecordState::Released, None) => format!("marks {} as released", subject("of")),
             (RecordState::Tombstone, None) => {
                 format!("tombstones {name}, version {version}{of}")
             }

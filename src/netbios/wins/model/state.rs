@@ -17,7 +17,7 @@ const RECORDS: StateTableHeader =
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     if view.plan.wins_servers().any(|server| server == view.me) {
         let records = view.host().wins().map(|wins| wins.core().names.len().to_string());
-        let service = if records.is_some() { "runs" } else { "stopped" };
+        let service = if records.is_some() { "running" } else { "stopped" };
         out.row(SERVERS, &[&service, &records.unwrap_or_default()]);
     }
     for record in view.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {

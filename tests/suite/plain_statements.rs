@@ -1,0 +1,127 @@
+//! Checks that verdicts, causes, timelines and `explain` are true, complete statements that contain
+//! no scenario syntax.
+
+use crate::support::assert_contains;
+use crate::support::files::{arg, temp_dir};
+use crate::support::program::expect_code;
+use winstorm_testkit::{files_in, root};
+
+const CLUSTER: &str = include_str!("../../src/cli/templates/cluster.toml");
+const CHECKPOINTS: &str = r"checkpoints = ['Software\Inventory']";
+
+const TWO_SUBNETS: &str = r#"
+title = "two subnets"
+duration = "10min"
+subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
+router.r.on = ["a", "b"]
+host.wins = { on = "a", wins = true }
+host."spare-{1..2}" = { on = "a" }
+host.pc = { on = "b", nbt.servers = ["wins"] }
+step = [{ at = "5min", lookup = { host = "pc", name = "wins" } }]
+"#;
+const FOUND: &str = "expect = [{ always = 'found', lookup_success.at_least = '100%' }]";
+
+/// Runs `command` on a scenario, and returns all output with each run of whitespace as one space.
+fn output(code: i32, command: &str, scenario: &str) -> String {
+    let folder = temp_dir();
+    let file = folder.path().join("scenario.toml");
+    std::fs::write(&file, scenario).unwrap();
+    let mut args = Vec::from_iter(command.split(' '));
+    args.insert(1, arg(&file));
+    let output = expect_code(code, &args);
+    Vec::from_iter([&output.stdout, &output.stderr].iter().flat_map(|it| it.split_whitespace()))
+        .join(" ")
+}
+
+#[test]
+fn lost_changes_is_inconclusive_without_a_checkpoint() {
+    let verdict = |scenario: &str| {
+        let result = winstorm_testkit::run(&winstorm::plugins(), scenario);
+        let result = result.expectations.iter().find(|it| it.name.contains("loses")).unwrap();
+        format!("{:?}: {}", result.verdict, result.detail)
+    };
+    let none = CLUSTER.replace(CHECKPOINTS, "");
+    assert_contains(&verdict(&none), &["Inconclusive: the resource has no `checkpoints`"]);
+    let any = none.replace("resource = \"inventory\", at_most", "at_most");
+    assert_contains(&verdict(&any), &["Inconclusive: no resource has `checkpoints`"]);
+    let step = "[[step]]\nat = '10min'\nadd_checkpoint = { resource = 'inventory', key = 'Software\\Inventory' }";
+    assert_contains(&verdict(&(none + step)), &["Pass: "]);
+}
+
+#[test]
+fn a_checkpoint_that_covers_nothing_that_the_service_writes_gets_a_warning() {
+    let check = |key| {
+        output(0, "check", &CLUSTER.replace(CHECKPOINTS, &format!("checkpoints = ['{key}']")))
+    };
+    let warning = r"no checkpoint covers `Software\Inventory`, which service `Inventory` writes";
+    assert_contains(&check(r"Software\Inventroy"), &[warning]);
+    assert!(!check(r"HKLM\SOFTWARE\inventory").contains("warning"));
+}
+
+#[test]
+fn why_names_what_dropped_a_packet() {
+    for (fault, cause) in [
+        ("block = { to = 'wins', ports = [137] }", "a packet filter blocks it"),
+        ("partition = ['a', 'b']", "of a network partition"),
+        ("power_cut = 'wins'", "a host is down or disconnected"),
+    ] {
+        let lookup = TWO_SUBNETS.replace("name = \"wins\"", "name = \"spare-1\"");
+        let why =
+            output(0, "why", &format!("{lookup}{FOUND}\nfault = [{{ at = '2min', {fault} }}]"));
+        assert_contains(
+            &why,
+            &[
+                &format!("is dropped because {cause}"),
+                "0 of 1 lookup succeeded",
+                "without this fault",
+            ],
+        );
+    }
+}
+
+#[test]
+fn a_trace_describes_a_fault_that_has_no_label() {
+    let faults = "fault = [{ at = '2min', lasts = '1min', power_cut = 'spare-*' }, \
+                  { label = 'update', at = '6min', reboot = 'wins' }]";
+    let trace = output(0, "trace", &format!("{TWO_SUBNETS}{faults}"));
+    assert_contains(&trace, &["ends: spare-{1..2} lose power", "update (wins): starts"]);
+    assert_contains(&trace, &["registers the group name WORKGROUP<00>"]);
+    assert!(!trace.contains("power_cut"), "{trace}");
+}
+
+#[test]
+fn explain_and_verdicts_use_titles_and_prose() {
+    let scenario = format!(
+        "{TWO_SUBNETS}expect = [{{ always = 'few', metric = {{ name = 'lookup.failed', at_most = 0 }} }}]\n\
+         vary.way = {{ same = {{}}, cure.step = [{{ at = '1min', stop_wins = 'wins' }}] }}"
+    );
+    let parts = [
+        "delay 100 µs",
+        "workstation; WINS server: wins",
+        "\"Failed lookups\" (lookup.failed) is at most 0",
+        "cure: replaces [[step]] with 1 entry",
+    ];
+    assert_contains(&output(0, "explain", &scenario), &parts);
+    assert_contains(&output(0, "run", &scenario), &["Failed lookups: 0 (expected at most 0)"]);
+}
+
+#[test]
+fn a_downtime_verdict_shows_its_limits() {
+    assert_contains(&output(0, "run", CLUSTER), &["(limit: at least 5 s and at most 1 min)"]);
+}
+
+#[test]
+fn no_description_of_a_scenario_contains_a_rule_marker() {
+    for path in files_in(&["scenarios"], &["toml"]) {
+        let text = std::fs::read_to_string(root().join(&path)).unwrap();
+        let is_marker = |line: &str| {
+            ["# rule:", "# cluster rule:", "# browser rule:"].iter().any(|it| line.starts_with(it))
+        };
+        let mut description = text.lines().take_while(|line| line.starts_with('#'));
+        assert!(
+            !description.any(is_marker),
+            "{}: put a blank line before the marker",
+            path.display()
+        );
+    }
+}
