@@ -2,7 +2,6 @@
 //! [`winstorm_base::figures`].
 
 use chrono::{Datelike, NaiveDate};
-use winstorm_base::figures;
 pub(super) use winstorm_base::figures::metric_value as value;
 pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per};
 pub(super) use winstorm_base::{sorted_by_key, unique_in_order};

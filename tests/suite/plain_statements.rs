@@ -2,9 +2,8 @@
 //! no scenario syntax.
 
 use crate::support::assert_contains;
-use crate::support::files::{arg, temp_dir};
+use crate::support::files::{arg, files_in, read_file, temp_dir};
 use crate::support::program::expect_code;
-use winstorm_testkit::{files_in, root};
 
 const CLUSTER: &str = include_str!("../../src/cli/templates/cluster.toml");
 const CHECKPOINTS: &str = r"checkpoints = ['Software\Inventory']";
@@ -36,7 +35,7 @@ fn output(code: i32, command: &str, scenario: &str) -> String {
 #[test]
 fn lost_changes_is_inconclusive_without_a_checkpoint() {
     let verdict = |scenario: &str| {
-        let result = winstorm_testkit::run(&winstorm::plugins(), scenario);
+        let result = winstorm_test_support::lab::run(&winstorm::plugins(), scenario);
         let result = result.expectations.iter().find(|it| it.name.contains("loses")).unwrap();
         format!("{:?}: {}", result.verdict, result.detail)
     };
@@ -113,7 +112,7 @@ fn a_downtime_verdict_shows_its_limits() {
 #[test]
 fn no_description_of_a_scenario_contains_a_rule_marker() {
     for path in files_in(&["scenarios"], &["toml"]) {
-        let text = std::fs::read_to_string(root().join(&path)).unwrap();
+        let text = read_file(&path);
         let is_marker = |line: &str| {
             ["# rule:", "# cluster rule:", "# browser rule:"].iter().any(|it| line.starts_with(it))
         };

@@ -15,7 +15,7 @@ use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::{
     ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
 };
-use winstorm_scenario::{ConditionEvaluation, Selection};
+use winstorm_scenario::ConditionEvaluation;
 
 /// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;

@@ -47,6 +47,7 @@ pub(super) fn failover() -> RunResult {
             hit: "wins-a".into(),
             had_no_effect: false,
             packets: Some(PacketsHit { how: "dropped", count: 1234 }),
+            ..FaultSpan::default()
         }],
         notable: notable(),
 
