@@ -78,7 +78,7 @@ fn failing(path: &str, overrides: &[&str], until: Option<&str>) -> Vec<String> {
 #[test]
 fn an_edit_on_the_node_that_does_not_own_the_resource_does_not_follow_it() {
     let path = "scenarios/cluster/offline-edit-lost.toml";
-    let failed = failing(path, &["step.the edit, online.set_registry.on=node-2"], None);
+    let failed = failing(path, &["step.edit while online.set_registry.on=node-2"], None);
     assert!(failed.contains(&"the online edit follows the resource".to_string()), "{failed:?}");
 }
 

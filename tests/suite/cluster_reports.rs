@@ -102,7 +102,7 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let result = run_with(&(edit.concat() + limits));
     assert_eq!(lost(&result), 1.0);
     expectation(&result, "something is lost", Verdict::Pass);
-    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; the value is now 1, as saved at 00:08:";
+    let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; the checkpoint saved at 00:08:01.000 has the value 1";
     let failed = expectation(&result, "nothing is lost", Verdict::Fail);
     assert!(failed.detail.contains(text), "{}", failed.detail);
     assert!(timeline(&result).contains(&format!("node-1 loses {text}")), "{}", timeline(&result));
@@ -156,7 +156,7 @@ fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
     ];
     let result = run_with(&steps.concat());
     let script = timeline(&result);
-    assert_contains(&script, &["the value is now 7, as saved at 00:12:00"]);
+    assert_contains(&script, &["the checkpoint saved at 00:12:00.000 has the value 7"]);
 }
 
 /// An instantaneous fault has no end time, and much later events do not count toward its metrics.

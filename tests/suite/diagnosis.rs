@@ -64,17 +64,17 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     assert_eq!(brief.lines().count(), 3, "{brief}");
     assert_contains_all(
         &brief,
-        &["client fails to resolve FILES<20>", "timed out", "which is dropped"],
+        &["client fails to resolve FILES<20>", "the wait times out", "which is dropped"],
     );
     assert_contains_all(
         brief.lines().last().expect("three"),
-        &["fault", "wins", "for 5 min", "without this, the failure does not occur"],
+        &["fault", "wins", "for 5 min", "without this fault, the failure does not occur"],
     );
     assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
     let full = lines(&json(&["why", "--full"], &[OUTAGE, FINDS])["chain"]);
     assert_contains_all(
         &full,
-        &["printer", "the failure also occurs without this", "wins registers FILES<20>"],
+        &["printer", "the failure also occurs without this fault", "wins registers FILES<20>"],
     );
     assert_contains_all(
         &ask(1, &["run"], &[OUTAGE, FINDS]),
@@ -91,7 +91,7 @@ fn a_late_message_is_shown_with_its_delay() {
         &lines(&why["brief"]),
         &[
             "a name query for FILES<20>, which takes 1 s",
-            "without this, the failure does not occur",
+            "without this fault, the failure does not occur",
         ],
     );
     assert_eq!(
@@ -121,9 +121,9 @@ fn a_goal_says_what_it_was_waiting_for() {
     let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
     assert_contains_all(
         brief.lines().next().expect("a line"),
-        &["the goal requires that", "wins", "PRINTER<20>"],
+        &["the expectation requires that", "wins", "PRINTER<20>"],
     );
-    assert_contains_all(&brief, &["partition", "without this, the failure does not occur"]);
+    assert_contains_all(&brief, &["partition", "without this fault, the failure does not occur"]);
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn ineffective_faults_and_lookup_steps_are_not_blamed() {
     assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
     assert_contains_all(
         &lines(&why["chain"]),
-        &["already off", "without this, the expectation is inconclusive"],
+        &["already off", "without this fault, the expectation is inconclusive"],
     );
 }
 

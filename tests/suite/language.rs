@@ -192,18 +192,18 @@ fn explains_the_smallest_scenario() {
     10 min of simulated time, 3 hosts, seed 1
 
     subnets
-      office  10.0.0.0/24  3 hosts  delay 100us
+      office  10.0.0.0/24  3 hosts  delay 100 µs
 
     WINS servers
       wins  10.0.0.10  office  NT 4.0 SP6, powered on at 00:00
                                has no replication partners
-                               H-node, uses WINS on wins, workstation
+                               H-node, workstation; WINS server: wins
 
     hosts
       files       1  10.0.0.11  office  NT 4.0 SP6, powered on at 00:00
-                                        H-node, uses WINS on wins, workstation
+                                        H-node, workstation; WINS server: wins
       client      1  10.0.0.12  office  NT 4.0 SP6, powered on at 00:00
-                                        H-node, uses WINS on wins, workstation
+                                        H-node, workstation; WINS server: wins
 
     workloads
       work  client looks up files, each host every 1min on average, 00:02..00:10

@@ -14,7 +14,7 @@ duration = "10min"
 subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
 router.r.on = ["a", "b"]
 host.wins = { on = "a", wins = true }
-host."spare-{1..2}" = { on = "a" }
+host."spare-{1..2}" = { on = "a", nbt.servers = ["wins"] }
 host.pc = { on = "b", nbt.servers = ["wins"] }
 step = [{ at = "5min", lookup = { host = "pc", name = "wins" } }]
 "#;
@@ -82,7 +82,7 @@ fn why_names_what_dropped_a_packet() {
 fn a_trace_describes_a_fault_that_has_no_label() {
     let faults = "fault = [{ at = '2min', lasts = '1min', power_cut = 'spare-*' }, \
                   { label = 'update', at = '6min', reboot = 'wins' }]";
-    let trace = output(0, "trace", &format!("{TWO_SUBNETS}{faults}"));
+    let trace = output(0, "run --trace -", &format!("{TWO_SUBNETS}{faults}"));
     assert_contains(&trace, &["ends: spare-{1..2} lose power", "update (wins): starts"]);
     assert_contains(&trace, &["registers the group name WORKGROUP<00>"]);
     assert!(!trace.contains("power_cut"), "{trace}");
@@ -92,13 +92,13 @@ fn a_trace_describes_a_fault_that_has_no_label() {
 fn explain_and_verdicts_use_titles_and_prose() {
     let scenario = format!(
         "{TWO_SUBNETS}expect = [{{ always = 'few', metric = {{ name = 'lookup.failed', at_most = 0 }} }}]\n\
-         vary.way = {{ same = {{}}, cure.step = [{{ at = '1min', stop_wins = 'wins' }}] }}"
+         vary.way = {{ same = {{}}, cure.fault = [{{ at = '1min', crash = 'wins' }}] }}"
     );
     let parts = [
         "delay 100 µs",
         "workstation; WINS server: wins",
         "\"Failed lookups\" (lookup.failed) is at most 0",
-        "cure: replaces [[step]] with 1 entry",
+        "cure: replaces [[fault]] with 1 entry",
     ];
     assert_contains(&output(0, "explain", &scenario), &parts);
     assert_contains(&output(0, "run", &scenario), &["Failed lookups: 0 (expected at most 0)"]);

@@ -287,7 +287,7 @@ fn a_violated_condition_says_what_was_found() {
         "[[expect]]\nalways = 'it'\nmetric = { name = 'wins.positive_responses', at_most = 3 }\n";
     let metric = office(metric).expectations[0].detail.clone();
     assert!(
-        metric.starts_with("wins.positive_responses: ")
+        metric.starts_with("Positive WINS responses: ")
             && metric.ends_with(" (expected at most 3)")
     );
     let metric =
