@@ -331,12 +331,12 @@ mod tests {
         assert_eq!(verdict, Verdict::Fail);
         assert_eq!(text, "Positive WINS responses: 157 (expected at most 3)");
         let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
-        assert_eq!(text, "net.bytes: 2,244 bytes (expected at most 100,000 bytes)");
+        assert_eq!(text, "Network traffic: 2,244 bytes (expected at most 100,000 bytes)");
         let limit = LimitValue::Duration(SimDuration::from_secs(5));
         let text = evaluated("lookup.time", Figure::P90, limit).1;
-        assert_eq!(text, "lookup.time: p90 of 125 values is 2 s (expected at most 5 s)");
+        assert_eq!(text, "Lookup time: p90 of 125 values is 2 s (expected at most 5 s)");
         let text = evaluated("events.4319", Figure::Max, LimitValue::Count(0)).1;
-        assert_eq!(text, "events.4319: 0 (expected at most 0)");
+        assert_eq!(text, "Event 4319: 0 (expected at most 0)");
         assert!(evaluated("replication.lag", Figure::Max, limit).0 == Verdict::Inconclusive);
     }
 

@@ -136,7 +136,7 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
         let alone = rows.iter().filter(|row| row[1 - side].is_null());
         lines(&alone.map(|row| row[side].clone()).collect())
     };
-    assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
+    assert!(only(0).starts_with("fault wins loses power"), "{}", only(0));
     assert_contains_all(&only(0), &["client fails to resolve"]);
     assert_contains_all(&only(1), &["client resolves FILES<20>"]);
     assert_contains_all(

@@ -79,13 +79,20 @@ fn why_names_what_dropped_a_packet() {
 }
 
 #[test]
-fn a_trace_describes_a_fault_that_has_no_label() {
+fn the_timeline_and_the_trace_describe_a_fault_that_has_no_label() {
     let faults = "fault = [{ at = '2min', lasts = '1min', power_cut = 'spare-*' }, \
                   { label = 'update', at = '6min', reboot = 'wins' }]";
-    let trace = output(0, "run --trace -", &format!("{TWO_SUBNETS}{faults}"));
-    assert_contains(&trace, &["ends: spare-{1..2} lose power", "update (wins): starts"]);
+    let out = temp_dir();
+    let file = out.path().join("scenario.toml");
+    std::fs::write(&file, format!("{TWO_SUBNETS}{faults}")).unwrap();
+    let out = out.path().join("out");
+    expect_code(0, &["run", arg(&file), "--trace", "--out", arg(&out)]);
+    let [timeline, trace] = ["timeline.txt", "events.jsonl"].map(|name| read_file(out.join(name)));
+    for text in [&timeline, &trace] {
+        assert_contains(text, &["ends: spare-{1..2} lose power", "update (wins): starts"]);
+    }
     assert_contains(&trace, &["registers the group name WORKGROUP<00>"]);
-    assert!(!trace.contains("power_cut"), "{trace}");
+    assert!(!timeline.contains("power_cut"), "{timeline}");
 }
 
 #[test]

@@ -12,10 +12,10 @@ use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_scenario::ConditionEvaluation;
 use winstorm_scenario::metrics::{
     ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
 };
-use winstorm_scenario::ConditionEvaluation;
 
 /// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;
