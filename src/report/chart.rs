@@ -366,9 +366,14 @@ mod tests {
             let (mut result, mut points) = (RunResult::default(), vec![(0.0, 100.0)]);
             for (from, low) in [3600.0, 7200.0, 10_800.0].into_iter().zip(lows) {
                 let (name, until) = (format!("cut at {from}"), from + 20.0);
-                result.faults.push(FaultSpan { name, from, until, ..FaultSpan::default() });
-                let failed = &winstorm_scenario::metrics::faults::FAILED_LOOKUPS;
-                result.metrics.push(failed.count(&[&format!("cut-at-{from}")], 100.0 - low));
+                let harmed_lookups = (100.0 - low) as u64;
+                result.faults.push(FaultSpan {
+                    name,
+                    from,
+                    until,
+                    harmed_lookups,
+                    ..FaultSpan::default()
+                });
                 points.extend([(from + 1.0, low), (until, 100.0)]);
             }
             let (chart, line, unit) = ("resolution".into(), "all".into(), "%".into());

@@ -86,10 +86,10 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
-    /// The lanes of roles that move between hosts and that only the collector can follow.
-    pub lanes: Vec<super::TimeLane>,
     /// The periods in which services were unavailable. See [`Readings::interrupted`].
     pub interruptions: Vec<Interruptions>,
+    /// The lanes of roles that move between hosts and that only the collector can follow.
+    pub lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

@@ -1,13 +1,18 @@
 //! The cost of each fault in a run, and the ranking of faults that summaries and charts share.
 //!
-//! A fault is charged with whatever began while it lasted, so overlapping faults share their costs.
+//! A fault is charged with every interruption that began while it lasted, so overlapping faults
+//! share those costs. For the ranking, a slow or failed lookup counts toward only one fault.
 
-use super::faults::{CONVERGENCE_TIME, FAILED_LOOKUPS, STALE_ANSWERS, UNRESOLVED_TIME};
+use super::definition::MetricDefinition;
+use super::faults::{CONVERGENCE_TIME, STALE_ANSWERS};
 use super::outcomes::FaultSpan;
 use super::result::RunResult;
 use super::values::Metric;
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+
+/// The maximum number of recent faults that are searched for the cause of a harmed lookup.
+const OVERLAPS_MAX: usize = 64;
 
 /// The start and end of a period. The end is `None` if the period lasted until the end of the run.
 pub type Period = (SimTime, Option<SimTime>);
@@ -33,10 +38,11 @@ impl Interruptions {
 /// The cost of a fault. Costs are compared by their fields, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub struct FaultCost {
-    /// The total length of clients' waits for names and of [`Interruptions`], in milliseconds.
-    lost_ms: u64,
-    /// The number of lookups that failed or got a wrong answer.
-    bad_lookups: u64,
+    harmed_lookups: u64,
+    /// The total length of the [`Interruptions`], in nanoseconds.
+    interrupted: u128,
+    /// The number of stale answers, including those for hosts that were down.
+    stale_answers: u64,
     convergence_ms: u64,
 }
 
@@ -92,7 +98,7 @@ impl RunResult {
     /// Returns the index of the fault that charts focus on, or 0 if there are no faults.
     ///
     /// This is the costliest fault, unless another fault that began during it accounts for most of
-    /// its cost. A long, mild fault thus does not hide a short, severe one.
+    /// its interruptions. A long, mild fault thus does not hide a short, severe one.
     pub fn main_fault(&self) -> usize {
         let ranking = self.faults_by_cost();
         let Some(&(first, most)) = ranking.first() else { return 0 };
@@ -102,28 +108,38 @@ impl RunResult {
         let FaultSpan { from, until, .. } = self.faults[first];
         let explains = |(index, cost): &&(usize, FaultCost)| {
             let start = self.faults[*index].from;
-            from < start && start <= until && cost.lost_ms > most.lost_ms / 2
+            let is_shared = most.harmed_lookups == 0 && cost.interrupted > most.interrupted / 2;
+            is_shared && from < start && start <= until
         };
         ranking.iter().find(explains).map_or(first, |&(index, _)| index)
     }
 
     fn cost_of(&self, fault: &FaultSpan, metrics: &[&Metric]) -> FaultCost {
-        let total = |definition: &super::definition::MetricDefinition| {
-            let found = metrics.iter().find(|it| definition.parts(&it.name).is_some());
-            found.map_or(0.0, |it| it.dispersion.as_ref().map_or(it.max, |d| d.mean * it.n as f64))
+        let value = |definition: &MetricDefinition| {
+            metrics.iter().find(|it| definition.parts(&it.name).is_some()).map_or(0.0, |it| it.max)
         };
-        // A fault that affected no packet cannot have harmed lookups.
-        let of_lookups = |definition| if is_idle(fault) { 0.0 } else { total(definition) };
-        let periods = self.interruptions.iter().flat_map(|it| it.during(fault));
-        let interrupted: f64 = periods.map(|it| self.length_of(it).as_secs_f64()).sum();
-        let convergence = self
-            .time_without_convergence(fault, metrics)
-            .unwrap_or_else(|| total(&CONVERGENCE_TIME));
-        FaultCost {
-            lost_ms: ((of_lookups(&UNRESOLVED_TIME) + interrupted) * 1e3) as u64,
-            bad_lookups: (of_lookups(&FAILED_LOOKUPS) + of_lookups(&STALE_ANSWERS)) as u64,
-            convergence_ms: if fault.had_no_effect { 0 } else { (convergence * 1e3) as u64 },
+        if fault.had_no_effect {
+            return FaultCost::default();
         }
+        let periods = self.interruptions.iter().flat_map(|it| it.during(fault));
+        let convergence = self.time_without_convergence(fault, metrics);
+        FaultCost {
+            harmed_lookups: fault.harmed_lookups,
+            interrupted: periods.map(|it| u128::from(self.length_of(it).0)).sum(),
+            stale_answers: value(&STALE_ANSWERS) as u64,
+            convergence_ms: (convergence.unwrap_or_else(|| value(&CONVERGENCE_TIME)) * 1e3) as u64,
+        }
+    }
+}
+
+/// Adds `count` failed or slow lookups, which ended between `start` and `end` seconds, to the most
+/// recent fault that was active at the time, or to the most recent fault if none was active.
+pub(super) fn attribute(faults: &mut [FaultSpan], (start, end): (f64, f64), count: u64) {
+    let begun = faults.partition_point(|fault| fault.from < end);
+    let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
+    let active = recent.clone().find(|&i| faults[i].until >= start);
+    if let Some(index) = active.or_else(|| recent.next()) {
+        faults[index].harmed_lookups += count;
     }
 }
 
