@@ -312,10 +312,11 @@ mod tests {
             from,
             until: from + 20.0,
             packets: Some(PacketsHit { how: "stopped", count }),
+            harmed_lookups: count,
             ..FaultSpan::default()
         };
         // A fault that lasts half of the run needs no close-up.
-        let long = FaultSpan { until: 36_000.0, ..fault(18_000.0, 1) };
+        let long = FaultSpan { until: 36_000.0, harmed_lookups: 0, ..fault(18_000.0, 1) };
         let run = |stopped: [u64; 2]| {
             vec![fault(3600.0, stopped[0]), fault(7200.0, stopped[1]), long.clone()]
         };
