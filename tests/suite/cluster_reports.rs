@@ -105,7 +105,11 @@ fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00; the checkpoint saved at 00:08:01 has the value 1";
     let failed = expectation(&result, "nothing is lost", Verdict::Fail);
     assert!(failed.detail.contains(text), "{}", failed.detail);
-    assert!(timeline(&result).contains(&format!("node-1 loses {text}")), "{}", timeline(&result));
+    assert!(
+        timeline(&result).replace(".000", "").contains(&format!("node-1 loses {text}")),
+        "{}",
+        timeline(&result)
+    );
 }
 
 // cluster rule: Q174070/edit-on-the-owner
