@@ -256,7 +256,7 @@ fn ineffective_faults_and_lookup_steps_are_not_blamed() {
     assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
     assert_contains_all(
         &lines(&why["chain"]),
-        &["already off", "without this fault, the expectation is inconclusive"],
+        &["already off", "without this step, the expectation is inconclusive"],
     );
 }
 

@@ -206,7 +206,7 @@ fn explains_the_smallest_scenario() {
                                         H-node, workstation; WINS server: wins
 
     workloads
-      work  client looks up files, each host every 1min on average, 00:02..00:10
+      work  client looks up the name of files, each host every 1 min on average, 00:02..00:10
 
     expectations
       always  the client finds the file server

@@ -122,7 +122,7 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     assert!(text.lines().count() <= LINES_MAX + 2, "{text}");
     let place = |part| text.find(part).unwrap_or_else(|| panic!("no {part} in {text}"));
     assert!(place("switch-off") < place("without-wins-a"));
-    assert!(place("without-wins-a") < place("as-it-is"));
+    assert!(place("without-wins-a") < place("unchanged"));
     assert_contains(&text, &["21 hosts (", "FACTORY<1C>", "Warning: "]);
 }
 
