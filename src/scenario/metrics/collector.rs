@@ -1,7 +1,7 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
-use super::cost::{Interruptions, Period};
+use super::attribution::{Interruptions, Period};
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};

@@ -3,6 +3,8 @@
 //! A fault is charged with every interruption that began while it lasted, so overlapping faults
 //! share those costs. For the ranking, a slow or failed lookup counts toward only one fault.
 
+use super::attribution::is_idle;
+pub use super::attribution::{Interruptions, Period};
 use super::definition::MetricDefinition;
 use super::faults::{CONVERGENCE_TIME, STALE_ANSWERS};
 use super::outcomes::FaultSpan;
@@ -10,30 +12,6 @@ use super::result::RunResult;
 use super::values::Metric;
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-
-/// The maximum number of recent faults that are searched for the cause of a harmed lookup.
-const OVERLAPS_MAX: usize = 64;
-
-/// The start and end of a period. The end is `None` if the period lasted until the end of the run.
-pub type Period = (SimTime, Option<SimTime>);
-
-/// The periods in which a service other than name resolution was unavailable.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Interruptions {
-    /// The state of the service during the periods, such as `Group "files" offline`.
-    pub title: String,
-    /// The periods, in order of their start.
-    pub periods: Vec<Period>,
-}
-
-impl Interruptions {
-    /// Returns the periods that began while `fault` lasted.
-    pub fn during(&self, fault: &FaultSpan) -> &[Period] {
-        let first = self.periods.partition_point(|it| it.0.as_secs_f64() < fault.from);
-        let count = self.periods[first..].partition_point(|it| it.0.as_secs_f64() <= fault.until);
-        if fault.had_no_effect { &[] } else { &self.periods[first..first + count] }
-    }
-}
 
 /// The cost of a fault. Costs are compared by their fields, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -130,22 +108,6 @@ impl RunResult {
             convergence_ms: (convergence.unwrap_or_else(|| value(&CONVERGENCE_TIME)) * 1e3) as u64,
         }
     }
-}
-
-/// Adds `count` failed or slow lookups, which ended between `start` and `end` seconds, to the most
-/// recent fault that was active at the time, or to the most recent fault if none was active.
-pub(super) fn attribute(faults: &mut [FaultSpan], (start, end): (f64, f64), count: u64) {
-    let begun = faults.partition_point(|fault| fault.from < end);
-    let mut recent = (0..begun).rev().take(OVERLAPS_MAX).filter(|&i| !is_idle(&faults[i]));
-    let active = recent.clone().find(|&i| faults[i].until >= start);
-    if let Some(index) = active.or_else(|| recent.next()) {
-        faults[index].harmed_lookups += count;
-    }
-}
-
-/// Returns whether `fault` had no effect, or acts on packets but affected none.
-fn is_idle(fault: &FaultSpan) -> bool {
-    fault.had_no_effect || fault.packets.is_some_and(|packets| packets.count == 0)
 }
 
 #[cfg(test)]

@@ -276,7 +276,7 @@ impl Lookups {
         };
         for (index, row) in (0..).zip(self.windows.chunks(self.sites.len().max(1))) {
             let [start, end] = [index, index + 1].map(|n| SimTime(n * self.window.0).as_secs_f64());
-            super::cost::attribute(faults, (start, end), row.iter().map(harmed).sum());
+            super::attribution::attribute(faults, (start, end), row.iter().map(harmed).sum());
         }
     }
 

@@ -1,6 +1,7 @@
 //! Metrics and results of a run. This module only consumes the world's events and cannot influence
 //! the simulation.
 
+mod attribution;
 pub mod catalogue;
 mod collector;
 pub mod convergence;

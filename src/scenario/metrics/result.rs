@@ -1,7 +1,7 @@
 //! The result of a run, as plain data for the summary, the charts and the exports.
 
+use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
-use super::cost::Interruptions;
 use super::impact::Impact;
 use super::outcomes::{
     ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
