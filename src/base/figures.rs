@@ -37,6 +37,13 @@ pub fn value(v: f64, unit: &str) -> String {
     }
 }
 
+/// Formats the value of a metric. A duration, percentage or size has its unit. A count has none,
+/// because the title of its metric names what is counted.
+pub fn metric_value(v: f64, unit: &str) -> String {
+    let has_unit = seconds_per(unit).is_some() || matches!(unit, "%" | "bytes");
+    value(v, if has_unit { unit } else { "1" })
+}
+
 /// Formats a count with a singular or plural noun, as in `1 run`, `12,345 runs` or `2 addresses`.
 pub fn pluralize(n: u64, thing: &str) -> String {
     let ending = match n {
@@ -110,7 +117,9 @@ fn significant(v: f64) -> String {
 /// Formats a percentage without ever rounding up to 100, so that `99.98` is not mistaken for
 /// complete success.
 fn percent(v: f64) -> String {
-    let shown = if v < 100.0 { ((v * 100.0).floor() / 100.0).max(0.0) } else { v };
+    // The tolerance keeps 8.2, whose product with 100 is just below 820, from becoming 8.19.
+    let hundredths = (v * 100.0 + 1e-9).floor().clamp(0.0, 9999.0);
+    let shown = if v < 100.0 { hundredths / 100.0 } else { v };
     if v > 0.0 && shown == 0.0 {
         return "< 0.01".to_string();
     }
@@ -182,6 +191,7 @@ mod tests {
     fn a_percentage_below_a_hundred_never_reads_as_a_hundred() {
         assert_eq!(value(99.9999, "%"), "99.99 %");
         assert_eq!(value(100.0, "%"), "100 %");
+        assert_eq!(value(8.2, "%"), "8.2 %");
         assert_eq!(value(0.0001, "%"), "< 0.01 %");
         assert_eq!(value(0.0, "%"), "0 %");
     }

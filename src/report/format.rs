@@ -2,7 +2,7 @@
 //! [`winstorm_base::figures`].
 
 use chrono::{Datelike, NaiveDate};
-use winstorm_base::figures;
+pub(super) use winstorm_base::figures::metric_value as value;
 pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per};
 pub(super) use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
@@ -31,19 +31,12 @@ pub(super) fn date(days: u64) -> String {
     }
 }
 
-/// Formats the value of a metric. A duration, percentage or size has its unit. A count has none,
-/// because the title of its metric names what is counted.
-pub(super) fn value(v: f64, unit: &str) -> String {
-    let has_unit = seconds_per(unit).is_some() || matches!(unit, "%" | "bytes");
-    figures::value(v, if has_unit { unit } else { "1" })
-}
-
 /// Replaces the separators in the ID of a chart by spaces, as in `queue length`.
 pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
-/// Returns the title of a metric, such as `Lookup time` or `Recovery time (outage)`, or its name if
+/// Returns the title of a metric, such as `Lookup time` or `Detection time (outage)`, or its name if
 /// the catalogue does not know it.
 pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
@@ -146,8 +139,8 @@ mod tests {
     fn metric_labels_are_titles_with_names_from_the_scenario() {
         for (name, text) in [
             ("lookup.time", "Lookup time"),
-            ("fault.power-cut.recovery_time", "Recovery time (power-cut)"),
-            ("fault.cut.2.recovery_time", "Recovery time (cut #2)"),
+            ("fault.power-cut.convergence_time", "Convergence time (power-cut)"),
+            ("fault.cut.2.convergence_time", "Convergence time (cut #2)"),
             ("cluster.cluster-group.downtime", "Downtime of cluster-group"),
             ("cluster.downtime", "Downtime"),
             ("cluster.mars.detection_time", "Detection (mars)"),

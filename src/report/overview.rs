@@ -11,13 +11,13 @@ use super::chart::{
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
-use super::format::{capitalize, duration, title_of};
+use super::format::{capitalize, duration, pluralize, title_of};
+use super::timeline::{interruptions, overlapping_faults};
 use super::{network, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::catalogue::FIRST_CHARTS;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::sampled::{main_fault, most_damaging_fault};
 use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
 
 const LANES_MAX: usize = 8;
@@ -31,9 +31,6 @@ const PANEL_HEIGHT: f64 = 104.0;
 /// The possible widths of a bar, in seconds.
 const BAR_SECONDS: [f64; 12] = [1., 2., 5., 10., 15., 30., 60., 120., 300., 600., 1800., 3600.];
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
-
-/// A period during which a resource was out of service, in seconds. `None` means until the end.
-type Downtime = (f64, Option<f64>);
 
 /// A stacked series of a panel: its name, its color, and its value in each bar.
 type Layer = (String, Colour, Vec<f64>);
@@ -57,61 +54,14 @@ pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Ve
     with_unique_names(charts(result).into_iter().chain(diagrams).collect())
 }
 
-/// Returns each resource that went out of service during `fault`, with the first such period.
-fn downtimes<'a>(result: &'a RunResult, fault: &FaultSpan) -> Vec<(&'a TimeLane, Downtime)> {
-    let downtime = |lane: &'a TimeLane| {
-        let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);
-        let at = |n: usize| lane.spans[n].0.as_secs_f64();
-        let mut changes = 1..lane.spans.len();
-        let down = changes.find(|&n| {
-            serves(n - 1) && !serves(n) && (fault.from..=fault.until).contains(&at(n))
-        })?;
-        Some((lane, (at(down), changes.find(|&n| serves(n)).map(at))))
-    };
-    result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(downtime).collect()
-}
-
-/// Describes, for each resource that moves between hosts, the downtime that began during `fault`.
-pub(super) fn describe_downtimes(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
-    let describe = |(lane, (down, up)): (&TimeLane, Downtime)| match up {
-        Some(up) => format!("{} was offline for {}", lane.name, duration(up - down)),
-        None => format!("{} was offline until the end", lane.name),
-    };
-    downtimes(result, fault).into_iter().map(describe).collect()
-}
-
-/// Returns the index of the fault that cost the most lookups, or else the longest downtime.
-fn chosen_fault(result: &RunResult) -> usize {
-    let longest = |(index, fault)| {
-        let all = downtimes(result, fault).into_iter();
-        let lengths = all.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
-        Some((index, lengths.reduce(f64::max)?))
-    };
-    let by_downtime = || {
-        let all = result.faults.iter().enumerate().rev().filter_map(longest);
-        all.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| index)
-    };
-    most_damaging_fault(&result.series, &result.faults)
-        .or_else(by_downtime)
-        .unwrap_or_else(|| main_fault(&result.series, &result.faults))
-}
-
-/// Returns the convergence time that was measured after the fault with the given index, in seconds.
-fn convergence_time(result: &RunResult, index: usize) -> Option<f64> {
-    let slug = result.faults[index].slug();
-    let nth = result.faults[..=index].iter().filter(|other| other.slug() == slug).count();
-    let labels = [format!("{slug}.{nth}")].into_iter().chain((nth == 1).then_some(slug));
-    let mut names = labels.map(|label| CONVERGENCE_TIME.count(&[&label], 0.0).name);
-    names
-        .find_map(|name| result.metrics.iter().find(|it| it.name == name && it.n > 0))
-        .map(|it| it.max)
-}
-
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
     fault: &'a FaultSpan,
+    /// The convergence time after the fault, in seconds, if it was measured and is not 0.
     convergence_time: Option<f64>,
+    /// Whether the databases did not converge after the fault.
+    stays_diverged: bool,
     from: f64,
     until: f64,
     /// The width of a bar, in seconds.
@@ -120,10 +70,17 @@ struct Overview<'a> {
 
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
-    let (index, end) = (chosen_fault(result), result.sim_time.as_secs_f64());
-    let (fault, convergence_time) = (result.faults.get(index)?, convergence_time(result, index));
-    let back = downtimes(result, fault).into_iter().filter_map(|(_, (_, up))| up);
-    let settled = fault.until + convergence_time.unwrap_or(0.0);
+    let (index, end) = (result.main_fault(), result.sim_time.as_secs_f64());
+    let (fault, metrics) = (result.faults.get(index)?, result.fault_metrics().swap_remove(index));
+    let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
+    let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0);
+    let stays_diverged = result.time_without_convergence(fault, &metrics).is_some();
+    // The end of the longest interruption of each service.
+    let back = result.interruptions.iter().filter_map(|all| {
+        let longest = all.during(fault).iter().max_by_key(|period| result.length_of(period))?;
+        Some(longest.1.map_or(end, |until| until.as_secs_f64()))
+    });
+    let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
     // Without clients to show, the failover itself is of more interest than the end of the fault.
     let has_clients = !result.activity.lookups.is_empty();
     let recovered =
@@ -141,7 +98,7 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
     let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
     let from = (from / bar).floor() * bar;
-    Overview { result, fault, convergence_time, from, until, bar }.chart(others)
+    Overview { result, fault, convergence_time, stays_diverged, from, until, bar }.chart(others)
 }
 
 impl Overview<'_> {
@@ -173,19 +130,32 @@ impl Overview<'_> {
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, bottom as u32 + 58)))
     }
 
-    /// Returns the title, which states the longest downtime or the convergence time.
+    /// Returns the title. It states the longest interruption of a service, or else whether and when
+    /// the databases converged.
     fn headline(&self) -> String {
-        let downtimes = downtimes(self.result, self.fault).into_iter();
-        let lengths = downtimes.map(|(_, (down, up))| up.unwrap_or(f64::MAX) - down);
-        let described = lengths.zip(describe_downtimes(self.result, self.fault));
-        let longest = described.max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, text)| text);
-        let converged = self.convergence_time.filter(|&time| time > 0.0);
-        let converged = converged
-            .map(|time| format!("the databases converged {} after it ended", duration(time)));
-        let fault = format!("Fault “{}”", shorten(&self.fault.title(), TEXT, 280.0));
-        longest
-            .or(converged)
-            .map_or(format!("{fault} and its effects"), |text| format!("{fault}: {text}"))
+        let name = shorten(&self.fault.title(), TEXT, 280.0);
+        if let Some(longest) = interruptions(self.result, self.fault).first() {
+            let others = match overlapping_faults(self.result, self.fault) {
+                0 => String::new(),
+                count => format!(" and {}", pluralize(count, "overlapping fault")),
+            };
+            return format!("During fault \"{name}\"{others} · {longest}");
+        }
+        let outcome = match self.convergence_time {
+            Some(time) => {
+                format!(": the databases converged {} after the fault ended", duration(time))
+            }
+            None if self.stays_diverged => {
+                ": the databases had not converged by the end of the run".into()
+            }
+            None => " and its effects".into(),
+        };
+        format!("Fault \"{name}\"{outcome}")
+    }
+
+    /// Returns whether the fault hit the host `name`.
+    fn hits(&self, name: &str) -> bool {
+        self.fault.hit.split([' ', ',']).any(|it| it == name)
     }
 
     /// Returns the spans of `lane` within the chart, as (start, end, tone, description).
@@ -199,7 +169,7 @@ impl Overview<'_> {
     /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
     /// those that the fault hit and those that change are preferred.
     fn lanes(&self) -> Vec<&TimeLane> {
-        let is_hit = |lane: &TimeLane| self.fault.hit.split([' ', ',']).any(|it| it == lane.name);
+        let is_hit = |lane: &TimeLane| self.hits(&lane.name);
         let serves = |lane: &TimeLane| {
             let mut tones = self.spans(lane).into_iter().map(|span| span.2);
             tones.any(|tone| match tone {
@@ -225,13 +195,17 @@ impl Overview<'_> {
         bars
     }
 
-    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
-        let (activity, mut panels) = (&self.result.activity, Vec::new());
-        let is_used = |bars: &[f64]| bars.iter().any(|&count| count > 0.0);
+    /// Returns the panel of the requests that each server answered. It shows one service: the
+    /// busiest among those of the hosts that the fault hit, or else the busiest of all.
+    fn answers(&self) -> Option<Panel<'static>> {
+        let all = self.result.activity.answers.iter();
+        let all =
+            Vec::from_iter(all.map(|(service, host, tally)| (*service, host, self.bars(tally))));
+        let total = |bars: &[f64]| bars.iter().sum::<f64>() as u64;
+        let service = all.iter().max_by_key(|it| (self.hits(it.1), total(&it.2)))?.0;
         let mut layers: Vec<Layer> = Vec::new();
-        for (name, bars) in activity.answers.iter().map(|(name, tally)| (name, self.bars(tally))) {
+        for (_, name, bars) in all.into_iter().filter(|it| it.0 == service && total(&it.2) > 0) {
             match layers.get_mut(SERVERS_MAX) {
-                _ if !is_used(&bars) => {}
                 Some(rest) => {
                     rest.0 = "others".into();
                     rest.2.iter_mut().zip(bars).for_each(|(sum, count)| *sum += count);
@@ -239,14 +213,16 @@ impl Overview<'_> {
                 None => layers.push((name.clone(), draw::colour(layers.len()), bars)),
             }
         }
-        if !layers.is_empty() {
-            let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
-            let title = format!("Requests answered per {}, by server", period);
-            panels.push(Panel::Bars { title, unit: "1", layers });
-        }
+        let period = if self.bar == 60.0 { "minute".into() } else { duration(self.bar) };
+        let title = format!("{service} requests answered per {period}, by server");
+        (!layers.is_empty()).then_some(Panel::Bars { title, unit: "1", layers })
+    }
+
+    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
+        let (activity, mut panels) = (&self.result.activity, Vec::from_iter(self.answers()));
         let [all, correct, prompt] =
             [&activity.lookups, &activity.correct, &activity.prompt].map(|it| self.bars(it));
-        if is_used(&all) {
+        if all.iter().any(|&count| count > 0.0) {
             let share = |part: &dyn Fn(usize) -> f64| {
                 Vec::from_iter((0..all.len()).map(|i| 100.0 * part(i) / all[i].max(1.0)))
             };
@@ -306,16 +282,8 @@ impl Overview<'_> {
     fn lane(&self, out: &mut Vec<Shape>, plot: &Plot, lane: &TimeLane) {
         for (from, until, tone, description) in self.spans(lane) {
             let (left, right) = (plot.x(from), plot.x(until));
-            let (fill, ink) = match tone {
-                LaneTone::On => (RGBColor(0xDB, 0xE7, 0xF6), INK),
-                LaneTone::Serving => (RGBColor(0xB5, 0xE3, 0xCF), INK),
-                LaneTone::FailedOver => (RGBColor(0xF9, 0xD9, 0x8C), INK),
-                LaneTone::Diverged => (RGBColor(0xDD, 0xC8, 0xEE), INK),
-                LaneTone::Troubled => (RGBColor(0xEE, 0x8F, 0x82), INK),
-                LaneTone::Booting => (RGBColor(0xC5, 0xCA, 0xD2), INK),
-                LaneTone::Off => (SOFT, draw::PAPER),
-            };
-            rect(out, (left, plot.top), (right, plot.bottom), fill, 1.0);
+            let ink = if tone == LaneTone::Off { draw::PAPER } else { INK };
+            rect(out, (left, plot.top), (right, plot.bottom), fill(tone), 1.0);
             // In a short bar, fall back to one clause, a smaller font, or no text.
             let mut clauses = description.split(", ");
             // The note that databases differ comes last, and explains the bar's color.
@@ -364,7 +332,7 @@ impl Overview<'_> {
                 let scale = (max.fold(0.0, f64::max), &*chart.unit);
                 heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, scale);
                 let kind = ChartKind::Time { from: self.from, until: self.until };
-                draw::lines(out, &plot, &(*chart).clone().with_kind(kind));
+                draw::lines(out, &plot, kind, &chart.lines);
             }
         }
     }
@@ -390,7 +358,7 @@ impl Overview<'_> {
                 peak = 0.0;
             }
         }
-        if let Some(time) = self.convergence_time.filter(|&time| time > 0.0) {
+        if let Some(time) = self.convergence_time {
             let x = plot.x(self.fault.until + time);
             stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, INK);
             let label = format!("convergence time: {}", duration(time));
@@ -400,6 +368,19 @@ impl Overview<'_> {
             };
             text(out, (x, plot.top - 16.0), &label, TEXT, anchor, INK);
         }
+    }
+}
+
+/// Returns the color of a lane, which is the same as on the report page.
+fn fill(tone: LaneTone) -> Colour {
+    match tone {
+        LaneTone::On => RGBColor(0xDB, 0xE7, 0xF6),
+        LaneTone::Serving => RGBColor(0xB5, 0xE3, 0xCF),
+        LaneTone::FailedOver => RGBColor(0xF9, 0xD9, 0x8C),
+        LaneTone::Diverged => RGBColor(0xDD, 0xC8, 0xEE),
+        LaneTone::Troubled => RGBColor(0xEE, 0x8F, 0x82),
+        LaneTone::Booting => RGBColor(0xC5, 0xCA, 0xD2),
+        LaneTone::Off => SOFT,
     }
 }
 
@@ -421,15 +402,71 @@ fn heading_and_scale(
         text(out, (x + 20.0, y), name, TEXT, Anchor::Start, SOFT);
         x += 36.0 + text_width(name, TEXT);
     }
+    // A panel is too low to show small percentages on an axis that ends at 100 %.
+    let (unit, suffix) = if unit == "%" && max < 50.0 { ("1", " %") } else { (unit, "") };
     let (top, marks) = ticks::value(max, unit, max.fract() == 0.0);
     plot.y_top = top;
     for (value, label) in [marks.first(), marks.last()].into_iter().flatten() {
         let y = plot.y(*value);
         stroke(out, (plot.left, y), (plot.right, y), 1.0, if *value == 0.0 { AXIS } else { GRID });
-        text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
+        text(out, (plot.left - 10.0, y), &format!("{label}{suffix}"), TEXT, Anchor::End, SOFT);
     }
 }
 
 fn rect(out: &mut Vec<Shape>, from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64) {
     out.push(Shape::Rect { from, to, colour, alpha });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use winstorm_base::{SimDuration, SimTime};
+    use winstorm_scenario::metrics::cost::Interruptions;
+
+    /// Returns a run of 1,000 s with the given faults and downtimes of one group, in seconds.
+    fn run(faults: &[(&str, f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
+        let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
+        let mut lane = TimeLane::new("files".into(), None);
+        lane.set(at(0), LaneTone::Serving, "online");
+        let period = |&(down, up): &(u64, u64)| (at(down), (up < 1000).then(|| at(up)));
+        let periods = downtimes.iter().map(period).collect();
+        let interruptions = vec![Interruptions { title: "Offline".into(), periods }];
+        let fault = |&(name, from, until): &(&str, _, _)| FaultSpan {
+            name: name.into(),
+            from,
+            until,
+            ..FaultSpan::default()
+        };
+        let (faults, sim_time) = (faults.iter().map(fault).collect(), SimDuration::from_secs(1000));
+        RunResult { faults, interruptions, lanes: vec![lane], sim_time, ..RunResult::default() }
+    }
+
+    fn title(result: &RunResult) -> String {
+        overview(result, &[]).expect("an overview").title
+    }
+
+    #[test]
+    fn the_title_states_the_longest_downtime_and_the_faults_that_share_it() {
+        let (harmless, cut) = (("harmless", 10.0, 20.0), ("cut", 100.0, 400.0));
+        let downtimes = [(110, 115), (300, 330)];
+        assert_eq!(
+            title(&run(&[harmless, cut], &downtimes)),
+            "During fault \"cut\" · Offline: 2 times, longest 30 s"
+        );
+        assert_eq!(
+            title(&run(&[harmless, cut, ("crash", 290.0, 350.0)], &downtimes)),
+            "During fault \"crash\" and 1 overlapping fault · Offline: 30 s"
+        );
+        assert!(title(&run(&[cut], &[(400, 1000)])).ends_with("until the end (at least 10 min)"));
+    }
+
+    #[test]
+    fn lanes_have_the_colors_of_the_page() {
+        use LaneTone::*;
+        let style = include_str!("style.css");
+        for tone in [On, Serving, FailedOver, Diverged, Troubled, Booting, Off] {
+            let RGBColor(red, green, blue) = fill(tone);
+            assert!(style.contains(&format!("#{red:02x}{green:02x}{blue:02x};")), "{tone:?}");
+        }
+    }
 }

@@ -176,7 +176,7 @@ fn each_metric_is_unique_and_found_by_its_own_name() {
         assert!(what.ends_with('.') && what.len() > 20, "{name} says too little: {what}");
     }
     assert_eq!(catalogue.find("lookup.tiem"), None);
-    for printed in ["Failed lookups", "recovery time (outage)", "Downtime of group web"] {
+    for printed in ["Failed lookups", "convergence time (outage)", "Downtime of group web"] {
         assert!(catalogue.find_by_printed_name(printed).next().is_some(), "{printed}");
     }
     for other in ["lookup tiem", "Lookup time of"] {
@@ -192,21 +192,21 @@ fn explains_the_smallest_scenario() {
     10 min of simulated time, 3 hosts, seed 1
 
     subnets
-      office  10.0.0.0/24  3 hosts  delay 100us
+      office  10.0.0.0/24  3 hosts  delay 100 µs
 
     WINS servers
       wins  10.0.0.10  office  NT 4.0 SP6, powered on at 00:00
                                has no replication partners
-                               H-node, uses WINS on wins, workstation
+                               H-node, workstation; WINS server: wins
 
     hosts
       files       1  10.0.0.11  office  NT 4.0 SP6, powered on at 00:00
-                                        H-node, uses WINS on wins, workstation
+                                        H-node, workstation; WINS server: wins
       client      1  10.0.0.12  office  NT 4.0 SP6, powered on at 00:00
-                                        H-node, uses WINS on wins, workstation
+                                        H-node, workstation; WINS server: wins
 
     workloads
-      work  client looks up files, each host every 1min on average, 00:02..00:10
+      work  client looks up the name of files, each host every 1 min on average, 00:02..00:10
 
     expectations
       always  the client finds the file server

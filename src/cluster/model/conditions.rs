@@ -10,13 +10,12 @@ use super::lowering::refs::{
 };
 use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::steps::{AddedKey, checkpointed_key};
+use super::steps::checkpointed_key;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::{GroupId, NodeId, ResourceId, ResourceKind, ResourceState};
+use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
-use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
@@ -89,7 +88,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             };
             let many = amounts::limits(range, "resource");
             let description =
-                format!("{many} of {} online", describe_group(builder, cluster, group));
+                format!("{} has {many} online", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
             Some(on_state(builder, cluster, description, now, move |site, view| {
                 Some(format!("{} online", there(site, view.world)))
@@ -584,10 +583,8 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let name = || builder.plan.cluster(cluster).name.clone();
     let of = id.map_or_else(name, |id| describe_resource(builder, cluster, id));
     let many = amounts::limits(range, "change");
-    let description = format!("{many} lost from the checkpointed keys of {of}");
+    let description = format!("the checkpointed keys of {of} lose {many}");
     let is_final = move |holds| range.is_final(holds);
-    let has_checkpoints =
-        id.is_none_or(|id| check_checkpoints(builder, cluster, id, table.span("resource")));
     let mut condition =
         on_interval(builder, cluster, description, is_final, move |seen, within| {
             let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
@@ -600,48 +597,16 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
             let text = during(&format!("{} lost", pluralize(lost, "change")), within);
             (range.holds(lost), text + &why)
         });
-    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation
-        && !has_checkpoints
-    {
-        interval.inconclusive_reason = Box::new(|_| Some("the resource has no checkpoints"));
+    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation {
+        interval.inconclusive_reason = Box::new(move |view| {
+            let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
+            (!seen.had_checkpoint(id)).then_some(match id {
+                Some(_) => "the resource has no `checkpoints`, so its changes were not tracked",
+                None => "no resource has `checkpoints`, so no changes were tracked",
+            })
+        });
     }
     Some(condition)
-}
-
-/// Warns if `lost_changes` cannot see the changes of a resource, because no checkpoint contains
-/// them. Returns `false` if the resource never has a checkpoint.
-fn check_checkpoints(
-    builder: &mut PlanBuilder<'_>,
-    cluster: ClusterRef,
-    id: ResourceId,
-    span: Span,
-) -> bool {
-    let plan = builder.plan.cluster(cluster);
-    let resource = &plan.config.resources[usize::from(id.0)];
-    let listed = resource.checkpoints.iter().filter_map(|key| KeyPath::parse(key).ok());
-    let added = builder.plan.facts::<AddedKey>().map(|(_, key)| key.0.clone());
-    let keys = Vec::from_iter(listed.chain(added));
-    let programs = plan.hosts.iter().flat_map(|host| &builder.plan.group_of(*host).programs);
-    let own = programs.filter(|program| {
-        matches!(&resource.kind, ResourceKind::GenericService { service, .. }
-            if service.eq_ignore_ascii_case(&program.name))
-    });
-    let own = own.filter(|program| program.hive.is_none());
-    let written = Vec::from_iter(own.flat_map(|program| &program.writes).map(|write| &write.key));
-    let is_saved = |key: &&KeyPath| keys.iter().any(|saved| key.is_within(saved));
-    let message = match written.first() {
-        Some(key) if !written.iter().any(is_saved) => {
-            format!("no checkpoint contains `{key}`, which the resource's service writes")
-        }
-        _ if keys.is_empty() => "this resource has no checkpoints".to_string(),
-        _ => return true,
-    };
-    let warning =
-        Diagnostic::new(span, message).hint("add the key to the resource's `checkpoints`");
-    builder.out.warn(warning.note(
-        "a key without a checkpoint does not fail over, and `lost_changes` does not count its changes",
-    ));
-    !keys.is_empty()
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -649,14 +614,13 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let found = group_named(builder, node);
     let range = builder.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
-    let (who, long) =
-        (describe_group(builder, cluster, group), range.describe(", ", amounts::time));
+    let (who, long) = (describe_group(builder, cluster, group), range.describe(amounts::time));
     let is_final = move |holds| range.is_final(holds);
     let description = format!("the longest downtime of {who} is {long}");
     let judge = move |observed: &ObservedCluster, within| {
         let outage = observed.longest_outage(group, within);
         let longest = outage.map_or(SimDuration::ZERO, |(longest, _)| longest);
-        let mut text = during("longest downtime", within) + &format!(": {longest}");
+        let mut text = during("longest downtime", within) + &format!(": {longest} (limit: {long})");
         if let Some((_, outage)) = outage {
             text += &format!("; it began at {} ({})", outage.from, outage.why);
             text.extend(outage.gave_up.iter().map(|gave_up| format!("; {gave_up}")));

@@ -1,6 +1,7 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
+use super::attribution::{Interruptions, Period};
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};
@@ -69,7 +70,8 @@ pub struct Caption {
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,
-    /// The label of the value axis.
+    /// The label of the value axis. For boolean series named `SUBJECT: HOST`, it describes the two
+    /// parts of the name, as in `group: owner`.
     pub axis: &'static str,
 }
 
@@ -84,6 +86,10 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
+    /// The periods in which services were unavailable. See [`Readings::interrupted`].
+    pub interruptions: Vec<Interruptions>,
+    /// The lanes of roles that move between hosts and that only the collector can follow.
+    pub lanes: Vec<super::TimeLane>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
@@ -95,6 +101,14 @@ impl Readings {
     /// Returns the list of metrics under `heading`, creating it if necessary.
     pub fn under(&mut self, heading: Heading) -> &mut Vec<Metric> {
         self.metrics.entry(heading).or_default()
+    }
+
+    /// Records the periods in which a service was in the state `title`, such as
+    /// `Group "files" offline`. Reports show each period as a cost of the faults during which it
+    /// began.
+    pub fn interrupted(&mut self, title: String, mut periods: Vec<Period>) {
+        winstorm_base::sort_by_key(&mut periods, |period| period.0);
+        self.interruptions.push(Interruptions { title, periods });
     }
 
     /// Adds a step series to `chart`. Each value holds until the next point.

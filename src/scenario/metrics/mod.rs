@@ -1,9 +1,11 @@
 //! Metrics and results of a run. This module only consumes the world's events and cannot influence
 //! the simulation.
 
+mod attribution;
 pub mod catalogue;
 mod collector;
 pub mod convergence;
+pub mod cost;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
