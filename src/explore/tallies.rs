@@ -329,7 +329,7 @@ mod tests {
         let (verdict, text) =
             evaluated("wins.positive_responses", Figure::Max, LimitValue::Count(3));
         assert_eq!(verdict, Verdict::Fail);
-        assert_eq!(text, "Positive WINS responses: 157 (expected at most 3)");
+        assert_eq!(text, "wins.positive_responses: 157 (expected at most 3)");
         let text = evaluated("net.bytes", Figure::Max, LimitValue::Count(100_000)).1;
         assert_eq!(text, "Network traffic: 2,244 bytes (expected at most 100,000 bytes)");
         let limit = LimitValue::Duration(SimDuration::from_secs(5));
