@@ -160,7 +160,7 @@ impl SwarmResult {
 pub struct FaultSpan {
     /// The fault's name in the scenario, such as `power cut of wins-a`.
     pub name: String,
-    /// What the fault does and to which hosts, such as `one of wins-a, wins-b reboots (wins-a)`.
+    /// The action and its target hosts, such as `one of wins-a, wins-b reboots (wins-a)`.
     #[serde(skip)]
     pub description: String,
     /// Whether `name` was derived from the fault's keyword because the scenario gives no label.
