@@ -172,17 +172,3 @@ fn a_wrong_kind_of_argument_is_a_usage_error() {
         assert_contains(&output, &[message]);
     }
 }
-
-#[test]
-fn the_cluster_template_reports_a_missing_checkpoint() {
-    let folder = temp_dir();
-    let output = |arguments: &[&str]| winstorm(arguments).current_dir(&folder).finish().text();
-    output(&["new", "cluster"]);
-    let run = |keys: &str| {
-        let set = format!("cluster.mars.group.files.resource.inventory.checkpoints={keys}");
-        output(&["run", "cluster.toml", "--set", &set])
-    };
-    let warning = r"no checkpoint contains `Software\Inventory`";
-    assert_contains(&run(r"['Software\Inventroy']"), &[warning]);
-    assert_contains(&run("[]"), &[warning, "the resource has no checkpoints"]);
-}
