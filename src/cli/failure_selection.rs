@@ -50,15 +50,30 @@ impl FailureSelection {
         bar.finish_and_clear();
         signals.received().map_or(Ok(()), Err)?;
         let Some(first) = result.first_failure() else {
-            let open = result.expectations.iter().find(|one| one.verdict == Verdict::Inconclusive);
-            let open =
-                open.map(|one| format!(" (`{}` is inconclusive: {})", one.title(), one.detail));
-            noteln!("seed {} does not fail{}", result.seed, open.unwrap_or_default());
-            noteln!("to search for a failing seed:  {}", winstorm_report::search_command(&result));
+            if result.verdict() == Verdict::Inconclusive {
+                noteln!(
+                    "seed {} is inconclusive, so it has no failure to investigate",
+                    result.seed
+                );
+                for one in result.expectations.iter().filter(|it| it.verdict != Verdict::Pass) {
+                    noteln!("  `{}` is inconclusive: {}", one.title(), one.detail);
+                }
+            } else {
+                noteln!("seed {} does not fail", result.seed);
+                let search = winstorm_report::search_command(&result);
+                noteln!("to search for a failing seed:  {search}");
+            }
+            result.warnings.iter().for_each(|warning| noteln!("warning: {warning}"));
             return Err(Exit::Failed);
         };
         let failed = || result.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
         let Some(words) = &self.failure else {
+            let count = failed().count();
+            if count > 1 {
+                noteln!(
+                    "note: this is the earliest of {count} failures; select another with --failure TEXT"
+                );
+            }
             return Ok(FailedRun { failure: first.clone(), plan, result, signals });
         };
         let matching = failed().filter(|one| one.title().contains(words));

@@ -265,7 +265,10 @@ fn evaluate(
         .with_evaluator(world, |evaluator, view| evaluator.verdicts(end, &metrics, view, &on));
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
+    let whole_run = format!(" from {} to {end}", SimTime::ZERO);
     for one in &mut expectations {
+        // A verdict names its period only if that is not the whole run.
+        one.detail = one.detail.replacen(&whole_run, "", 1);
         let violation = one.violation.as_mut().map(|it| &mut it.description);
         violation.into_iter().chain([&mut one.detail]).for_each(remove_zero_milliseconds);
     }

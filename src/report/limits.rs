@@ -48,7 +48,7 @@ const SHORT: [Limits; 11] = [
     short([0, 2, 1, 0, 4, 12, 0]),
     short([0, 1, 1, 0, 4, 12, 0]),
     short([0, 1, 1, 0, 3, 9, 0]),
-    short([0, 1, 1, 0, 1, 5, 0]),
+    short([0, 1, 1, 0, 2, 5, 0]),
 ];
 
 const fn short(limits: [usize; 7]) -> Limits {
@@ -67,6 +67,12 @@ pub(super) fn fit(verbose: bool, render: impl Fn(Limits) -> String) -> String {
         }
     }
     text
+}
+
+/// Returns how many of `count` one-line items to show. A single item over `limit` is shown, because
+/// the note that it was omitted would take a line too.
+pub(super) fn lines_shown(count: usize, limit: usize) -> usize {
+    if count.saturating_sub(limit) <= 1 { count } else { limit }
 }
 
 /// Returns the `limit` items with the lowest `priority`, in their original order.

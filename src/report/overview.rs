@@ -1,4 +1,5 @@
 //! Draws the overview chart, which shows the most damaging fault of a run and the recovery from it.
+//! In a run without faults, it shows what followed the first step.
 //!
 //! The chart stacks panels over one time axis: the states of servers and resources, the server that
 //! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
@@ -11,8 +12,8 @@ use super::chart::{
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, shorten, stroke, text,
 };
-use super::format::{capitalize, duration, pluralize, title_of};
-use super::timeline::{interruptions, overlapping_faults};
+use super::format::{capitalize, clock, duration, pluralize, title_of};
+use super::timeline::{TimelineEntry, entries, interruptions, overlapping_faults};
 use super::{network, ticks};
 use plotters::style::RGBColor;
 use winstorm_scenario::Plan;
@@ -21,6 +22,7 @@ use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Tally, TimeLane};
 
 const LANES_MAX: usize = 8;
+const STEPS_MAX: usize = 12;
 const PANELS_MAX: usize = 3;
 /// The maximum number of servers with their own color. The remaining servers share one.
 const SERVERS_MAX: usize = 6;
@@ -41,8 +43,8 @@ enum Panel<'a> {
     Lines(&'a Chart),
 }
 
-/// Returns the charts of a run: the overview, if the run has a fault and recorded lanes, followed by
-/// the charts of its series and distributions.
+/// Returns the charts of a run: the overview, if the run has a fault or a step and recorded lanes,
+/// followed by the charts of its series and distributions.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let others = series_charts(result);
     with_unique_names(overview(result, &others).into_iter().chain(others).collect())
@@ -57,6 +59,7 @@ pub(super) fn charts_and_diagrams(result: &RunResult, plan: Option<&Plan>) -> Ve
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
+    /// The main fault. In a run without faults, the first step stands in for it.
     fault: &'a FaultSpan,
     /// The convergence time after the fault, in seconds, if it was measured and is not 0.
     convergence_time: Option<f64>,
@@ -71,7 +74,12 @@ struct Overview<'a> {
 fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     result.lanes.first()?;
     let (index, end) = (result.main_fault(), result.sim_time.as_secs_f64());
-    let (fault, metrics) = (result.faults.get(index)?, result.fault_metrics().swap_remove(index));
+    let Some(fault) = result.faults.get(index) else {
+        let TimelineEntry { at, what, .. } = entries(result).into_iter().find(|it| it.step)?;
+        let step = FaultSpan { name: what, from: at, until: at, ..FaultSpan::default() };
+        return Overview::new(result, &step, (at - (end - at) / 6.0).max(0.0), end).chart(others);
+    };
+    let metrics = result.fault_metrics().swap_remove(index);
     let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
     let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0);
     let stays_diverged = result.time_without_convergence(fault, &metrics).is_some();
@@ -91,17 +99,23 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
         long => long.max(end / 20.0),
     };
     let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.from + long * 2.0).min(end));
-    // Widen the bars if lookups are rare, so that a bar stands for several of them.
-    let lookups = result.activity.lookups.iter().filter(|it| (from..until).contains(&it.0));
-    let lookups: f64 = lookups.map(|it| f64::from(it.1)).sum();
-    let least = (until - from) / (lookups / 8.0).clamp(30.0, 90.0);
-    let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
-    let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
-    let from = (from / bar).floor() * bar;
-    Overview { result, fault, convergence_time, stays_diverged, from, until, bar }.chart(others)
+    let overview = Overview::new(result, fault, from, until);
+    Overview { convergence_time, stays_diverged, ..overview }.chart(others)
 }
 
-impl Overview<'_> {
+impl<'r> Overview<'r> {
+    /// Creates an overview of the time from about `from` to `until`, in seconds.
+    fn new(result: &'r RunResult, fault: &'r FaultSpan, from: f64, until: f64) -> Self {
+        // Widen the bars if lookups are rare, so that a bar stands for several of them.
+        let lookups = result.activity.lookups.iter().filter(|it| (from..until).contains(&it.0));
+        let lookups: f64 = lookups.map(|it| f64::from(it.1)).sum();
+        let least = (until - from) / (lookups / 8.0).clamp(30.0, 90.0);
+        let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
+        let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
+        let from = (from / bar).floor() * bar;
+        Overview { result, fault, convergence_time: None, stays_diverged: false, from, until, bar }
+    }
+
     fn chart(&self, others: &[Chart]) -> Option<Chart> {
         let (lanes, panels) = (self.lanes(), self.panels(others));
         if self.until <= self.from || lanes.is_empty() && panels.is_empty() {
@@ -126,13 +140,47 @@ impl Overview<'_> {
             let y = below_lanes + row as f64 * (HEADING + PANEL_HEIGHT) + HEADING;
             self.panel(&mut out, area(y, y + PANEL_HEIGHT), panel);
         }
+        let height = bottom + 58.0 + self.steps(&mut out, &area(top, bottom));
         let titles = [self.headline(), run_subtitle(self.result)];
-        Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, bottom as u32 + 58)))
+        Some(Chart::drawing("overview", titles, Placement::Lead, out, (SIZE.0, height as u32)))
+    }
+
+    /// Marks the steps with numbered lines, and lists them under the time axis. Returns the height
+    /// of that list.
+    fn steps(&self, out: &mut Vec<Shape>, plot: &Plot) -> f64 {
+        let mut steps = entries(self.result);
+        steps.retain(|it| it.step && (self.from..=self.until).contains(&it.at));
+        let (mut height, mut free_from) = (0.0, 0.0);
+        let mut list = |out: &mut Vec<Shape>, line: &str| {
+            height += 20.0;
+            let line = shorten(line, TEXT, plot.right - MARGIN);
+            text(out, (MARGIN, plot.bottom + 42.0 + height), &line, TEXT, Anchor::Start, INK);
+        };
+        for (number, step) in (1..).zip(steps.iter().take(STEPS_MAX)) {
+            let x = plot.x(step.at);
+            stroke(out, (x, plot.top - 12.0), (x, plot.bottom), 1.0, INK);
+            if x >= free_from {
+                let label = format!("step {number}");
+                text(out, (x + 4.0, plot.top - 6.0), &label, 12.0, Anchor::Start, INK);
+                free_from = x + 8.0 + text_width(&label, 12.0);
+            }
+            list(out, &format!("Step {number} at {}: {}", clock(step.at), step.what));
+        }
+        if steps.len() > STEPS_MAX {
+            list(out, &format!("{} in this period", pluralize(steps.len() as u64, "step")));
+        }
+        height
     }
 
     /// Returns the title. It states the longest interruption of a service, or else whether and when
     /// the databases converged.
     fn headline(&self) -> String {
+        if self.result.faults.is_empty() {
+            return format!(
+                "Before and after the step \"{}\"",
+                shorten(&self.fault.name, TEXT, 500.0)
+            );
+        }
         let name = shorten(&self.fault.title(), TEXT, 280.0);
         if let Some(longest) = interruptions(self.result, self.fault).first() {
             let others = match overlapping_faults(self.result, self.fault) {
@@ -167,7 +215,7 @@ impl Overview<'_> {
     }
 
     /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
-    /// those that the fault hit and those that change are preferred.
+    /// resources that end the run offline are preferred, and then lanes that change.
     fn lanes(&self) -> Vec<&TimeLane> {
         let is_hit = |lane: &TimeLane| self.hits(&lane.name);
         let serves = |lane: &TimeLane| {
@@ -177,9 +225,15 @@ impl Overview<'_> {
                 tone => matches!(tone, LaneTone::Serving | LaneTone::Diverged),
             })
         };
-        let all = self.result.lanes.iter().enumerate().filter(|(_, it)| is_hit(it) || serves(it));
-        let rank =
-            |(_, lane): &(_, &TimeLane)| (self.spans(lane).len() < 2, !serves(lane), !is_hit(lane));
+        let ends_offline = |lane: &TimeLane| {
+            let tone = lane.spans.last().map(|span| span.1);
+            lane.host.is_none() && matches!(tone, Some(LaneTone::Troubled | LaneTone::Off))
+        };
+        let all = self.result.lanes.iter().enumerate();
+        let all = all.filter(|(_, it)| is_hit(it) || serves(it) || ends_offline(it));
+        let rank = |(_, lane): &(_, &TimeLane)| {
+            (!ends_offline(lane), self.spans(lane).len() < 2, !serves(lane), !is_hit(lane))
+        };
         let best = winstorm_base::sorted_by_key(all, rank).into_iter().take(LANES_MAX);
         winstorm_base::sorted_by_key(best, |it| it.0).into_iter().map(|it| it.1).collect()
     }
@@ -254,6 +308,9 @@ impl Overview<'_> {
             text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
         }
         text(out, (plot.right, plot.bottom + 42.0), "simulated time", TEXT, Anchor::End, SOFT);
+        if self.result.faults.is_empty() {
+            return;
+        }
         let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
         let until = until.max(from + 3.0);
         rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
@@ -376,7 +433,7 @@ fn fill(tone: LaneTone) -> Colour {
     match tone {
         LaneTone::On => RGBColor(0xDB, 0xE7, 0xF6),
         LaneTone::Serving => RGBColor(0xB5, 0xE3, 0xCF),
-        LaneTone::FailedOver => RGBColor(0xF9, 0xD9, 0x8C),
+        LaneTone::FailedOver => RGBColor(0x9F, 0xCD, 0xF0),
         LaneTone::Diverged => RGBColor(0xDD, 0xC8, 0xEE),
         LaneTone::Troubled => RGBColor(0xEE, 0x8F, 0x82),
         LaneTone::Booting => RGBColor(0xC5, 0xCA, 0xD2),
@@ -458,6 +515,14 @@ mod tests {
             "During fault \"crash\" and 1 overlapping fault · Offline: 30 s"
         );
         assert!(title(&run(&[cut], &[(400, 1000)])).ends_with("until the end (at least 10 min)"));
+    }
+
+    #[test]
+    fn a_resource_that_never_came_online_has_a_lane() {
+        let mut result = run(&[("cut", 100.0, 400.0)], &[]);
+        result.lanes.push(TimeLane::new("pay".into(), None));
+        result.lanes[1].set(SimTime::ZERO, LaneTone::Troubled, "not online");
+        assert_eq!(Overview::new(&result, &result.faults[0], 0.0, 1000.0).lanes().len(), 2);
     }
 
     #[test]

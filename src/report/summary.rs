@@ -7,13 +7,12 @@
 
 use super::command::{failure_command, replay_command};
 use super::format::{clock, duration, metric_label_in, pluralize, seconds_per, title_of, value};
-use super::limits::{Limits, fit, select};
+use super::limits::{Limits, fit, lines_shown, select};
 use super::timeline::{self, describe_cost, fault_figures};
 use std::cmp::Reverse;
 use std::path::PathBuf;
 use winstorm_base::escape_controls;
 use winstorm_base::text::{column_widths, columns, hanging, one_line, wrap};
-use winstorm_scenario::metrics::convergence;
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::faults::{
@@ -22,6 +21,7 @@ use winstorm_scenario::metrics::faults::{
 use winstorm_scenario::metrics::{
     Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict,
 };
+use winstorm_scenario::metrics::{convergence, lookups};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -123,7 +123,12 @@ fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Sty
     if !limits.verbose {
         let report =
             if extras.files.is_empty() { ", or --out DIR for a report with charts" } else { "" };
-        let hint = format!("add --verbose for the full summary{report}");
+        let failures = result.expectations.iter().filter(|it| it.verdict == Verdict::Fail).count();
+        let others = match result.why.is_some() && failures > 1 {
+            true => "; `why --failure TEXT` explains another failure",
+            false => "",
+        };
+        let hint = format!("add --verbose for the full summary{report}{others}");
         labelled(&mut out, "hint ", &hanging(&hint, 7, style.width), style);
     }
     if let Some(why) = &result.why {
@@ -355,16 +360,22 @@ fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
 /// Appends the steps of the run and their outcomes.
 fn steps(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let steps: Vec<_> = timeline::entries(result).into_iter().filter(|entry| entry.step).collect();
-    if limits.steps == 0 && !steps.is_empty() {
-        return heading(
-            out,
-            &format!("{} not shown", pluralize(steps.len() as u64, "step")),
-            style,
-        );
+    match &steps[..] {
+        [only] if limits.steps == 0 => {
+            let text = hanging(&format!("{}  {}", clock(only.at), only.what), 6, style.width);
+            out.push('\n');
+            labelled(out, "step", &text, style);
+        }
+        [_, _, ..] if limits.steps == 0 => {
+            heading(out, &format!("{} not shown", pluralize(steps.len() as u64, "step")), style);
+        }
+        _ => {
+            let shown = lines_shown(steps.len(), limits.steps);
+            let rows = steps[..shown].iter().map(|s| (clock(s.at), s.what.clone(), Vec::new()));
+            timed(out, "steps", rows.collect(), style);
+            more(out, steps.len(), shown, "");
+        }
     }
-    let rows = steps.iter().take(limits.steps).map(|s| (clock(s.at), s.what.clone(), Vec::new()));
-    timed(out, "steps", rows.collect(), style);
-    more(out, steps.len(), limits.steps, "");
 }
 
 /// Appends a section of (time, description, numbers) rows, with the numbers under the description.
@@ -431,16 +442,18 @@ fn most_informative<'a>(
     })
 }
 
-/// Appends the metrics of the short summary. If there are too many, counts of harm (such as lost
-/// changes) are kept first, then the other costs, and then the metrics that an expectation names.
+/// Appends the metrics of the short summary. If there are too many, a success rate below 100 % is
+/// kept first, then counts of harm (such as lost changes), then the other costs, and then the metrics
+/// that an expectation names.
 fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
     let is_key = |m: &&Metric| !m.name.starts_with("fault.") && is_key_metric(result, m);
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
-    let shown = select(&rows, limits.metrics, |m| {
+    let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |m| {
+        let is_shortfall = m.name == lookups::SUCCESS.name && m.max < 100.0;
         let is_cost = m.max > 0.0 && result.catalogue.prominence(&m.name) == Prominence::Cost;
         let is_count = is_cost && seconds_per(&m.unit).is_none();
         let is_expected = result.expected_metrics.contains(&m.name);
-        (!is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
+        (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
     });
     let has_agreed = result.metrics.iter().any(|m| m.name == convergence::AGREE_SINCE.name);
     let brief = |m: &Metric| match m.name == convergence::DISAGREE_TOTAL.name && !has_agreed {
@@ -451,7 +464,8 @@ fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
     let Some(longest) = titles.max() else { return };
     let figures = shown.iter().map(|m| columns(&brief(m))).max().unwrap_or(0);
     let column = name_column_width(longest.min(NAME_COLUMN_MAX), figures + 2, style);
-    heading(out, "metrics", style);
+    let title = if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" };
+    heading(out, title, style);
     for m in &shown {
         out.push_str(&format!("  {}  {}\n", name_cell(result, &m.name, column), brief(m)));
     }

@@ -7,7 +7,9 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
-use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
+use winstorm_scenario::metrics::faults::{
+    CONVERGENCE_TIME, FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
+};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
 /// The maximum number of interrupted services that are named for one fault.
@@ -51,9 +53,15 @@ pub(super) fn describe_cost(
     let mut figures = interruptions(result, fault);
     for metric in metrics.iter().filter(|metric| is_shown(metric)) {
         let definition = result.catalogue.find(&metric.name);
-        let figure = match definition == Some(&RECOVERY_TIME) && !is_recovered {
-            true => unfinished(metric.max),
-            false => brief(metric),
+        let figure = match definition {
+            Some(it) if *it == RECOVERY_TIME && !is_recovered => unfinished(metric.max),
+            _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
+            Some(it) if *it == RECOVERY_TIME => brief(metric) + " from the fault's start",
+            Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
+            Some(it) if *it == FAILED_LOOKUPS || *it == STALE_ANSWERS => {
+                brief(metric) + " (up to 1 h after the fault)"
+            }
+            _ => brief(metric),
         };
         figures.push(format!("{}: {figure}", definition.map_or(&*metric.name, |it| it.title)));
     }

@@ -41,6 +41,7 @@ mod loopback;
 mod loopback_safety;
 mod loopback_support;
 mod metrics;
+mod misleading_results;
 mod net_faults;
 mod net_support;
 mod net_topology;

@@ -151,7 +151,7 @@ metric = { name = 'lookup.count', at_least = 1 }"));
     let success = result.metrics.iter().find(|it| it.name == lookups::SUCCESS.name).unwrap();
     let percent = winstorm_base::figures::value(success.max, "%");
     let detail = &result.expectations[0].detail;
-    assert!(detail.ends_with(&format!("({percent}) from 00:00:00 to 02:00:00")), "{detail}");
+    assert!(detail.ends_with(&format!("({percent})")), "{detail}");
     assert_contains(&short(&result), &["pass  some ran\n"]);
 }
 
@@ -162,11 +162,11 @@ fn a_sweep_with_many_settings_keeps_the_baseline_the_worst_and_the_most_frequent
     let scenario =
         OFFICE.to_string() + "fault = [{ at = '30min', lasts = '1s', crash = 'wins' }]\n";
     let text = swept(0, &scenario, &vary);
-    assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", " more, of which 0"]);
+    assert_contains(&text, &["  lasts = 1min ", "  lasts = 20min ", " more, of which 0"]);
     let limit = "[[expect]]\nalways = 'few fail'\nmetric = { name = 'lookup.failed', at_most = 5 }";
     let text = swept(1, &(scenario + limit), &vary);
     assert!(text.lines().count() <= LINES_MAX, "{text}");
-    assert_contains(&text, &["  lasts 1min ", "  lasts 20min ", "FAIL  lasts "]);
+    assert_contains(&text, &["  lasts = 1min ", "  lasts = 20min ", "FAIL  lasts "]);
     for failure in text.lines().filter_map(|line| line.strip_prefix("  FAIL  ")) {
         assert_contains(&text, &[&format!("\n  {} ", failure.split_once(':').unwrap().0)]);
     }

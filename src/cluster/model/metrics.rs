@@ -171,6 +171,10 @@ impl ProtocolEvent for ClusterFinding {}
 struct GroupMetrics {
     /// The time at which the group stopped being online. `None` if it is online or never was.
     down: Option<SimTime>,
+    /// Whether the group has been online at any time.
+    was_online: bool,
+    /// Whether the group should have been online at the end of the run, but was not.
+    is_missing: bool,
     downtime: Distribution,
     outages: Vec<Period>,
     /// The time at which a node took ownership of the group. Reset to `None` once the group is
@@ -256,6 +260,7 @@ impl Collector for ClusterCollector {
     fn end(&mut self, end: SimTime, out: &mut Readings) {
         for (plan, cluster) in self.plan.clusters().iter().zip(&mut self.clusters) {
             let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
+            out.warnings.extend(cluster.missing_groups(plan));
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
                 // A group that is still down at the end of the run was down for at least this long.
                 let mut outages = std::mem::take(&mut group.outages);
@@ -308,6 +313,21 @@ impl GroupMetrics {
 }
 
 impl ClusterMetrics {
+    /// Returns a warning that names the groups that should have been online at the end of the run.
+    fn missing_groups(&self, plan: &ClusterPlan) -> Option<String> {
+        let clause = |(was_online, state): (bool, &str)| {
+            let groups = plan.config.groups.iter().zip(&self.groups);
+            let groups = groups.filter(|(_, it)| it.is_missing && it.was_online == was_online);
+            let keys = groups.map(|(config, _)| super::lowering::refs::group_key(&config.name));
+            let names = Vec::from_iter(keys.map(|key| format!("\"{key}\"")));
+            let noun = if names.len() == 1 { "group" } else { "groups" };
+            (!names.is_empty()).then(|| format!("{noun} {} {state}", names.join(", ")))
+        };
+        let states = [(false, "never came online"), (true, "ended the run offline")];
+        let clauses = Vec::from_iter(states.into_iter().filter_map(clause));
+        (!clauses.is_empty()).then(|| format!("cluster {}: {}", plan.name, clauses.join("; ")))
+    }
+
     fn on_finding(&mut self, at: SimTime, node: NodeId, found: ClusterFinding) {
         match found {
             ClusterFinding::Taken { group, awaited } => {
@@ -330,6 +350,8 @@ impl ClusterMetrics {
             ClusterFinding::Online(group, true) | ClusterFinding::StillWanted(group) => {
                 let group = &mut self.groups[usize::from(group.0)];
                 let is_back = matches!(found, ClusterFinding::Online(..));
+                group.was_online |= is_back;
+                group.is_missing = !is_back && (group.down.is_some() || !group.was_online);
                 group.outages.extend(group.down.map(|since| (since, is_back.then_some(at))));
                 group.end_downtime(at, &mut self.downtime);
                 self.online.record_since(group.taken.take(), at);

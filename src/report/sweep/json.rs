@@ -24,7 +24,7 @@ struct SweepSummary<'a> {
     events: u64,
     results: Vec<TallyJson>,
     failures: Vec<FailureJson>,
-    /// The expectations that were inconclusive in every run.
+    /// The expectations that were inconclusive in every run of a setting.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     always_inconclusive: Vec<InconclusiveJson<'a>>,
     /// The coverage of the sweep. Each item gives the number of runs in which a counter was nonzero
@@ -119,6 +119,8 @@ struct FailureJson {
 #[derive(Serialize)]
 struct InconclusiveJson<'a> {
     expectation: &'a str,
+    /// The label of the setting, or `None` if no setting could evaluate the expectation.
+    setting: Option<String>,
     why: &'a str,
 }
 
@@ -175,8 +177,11 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         first_seed: g.first_seed,
     });
     let open = sweep.always_inconclusive().into_iter();
-    let open = open
-        .map(|(id, why)| InconclusiveJson { expectation: &sweep.expectations[id as usize], why });
+    let open = open.map(|(id, setting, why)| InconclusiveJson {
+        expectation: &sweep.expectations[id as usize],
+        setting,
+        why,
+    });
     let metrics = compared_metrics(sweep).into_iter().map(|metric| figures(sweep, metric));
     SweepSummary {
         header: SweepHeader::of(sweep),

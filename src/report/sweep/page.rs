@@ -270,9 +270,10 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
         &["expectation", "setting", "#passed", "#failed", "#inconclusive"],
         rows.into_iter(),
     );
-    for (id, why) in sweep.always_inconclusive() {
+    for (id, setting, why) in sweep.always_inconclusive() {
+        let of = setting.map(|it| format!(" with {it}")).unwrap_or_default();
         let name = &sweep.expectations[id as usize];
-        page.paragraph("inconclusive", &format!("{name}: inconclusive in every run: {why}"));
+        page.paragraph("inconclusive", &format!("{name}: inconclusive in every run{of}: {why}"));
     }
 }
 

@@ -25,10 +25,8 @@ const REACHED_MAX: usize = 16;
 /// least `METRICS_MIN` metrics.
 const LINES_MAX: usize = 42;
 const METRICS_MIN: usize = 4;
-/// The width that the short summary allows for each metric when it compares settings, and for the
-/// columns before them.
-const METRIC_COLUMN: usize = 16;
-const LEADING_COLUMNS: usize = 36;
+/// The maximum number of metrics by which the short summary compares settings.
+const COMPARED_MAX: usize = 4;
 /// Minimum width of the name column, in terminal columns.
 const NAME_COLUMN_MIN: usize = 16;
 /// Width at which the name of a setting is truncated, in terminal columns.
@@ -173,13 +171,26 @@ fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
                 _ => is_expected(metric),
             }
     });
-    sorted_by_key(all, |metric| {
+    let mut all = sorted_by_key(all, |metric| {
         // Settings are best compared by metrics whose medians differ by more than a tenth.
         let medians = || settings().filter_map(|c| Some(metric.spread(sweep, c)?.median));
         let differs = medians().fold(f64::INFINITY, f64::min) < 0.9 * medians().fold(0.0, f64::max);
         // The metrics of the whole run include what its faults cost.
         (!differs, !is_expected(metric), metric.key.starts_with("fault."))
-    })
+    });
+    if sweep.combinations.len() > 1 {
+        // Omit a column that would repeat an earlier one. Two zeros are separate findings.
+        let mut seen = Vec::new();
+        all.retain(|metric| {
+            let values =
+                Vec::from_iter(settings().map(|c| Vec::from_iter(metric.values(sweep, c))));
+            let column = (metric.unit.clone(), values);
+            let is_new = !seen.contains(&column) || !is_nonzero(metric);
+            seen.push(column);
+            is_new
+        });
+    }
+    all
 }
 
 /// Appends the table of the short summary that compares settings by their verdicts and by the
@@ -198,8 +209,7 @@ fn comparison(
     let mut medians = Vec::from_iter(medians);
     medians.sort_by(|a, b| a.1.total_cmp(&b.1));
     let extremes = [medians.first(), medians.last()].map(|it| it.map_or(0, |it| it.0));
-    let room = (style.width - LEADING_COLUMNS) / METRIC_COLUMN;
-    let metrics = &metrics[..metrics.len().min(room).min(limits.metrics / 2)];
+    let metrics = &metrics[..metrics.len().min(COMPARED_MAX).min(limits.metrics / 2)];
     let shown = select(&all, limits.settings, |c| (c > 0 && !extremes.contains(&c), ranks[c]));
     let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
     let verdicts = &["passed", "failed", "inconclusive"][..2 + usize::from(has_inconclusive)];
@@ -223,14 +233,36 @@ fn comparison(
     let title =
         if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
     heading(out, title, style);
-    wrapped_table(
-        out,
-        &[&["setting"], verdicts, &titles].concat(),
-        shown.iter().map(row).collect(),
-        style,
-    );
+    let head = [&["setting"], verdicts, &titles].concat().into_iter().map(String::from).collect();
+    let rows = [head].into_iter().chain(shown.iter().map(row)).collect();
+    numbered_table(out, rows, 1 + verdicts.len(), style);
     let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
     more(out, all.len(), shown.len(), &format!(", of which {failing} had failures"));
+}
+
+/// Appends a table whose headings, the first of `rows`, stay on one line. If the table is too wide,
+/// the headings after the first `fixed` are replaced by numbers, which a legend explains. Columns
+/// that still do not fit are dropped.
+fn numbered_table(out: &mut String, mut rows: Vec<Vec<String>>, fixed: usize, style: Style) {
+    let fits = |rows: &[Vec<String>]| {
+        column_widths(rows).iter().map(|width| width + 2).sum::<usize>() <= style.width
+    };
+    let mut legend = Vec::new();
+    if !fits(&rows) {
+        for (number, title) in (1..).zip(&mut rows[0][fixed..]) {
+            legend.push(format!("[{number}] {title}"));
+            *title = format!("[{number}]");
+        }
+        while !fits(&rows) && legend.len() > 1 {
+            legend.pop();
+            rows.iter_mut().for_each(|row| drop(row.pop()));
+        }
+    }
+    let head = rows.remove(0);
+    wrapped_table(out, &Vec::from_iter(head.iter().map(String::as_str)), rows, style);
+    for line in wrap(legend.iter().map(String::as_str), " · ", style.width - 2) {
+        table_line(out, &format!("  {}", hanging(&line, 2, style.width)), true, style);
+    }
 }
 
 fn setting_label(sweep: &Sweep, combination: usize) -> String {
@@ -331,7 +363,7 @@ fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], 
     out.push_str(&format!("  {}  {what}\n{:indent$}{seen}\n", style.paint(paint, verdict), ""));
 }
 
-/// Lists the expectations that were inconclusive in every run, with the reasons.
+/// Lists the expectations that were inconclusive in every run of a setting, with the reasons.
 fn always_inconclusive(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     let open = sweep.always_inconclusive();
     if open.is_empty() {
@@ -339,13 +371,10 @@ fn always_inconclusive(out: &mut String, sweep: &Sweep, limits: Limits, style: S
     }
     let most = limits.failures.min(FAILURES_MAX);
     heading(out, "inconclusive in every run", style);
-    for (id, why) in open.iter().take(most) {
-        finding(
-            out,
-            (Paint::Open, "inconclusive"),
-            [&sweep.expectations[*id as usize], why],
-            style,
-        );
+    for (id, setting, why) in open.iter().take(most) {
+        let of = setting.as_ref().map(|it| one_line(it) + ": ").unwrap_or_default();
+        let what = of + &sweep.expectations[*id as usize];
+        finding(out, (Paint::Open, "inconclusive"), [&what, why], style);
     }
     more(out, open.len(), most, "");
 }

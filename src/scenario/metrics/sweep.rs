@@ -366,8 +366,8 @@ impl Sweep {
     /// Returns the overall verdict of the runs that the sweep contains.
     ///
     /// The verdict is a failure if any run failed. Otherwise, it is inconclusive if there are no
-    /// runs or if some expectation was inconclusive in every run. In all other cases, the sweep
-    /// passes. The result table reports the number of inconclusive runs separately.
+    /// runs or if some expectation was inconclusive in every run of one setting. In all other cases,
+    /// the sweep passes. The result table reports the number of inconclusive runs separately.
     pub fn verdict(&self) -> Verdict {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
@@ -378,22 +378,31 @@ impl Sweep {
         }
     }
 
-    /// Returns the expectations that were inconclusive in every run that has them, as
-    /// `(index, first reason)`.
-    pub fn always_inconclusive(&self) -> Vec<(u32, &str)> {
-        let all = 0..self.expectations.len() as u32;
-        let verdicts = |id: u32| {
-            let evaluated = self.rows.iter().flat_map(|row| &row.verdicts);
-            evaluated.filter(move |(own, _)| *own == id).map(|(_, verdict)| *verdict)
-        };
-        let open = all.filter(|&id| {
-            verdicts(id).next().is_some() && verdicts(id).all(|v| v == Verdict::Inconclusive)
-        });
-        let why = |id: u32| {
-            let mut reasons = self.rows.iter().flat_map(|row| &row.inconclusive);
-            reasons.find(|(own, _)| *own == id).map_or("", |(_, why)| why.as_str())
-        };
-        open.map(|id| (id, why(id))).collect()
+    /// Returns the expectations that were inconclusive in every run of a setting, as
+    /// `(index, setting, first reason)`. An expectation that no setting could evaluate is listed
+    /// once, without a setting.
+    pub fn always_inconclusive(&self) -> Vec<(u32, Option<String>, &str)> {
+        // For each expectation and combination, the first reason, or `None` after a conclusive run.
+        let mut reasons: SortedMap<u32, SortedMap<u32, Option<&str>>> = SortedMap::new();
+        for row in &self.rows {
+            for &(id, verdict) in &row.verdicts {
+                let why = row.inconclusive.iter().find(|it| it.0 == id).map_or("", |it| &it.1);
+                let first = reasons.entry(id).or_default().entry(row.combination);
+                let first = first.or_insert(Some(why));
+                *first = first.filter(|_| verdict == Verdict::Inconclusive);
+            }
+        }
+        let mut all = Vec::new();
+        for (&id, by_setting) in reasons.iter() {
+            let mut open = by_setting.iter().filter_map(|(&c, &why)| Some((c as usize, why?)));
+            if by_setting.values().all(Option::is_some) {
+                all.extend(open.next().map(|(_, why)| (id, None, why)));
+            } else {
+                let label = |c: usize| Some(self.combinations[c].label(&self.axes));
+                all.extend(open.map(|(c, why)| (id, label(c), why)));
+            }
+        }
+        all
     }
 
     /// Returns `true` if winstorm panicked in any run.
@@ -419,8 +428,8 @@ impl Combination {
     /// Returns a label for this combination in reports.
     ///
     /// The label lists the value of each varied setting. A value that is a number or a boolean is
-    /// preceded by the last part of the setting's name. If nothing is varied, the label lists the
-    /// overrides instead.
+    /// preceded by the last part of the setting's name, as in `migrate_on = false`. If nothing is
+    /// varied, the label lists the overrides instead.
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
             return match self.overrides.is_empty() {
@@ -432,8 +441,8 @@ impl Combination {
             if value.starts_with(char::is_alphabetic) && value != "true" && value != "false" {
                 return value.clone();
             }
-            let last = axis.rsplit('.').next().unwrap_or(axis).replace('_', " ");
-            format!("{last} {value}")
+            let last = axis.rsplit('.').next().unwrap_or(axis);
+            format!("{last} = {value}")
         };
         let present = axes.iter().zip(&self.values).filter(|(_, value)| !value.is_empty());
         present.map(one).collect::<Vec<_>>().join(", ")

@@ -218,7 +218,10 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         release_1d_reaches_netbt: Switch,
             "Whether the server also passes the release of a 1D name to the NetBT client on the \
              same host (Q162696).";
-        pull_retries: Number(0, 1000), "How many times a failed pull is retried (CommRetryCount).";
+        pull_retries: Number(0, 1000),
+            "How many times a failed pull is retried, once per pull interval (CommRetryCount). If \
+             the last retry fails too, the server skips its next three scheduled pulls from that \
+             partner.";
         detailed_events: Switch,
             "Whether the server also logs accepted notifications and pulled records \
              (LogDetailedEvents, Q176498).";
