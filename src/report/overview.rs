@@ -161,8 +161,9 @@ impl<'r> Overview<'r> {
             stroke(out, (x, plot.top - 12.0), (x, plot.bottom), 1.0, INK);
             if x >= free_from {
                 let label = format!("step {number}");
-                text(out, (x + 4.0, plot.top - 6.0), &label, 12.0, Anchor::Start, INK);
                 free_from = x + 8.0 + text_width(&label, 12.0);
+                rect(out, (x + 1.0, plot.top - 13.0), (free_from, plot.top), draw::PAPER, 1.0);
+                text(out, (x + 4.0, plot.top - 6.0), &label, 12.0, Anchor::Start, INK);
             }
             list(out, &format!("Step {number} at {}: {}", clock(step.at), step.what));
         }
@@ -227,7 +228,10 @@ impl<'r> Overview<'r> {
         };
         let ends_offline = |lane: &TimeLane| {
             let tone = lane.spans.last().map(|span| span.1);
-            lane.host.is_none() && matches!(tone, Some(LaneTone::Troubled | LaneTone::Off))
+            // The lanes of client lookups have no host either, but they are `On` while all is well.
+            let is_resource =
+                lane.host.is_none() && lane.spans.iter().all(|it| it.1 != LaneTone::On);
+            is_resource && matches!(tone, Some(LaneTone::Troubled | LaneTone::Off))
         };
         let all = self.result.lanes.iter().enumerate();
         let all = all.filter(|(_, it)| is_hit(it) || serves(it) || ends_offline(it));

@@ -4,7 +4,8 @@ use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::output_of;
 
-const OFFICE: &str = "duration = '2h'
+const OFFICE: &str = "title = 'office'
+duration = '2h'
 subnet.lan = '10.1.0.0/24'
 host.wins = { on = 'lan', wins = {} }
 host.files = { on = 'lan', nbt = { node_type = 'P', servers = ['wins'] } }
@@ -13,7 +14,8 @@ workload.all.lookups = { hosts = 'client', names = ['files'], every = '1min', ca
 ";
 
 /// A cluster whose network name cannot come online, because WINS has a static mapping for it.
-const PAYROLL: &str = "duration = '20min'
+const PAYROLL: &str = "title = 'payroll'
+duration = '20min'
 subnet = { lan = '10.1.0.0/24' }
 host.wins = { on = 'lan', wins.statics = [{ name = 'PAYROLL', addresses = ['10.1.0.99'] }] }
 host.'n{1..2}' = { on = 'lan', profile = 'w2k3', nbt.servers = ['wins'] }
@@ -22,6 +24,7 @@ workload.all.lookups = { hosts = 'client', names = ['PAYROLL'], every = '1min', 
 expect = [{ always = 'found', lookup_success = { at_least = '95%' } }]
 [cluster.c1]
 nodes = ['n1', 'n2']
+networks = { lan = 'all' }
 quorum = 'q'
 disk.q = { letter = 'Q' }
 [cluster.c1.group.pay.resource]

@@ -241,22 +241,25 @@ fn comparison(
 }
 
 /// Appends a table whose headings, the first of `rows`, stay on one line. If the table is too wide,
-/// the headings after the first `fixed` are replaced by numbers, which a legend explains. Columns
-/// that still do not fit are dropped.
+/// the headings after the first `fixed` are replaced by numbers, which a legend explains. If the
+/// table is still too wide, the widest numbered columns other than the first are dropped.
 fn numbered_table(out: &mut String, mut rows: Vec<Vec<String>>, fixed: usize, style: Style) {
     let fits = |rows: &[Vec<String>]| {
         column_widths(rows).iter().map(|width| width + 2).sum::<usize>() <= style.width
     };
     let mut legend = Vec::new();
     if !fits(&rows) {
-        for (number, title) in (1..).zip(&mut rows[0][fixed..]) {
-            legend.push(format!("[{number}] {title}"));
-            *title = format!("[{number}]");
+        legend = rows[0].split_off(fixed);
+        rows[0].extend((1..=legend.len()).map(|number| format!("[{number}]")));
+        while !fits(&rows)
+            && let widths = column_widths(&rows)
+            && let Some(widest) = (fixed + 1..widths.len()).max_by_key(|&n| widths[n])
+        {
+            legend.remove(widest - fixed);
+            rows[0].pop();
+            rows[1..].iter_mut().for_each(|row| drop(row.remove(widest)));
         }
-        while !fits(&rows) && legend.len() > 1 {
-            legend.pop();
-            rows.iter_mut().for_each(|row| drop(row.pop()));
-        }
+        (1..).zip(&mut legend).for_each(|(n, title)| title.insert_str(0, &format!("[{n}] ")));
     }
     let head = rows.remove(0);
     wrapped_table(out, &Vec::from_iter(head.iter().map(String::as_str)), rows, style);
