@@ -268,7 +268,7 @@ fn the_next_command_is_about_the_same_failure() {
         &ask(0, &["why", "--failure", "finds"], &[OUTAGE, &both]),
         &["--seed 1 --failure='the client finds files'"],
     );
-    assert!(!ask(0, &["why"], &[OUTAGE, &both]).contains("--failure '"));
+    assert!(!ask(0, &["why"], &[OUTAGE, &both]).contains("--failure="));
 }
 
 #[test]

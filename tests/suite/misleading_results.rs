@@ -61,7 +61,7 @@ fn a_group_that_is_not_online_at_the_end_is_named() {
     assert_contains(&output(1, "why", PAYROLL, &[]), &["seed 1 is inconclusive", "`found`", never]);
     let migrate = ["--set", "host.wins.wins.migrate_on=true"];
     assert!(!output(0, "run", PAYROLL, &migrate).contains("cluster c1:"));
-    let dead = format!("{PAYROLL}[[fault]]\nat = '19min'\nlasts = '1h'\ncrash = 'n*'");
+    let dead = format!("{PAYROLL}[[fault]]\nat = '19min'\nlasts = '10min'\ncrash = 'n*'");
     assert_contains(&output(0, "run", &dead, &migrate), &["\"pay\" ended the run offline"]);
 }
 

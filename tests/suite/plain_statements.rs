@@ -108,12 +108,12 @@ fn explain_and_verdicts_use_titles_and_prose() {
         "cure: replaces [[fault]] with 1 entry",
     ];
     assert_contains(&output(0, "explain", &scenario), &parts);
-    assert_contains(&output(0, "run", &scenario), &["Failed lookups: 0 (expected at most 0)"]);
+    assert_contains(&output(0, "run -v", &scenario), &["Failed lookups: 0 (expected at most 0)"]);
 }
 
 #[test]
 fn a_downtime_verdict_shows_its_limits() {
-    assert_contains(&output(0, "run", CLUSTER), &["(limit: at least 5 s and at most 1 min)"]);
+    assert_contains(&output(0, "run -v", CLUSTER), &["(limit: at least 5 s and at most 1 min)"]);
 }
 
 #[test]
