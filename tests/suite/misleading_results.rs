@@ -48,7 +48,9 @@ fn a_sweep_does_not_pass_if_one_setting_is_always_inconclusive() {
     sweep(0, &["--shard", "1/2", "--exit-zero", "--out", arg(&one)]);
     sweep(0, &["--shard", "2/2", "--exit-zero", "--out", arg(&two)]);
     let merged = output_of(5, &["chart", arg(&one), arg(&two), "--out", arg(&all)]);
-    for text in [sweep(5, &[]), sweep(5, &["--share", arg(&shared)]), merged] {
+    // A worker always exits with code 0, and `chart` reports the verdict.
+    let worker = sweep(0, &["--share", arg(&shared)]);
+    for text in [sweep(5, &[]), merged, worker, output_of(5, &["chart", arg(&shared)])] {
         assert_contains(&text, &["INCONCLUSIVE", "inconclusive  migrate_on = false: found"]);
         assert!(!text.contains("migrate_on = true: found"), "{text}");
     }
