@@ -502,7 +502,10 @@ fn evaluate_pulses(
                 (Inconclusive, format!("the run ended before the deadline ({until})"))
             }
             (_, Some(at)) => match p.first_good.filter(|first| *first < at) {
-                Some(first) => (Fail, format!("true at {first}, but false again at {at}")),
+                Some(first) => {
+                    let relapse = format!("true at {first}, but false again at {at}");
+                    (Fail, format!("{relapse}; it had to stay true from {until} at the latest"))
+                }
                 None => (Fail, format!("still false at {at}")),
             },
             (Some(at), None) => (Fail, format!("missed the deadline ({until}); reached at {at}")),

@@ -238,9 +238,18 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         true => format!("{text} ({})", listed(items, NAMED_MAX)),
         false => text,
     };
-    let (up_to, per_run) = if impact.is_combined { ("up to ", " per run") } else { ("", "") };
-    let count_hosts =
-        |n, kinds| with_list(format!("{up_to}{}{per_run}", pluralize(n, "host")), hosts(kinds));
+    let up_to = if impact.is_combined { "up to " } else { "" };
+    // Over several runs, a count is the maximum of one run, whereas a list has the hosts of all runs.
+    let is_one_host =
+        |kinds| hosts(kinds).len() == 1 && needs(kinds).iter().all(|it| it.hosts() == 1);
+    let count_hosts = |n, kinds| match pluralize(n, "host") {
+        count if !impact.is_combined || is_one_host(kinds) => with_list(count, hosts(kinds)),
+        count if !has_names || hosts(kinds).is_empty() => format!("up to {count} per run"),
+        count => format!(
+            "up to {count} per run (such as {})",
+            Vec::from_iter(hosts(kinds).into_iter().take(NAMED_MAX)).join(", ")
+        ),
+    };
     let lost = &[ImpactKind::NotFound, ImpactKind::Elsewhere][..];
     let slowed = &[ImpactKind::Interrupted, ImpactKind::Slower][..];
     let mut text = match (impact.lookups, impact.cut_off, impact.slowed) {
@@ -250,8 +259,7 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         (_, n, others) => {
             let verb = if n == 1 { "loses" } else { "lose" };
             let count = impact.names_lost() as u64;
-            let some =
-                if count > 1 && (n > 1 || impact.is_combined) { "at least one of " } else { "" };
+            let some = if count > 1 && !is_one_host(lost) { "some of " } else { "" };
             let names = with_list(format!("{some}{}", pluralize(count, "name")), names(lost));
             let others = (others > 0)
                 .then(|| format!("; {up_to}{} more slowed or interrupted", grouped(others)));

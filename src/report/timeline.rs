@@ -59,7 +59,7 @@ pub(super) fn describe_cost(
             Some(it) if *it == RECOVERY_TIME => brief(metric) + " from the fault's start",
             Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
             Some(it) if *it == FAILED_LOOKUPS || *it == STALE_ANSWERS => {
-                brief(metric) + " (up to 1 h after the fault)"
+                brief(metric) + " (counted until 1 h after the fault's end)"
             }
             _ => brief(metric),
         };

@@ -90,6 +90,21 @@ pub(crate) fn covers(template: &str, name: &str) -> bool {
     })
 }
 
+/// Returns `false` if the text before the first brace shows that two templates have no name in
+/// common. This is much cheaper than expanding a large template.
+pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
+    let fixed = |template: &str| template.find('{').unwrap_or(template.len());
+    let common = fixed(a).min(fixed(b));
+    a.as_bytes()[..common] == b.as_bytes()[..common]
+}
+
+/// Returns `true` if two templates have a name in common.
+pub(crate) fn overlaps(a: &str, b: &str) -> bool {
+    let has_common_name =
+        || expand(a).is_ok_and(|names| names.iter().any(|it| covers(b, &it.name)));
+    a == b || (may_overlap(a, b) && has_common_name())
+}
+
 /// Returns a valid template without its brace groups, such as `client`, for use in legends. If
 /// nothing remains, returns the first word in the braces.
 pub fn label(template: &str) -> String {
@@ -148,6 +163,14 @@ fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn overlaps_are_found_without_expanding_if_possible() {
+        assert!(overlaps("pc-{5..9}", "pc-{1..5}") && overlaps("pc-7", "pc-{1..9}"));
+        assert!(!overlaps("pc-{6..9}", "pc-{1..5}") && !may_overlap("a-{1..9}", "b-{1..9}"));
+        let too_large = "pc-{1..999999}-{1..999999}";
+        assert!(expand(too_large).is_err() && overlaps(too_large, too_large));
+    }
 
     fn names(template: &str) -> Vec<String> {
         expand(template).unwrap().into_iter().map(|e| e.name).collect()

@@ -198,7 +198,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
     for text in [output, read("out/office/report.html")] {
         for part in [
             "as-it-is, after 00:20:00: nothing breaks",
-            "up to 6 hosts per run lose at least one of 4 names",
+            "up to 6 hosts per run lose some of 4 names",
             "client-{1..5}",
             "6.75 s",
             "Warning: all is guessed",

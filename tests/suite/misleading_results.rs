@@ -76,7 +76,7 @@ expect = [
     { always = 'most', lookup_success = { at_least = '99%' } },
 ]";
     let text = output(1, "run", &scenario, &[]);
-    assert_contains(&text, &["from the fault's start", "(up to 1 h after the fault)", "--failure"]);
+    assert_contains(&text, &["from the fault's start", "(counted until 1 h after", "--failure"]);
     assert_contains(&text, &["metrics of the whole run", "Lookups answered correctly"]);
     assert!(!text.contains("from 00:00:00 to"), "{text}");
     assert_contains(&output(0, "why", &scenario, &[]), &["select another with --failure"]);

@@ -229,7 +229,15 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let place = |part| text.find(part).unwrap_or_else(|| panic!("no {part} in {text}"));
     assert!(place("switch-off") < place("without-wins-a"));
     assert!(place("without-wins-a") < place("unchanged"));
-    assert_contains(&text, &["up to 21 hosts per run (", "FACTORY<1C>", "Warning: "]);
+    assert_contains(
+        &text,
+        &[
+            "up to 21 hosts per run (such as ",
+            "1 host (press-1) loses 7",
+            "FACTORY<1C>",
+            "Warning: ",
+        ],
+    );
     assert!(!text.contains(" more)"), "a list must not count hosts in a second way: {text}");
 }
 

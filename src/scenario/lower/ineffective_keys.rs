@@ -4,7 +4,7 @@
 use super::PlanBuilder;
 use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table};
-use crate::expand::{ExpandedName, covers, expand};
+use crate::expand::overlaps;
 use crate::paths::split_path;
 use crate::types::HostRef;
 use crate::world_plan::HostPlan;
@@ -54,8 +54,7 @@ impl<'a> PlanBuilder<'a> {
             let names_member = |text: &str| {
                 let path = split_path(0, text.split_once('=').map_or(text, |(path, _)| path));
                 let [(top, _), (name, _), ..] = &path[..] else { return false };
-                let is_member = |made: &ExpandedName| covers(template, &made.name);
-                top == "host" && expand(name).is_ok_and(|names| names.iter().any(is_member))
+                top == "host" && overlaps(name, template)
             };
             !self.any_varied_path(&names_member)
         });

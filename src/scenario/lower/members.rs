@@ -6,7 +6,7 @@
 
 use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
-use crate::expand::{covers, expand, size};
+use crate::expand::{covers, expand, may_overlap, size};
 use crate::plugins::Plugins;
 
 /// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
@@ -14,13 +14,8 @@ use crate::plugins::Plugins;
 pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
     let (own_size, names) =
         (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
-    let prefix = |template: &str| template.find('{').unwrap_or(template.len());
-    let templates =
-        hosts.entries.iter().map(|entry| &entry.key).enumerate().filter(|(_, other)| {
-            // Comparing the fixed prefixes avoids expanding most keys.
-            let common = prefix(other).min(prefix(key));
-            other.contains('{') && other.as_bytes()[..common] == key.as_bytes()[..common]
-        });
+    let keys = hosts.entries.iter().map(|entry| &entry.key).enumerate();
+    let templates = keys.filter(|(_, other)| other.contains('{') && may_overlap(other, key));
     let larger = templates.filter_map(|(index, other)| {
         let size = size(other).filter(|size| *size > own_size || !key.contains('{'))?;
         names.iter().all(|made| covers(other, &made.name)).then_some((size, index))

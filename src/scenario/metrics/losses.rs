@@ -25,7 +25,7 @@ metrics! {
         "The time that clients spent on slow or failed lookups, summed over all clients. A wait \
          lasts from the start of a failed lookup until the client's next answered lookup of any \
          name, however much later the client asks. A lookup that was answered after more than 1 s \
-         counts in full.";
+         counts with its whole duration. Overlapping waits of one client count once.";
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
         "The number of answers whose address did not lead to a running owner of the name. This is \
          the sum of stale and wrong answers.";
