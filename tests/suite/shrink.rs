@@ -212,7 +212,8 @@ fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let options = format!("--seed {seed} --set vary.bug=lease-not-written");
     let (output, _, plan) = ShrinkFixture::with(&text).shrunk(&options);
     assert!(
-        output.contains("as lease-kept/") && output.contains("passes  without `injected_bugs`")
+        output.contains("fails   \"lease-kept\"")
+            && output.contains("passes  without `injected_bugs`")
     );
     assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
 }
