@@ -98,8 +98,9 @@ pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
     a.as_bytes()[..common] == b.as_bytes()[..common]
 }
 
-/// Returns `true` if two templates have a name in common.
+/// Returns `true` if two templates have a name in common. Expands at most the smaller one.
 pub(crate) fn overlaps(a: &str, b: &str) -> bool {
+    let (a, b) = if size(a) <= size(b) { (a, b) } else { (b, a) };
     let has_common_name =
         || expand(a).is_ok_and(|names| names.iter().any(|it| covers(b, &it.name)));
     a == b || (may_overlap(a, b) && has_common_name())

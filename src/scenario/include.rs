@@ -7,7 +7,7 @@
 
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{self, Entry, Item, Span, Table, Toml};
-use crate::expand::{covers, expand, size};
+use crate::expand::{covers, expand, may_overlap, size};
 use crate::lower::enclosing_template;
 use crate::normalize::Normalizer;
 use crate::paths::split_path;
@@ -191,6 +191,8 @@ fn extend_template(base: &mut Table, later: &mut Table, key: &str) -> Result<(),
     // An entry without `on` defines no hosts, and is meant as an override.
     let contained = old.entries.iter().filter(|it| {
         it.node.keys().get("on").is_some()
+            && size(&it.key) <= Some(own_size)
+            && may_overlap(&it.key, key)
             && expand(&it.key).is_ok_and(|names| names.iter().all(|it| covers(key, &it.name)))
             && is_outermost(old, &it.key)
     });
