@@ -102,6 +102,15 @@ pub mod plugin {
     pub use winstorm_wire::NameError;
 }
 
+/// The explanation of failures: the investigator of a plugin, its questions and its findings.
+pub mod diagnosis {
+    pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
+    pub use winstorm_scenario::{
+        FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
+        LeaseOption, MissingAddress, MissingName, Unreachable,
+    };
+}
+
 /// The definition and collection of metrics, and the descriptions that reports use.
 pub mod metrics {
     pub use winstorm_scenario::metrics::definition::{

@@ -13,8 +13,8 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::{
-    CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, HostRef, Moment,
-    Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
+    CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, FailedLookup,
+    HostRef, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -45,7 +45,7 @@ struct Expectation {
     awaits: Vec<EffectCheck>,
     /// The time and description of lookups that may have violated the expectation, kept for the
     /// failure report. Only the earliest such lookups and the most recent one are kept.
-    suspect_lookups: Vec<(SimTime, String)>,
+    suspect_lookups: Vec<(SimTime, String, FailedLookup)>,
 }
 
 /// Tracks and evaluates the expectations of a run.
@@ -116,7 +116,15 @@ impl Evaluator {
             if may_violate && suspect_lookups.last().is_none_or(|last| last.0 < at) {
                 suspect_lookups.truncate(OBSERVATIONS_MAX);
                 let what = describe_lookup(ended).description;
-                suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host))));
+                let lookup = FailedLookup {
+                    client: host,
+                    name: ended.name,
+                    started: ended.lookup.started,
+                    result: ended.lookup.answer,
+                    found: ended.found.to_vec(),
+                    method: ended.method,
+                };
+                suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host)), lookup));
             }
         }
     }
@@ -397,10 +405,10 @@ impl Expectation {
             }
             _ => (None, None),
         };
-        let lookup =
-            self.suspect_lookups.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
-        let description = found.flatten().or(lookup).unwrap_or(detail.into());
-        Violation { at: at.unwrap_or(end), invariant: None, description }
+        let lookup = self.suspect_lookups.iter().find(|one| Some(one.0) == at);
+        let (described, lookup) = lookup.map(|one| (one.1.clone(), one.2.clone())).unzip();
+        let description = found.flatten().or(described).unwrap_or(detail.into());
+        Violation { at: at.unwrap_or(end), invariant: None, description, lookup }
     }
 
     /// Returns the last time that is relevant to the expectation.

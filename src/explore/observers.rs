@@ -13,7 +13,8 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{
-    CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
+    CompletedLookup, EventFormatter, HostRef, Investigator, Occurrence, Oracle, OracleSink, Plan,
+    View,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -27,6 +28,8 @@ pub(super) struct RunObservers {
     oracles: Vec<Box<dyn Oracle>>,
     /// The event formatters; empty unless tracing is on.
     pub(super) formatters: Vec<Box<dyn EventFormatter>>,
+    /// The investigators; empty unless a failure is being diagnosed.
+    pub(super) investigators: Vec<Box<dyn Investigator>>,
     pub(super) metrics: RunMetrics,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
@@ -49,6 +52,7 @@ impl RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
+            investigators: Vec::new(),
             lanes: LaneRecorder::default(),
             metrics: RunMetrics::new(plan.clone(), occurrences, has_spare_core),
             timeline: Timeline::new(plan.clone()),
@@ -93,6 +97,13 @@ impl RunObservers {
                 oracle.on_event(&host_event, world, out)
             });
             self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
+            if !self.investigators.is_empty() {
+                let mut investigators = std::mem::take(&mut self.investigators);
+                self.with_evaluator(world, |_, view| {
+                    investigators.iter_mut().for_each(|it| it.on_event(&host_event, view));
+                });
+                self.investigators = investigators;
+            }
         }
         self.for_each_oracle(now, driver, |oracle, out| oracle.settled(now, worked, world, out));
         self.lanes.settle(now, world);

@@ -11,7 +11,7 @@ use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
 use winstorm_scenario::metrics::{Readings, RunResult};
-use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
+use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Investigator, Occurrence, Plan, View};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -49,6 +49,9 @@ pub struct RunOptions<'a> {
     pub drawn: Option<&'a mut DrawnActions>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
+    /// If set, the plugins' investigators observe the run, and are passed to this function at its
+    /// end.
+    pub investigate: Option<&'a mut dyn FnMut(&View<'_>, &[Box<dyn Investigator>])>,
 }
 
 /// The complete state of a run, to which the kernel dispatches events.
@@ -174,6 +177,11 @@ fn run_observed<O: Observer>(
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences);
     }
+    if options.investigate.is_some() {
+        let plugins = plan.plugins().iter();
+        observers.investigators =
+            plugins.filter_map(|plugin| (plugin.reporting.investigator)(plan)).collect();
+    }
     observers.timeline.operator = actors.operator;
     let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
     driver.without = options.without;
@@ -208,6 +216,10 @@ fn run_observed<O: Observer>(
     }
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
+    }
+    if let Some(investigate) = &mut options.investigate {
+        let investigators = std::mem::take(&mut state.observers.investigators);
+        state.observers.with_evaluator(&state.world, |_, view| investigate(view, &investigators));
     }
     // Dropping the capture signals that no more frames will follow.
     drop(state.world.net.set_capture(None));

@@ -311,7 +311,18 @@ mod tests {
     fn a_metric_verdict_is_a_whole_sentence() {
         let metric = |name: &str, unit: &str, n, max| {
             let (name, unit, [min, p50, p90, p99]) = (name.into(), unit.into(), [1., 1.5, 2., 3.]);
-            Metric { name, unit, n, min, p50, p90, p99, max, dispersion: None }
+            Metric {
+                name,
+                unit,
+                n,
+                min,
+                p50,
+                p90,
+                p99,
+                max,
+                is_lower_bound: false,
+                dispersion: None,
+            }
         };
         let metrics = [
             metric("wins.positive_responses", "1", 1, 157.0),

@@ -32,6 +32,12 @@ fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> St
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = headline(result, &why.failure, style);
     heading(&mut out, "cause", style);
+    for cause in &why.findings.causes {
+        out.push_str(&format!("  {}\n", hanging(&cause.summary, 2, style.width.max(WIDTH_MIN))));
+    }
+    if !why.findings.fix.is_empty() {
+        out.push_str(&format!("  --set {}\n", why.findings.fix.join(" --set ")));
+    }
     reasons(&mut out, &why.brief, style);
     for warning in &why.warnings {
         out.push_str(&format!("  ({})\n", hanging(warning, 3, style.width.max(WIDTH_MIN))));
@@ -58,6 +64,9 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "seed": result.seed,
         "failure": why.failure,
         "time_ns": why.at.0,
+        "causes": why.findings.causes,
+        "ruled_out": why.findings.ruled_out,
+        "fix": why.findings.fix,
         "brief": list(&why.brief),
         "chain": list(if full { &why.all } else { &why.chain }),
         "remarks": why.warnings,

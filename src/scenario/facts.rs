@@ -18,6 +18,11 @@ impl Facts {
         self.0.push(Box::new(fact));
     }
 
+    /// Returns all facts, in the order they were added.
+    pub fn iter(&self) -> impl Iterator<Item = &dyn Any> {
+        self.0.iter().map(|fact| &**fact as &dyn Any)
+    }
+
     /// Returns the facts of type `T`, in the order they were added.
     pub fn of<T: Any>(&self) -> impl Iterator<Item = &T> {
         self.0.iter().filter_map(|fact| fact.downcast_ref())

@@ -10,11 +10,13 @@ use super::grammar::{Key, Synonyms};
 use super::host_view::HostView;
 use super::installed::InstalledService;
 use super::invariant::InvariantSet;
+use super::investigator::Investigator;
 use super::lower::PlanBuilder;
 use super::oracle::{EventFormatter, Oracle};
 use super::plan::Plan;
 use super::setup::Setup;
 use super::step::Step;
+use super::types::Port;
 use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
@@ -74,15 +76,6 @@ impl Plugin {
     pub(crate) fn metrics(&self) -> impl Iterator<Item = &'static MetricDefinition> {
         self.instrumentation.metrics.iter().flat_map(|(_, list)| list.iter().copied())
     }
-}
-
-/// A transport protocol and port number.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Port {
-    /// A UDP port.
-    Udp(u16),
-    /// A TCP port.
-    Tcp(u16),
 }
 
 /// The keywords that a plugin adds to the scenario language.
@@ -155,6 +148,8 @@ pub struct Reporting {
     pub events: fn() -> Vec<LogEntry>,
     /// Creates the formatter for the plugin's events, which is used while tracing.
     pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
+    /// Creates the investigator, which explains failures while they are diagnosed.
+    pub investigator: fn(&Arc<Plan>) -> Option<Box<dyn Investigator>>,
     /// Describes a packet, or returns `None` if it belongs to another protocol.
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
     /// Adds a host's current protocol state to the state tables.
@@ -173,6 +168,7 @@ impl Reporting {
         charts: &[],
         events: Vec::new,
         formatter: |_| None,
+        investigator: |_| None,
         packet: |_, _, _| None,
         state: |_, _| (),
         lane: |_, _, _| (),

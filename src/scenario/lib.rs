@@ -47,6 +47,7 @@ mod host_view;
 mod include;
 mod installed;
 mod invariant;
+mod investigator;
 mod keyword;
 pub mod language;
 mod later_windows;
@@ -69,6 +70,7 @@ mod registry_file;
 mod required_plugins;
 mod schema;
 mod setup;
+mod source;
 mod sources;
 mod step;
 mod swarm;
@@ -102,10 +104,15 @@ pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use host_view::HostView;
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+pub use investigator::{
+    FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator, LeaseOption,
+    MissingAddress, MissingName, Unreachable,
+};
 pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{SweepPlan, load, load_file, load_sweep, load_text};
 pub use lower::{PlanBuilder, bundle_members, netbios_uppercase};
+pub use metrics::lookups::FailedLookup;
 pub use occurrence::{Occurrence, Undo};
 pub use pace::WorkPace;
 pub use plan::Plan;
@@ -120,6 +127,7 @@ pub use setup::{
     Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Reported, Setup,
     WorldBuilder,
 };
+pub use source::ScenarioSource;
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
@@ -129,7 +137,7 @@ pub use world_plan::{
 pub use action_context::{ActionContext, ActionState, PlanActors, unavailable_reason};
 pub use keyword::{
     BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
-    Port, Reporting, keyword, table_keyword,
+    Reporting, keyword, table_keyword,
 };
 pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
@@ -137,7 +145,7 @@ pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, ParameterOverride,
-    StepRef, VaryPlan, VaryValue, WorkloadRef,
+    Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
 pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};

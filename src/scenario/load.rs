@@ -9,12 +9,14 @@ use super::lower::ReadFile;
 use super::overrides::apply_options;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
+use super::source::ScenarioSource;
 use super::variants::VariantChecker;
 use super::vary::{Axis, axes, base, combinations, combined};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
-use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
+use std::sync::Arc;
+use winstorm_base::{NAMED_BYTES_MAX, SortedMap, read_bytes};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
@@ -52,6 +54,10 @@ fn load_checked(
     read_file: &ReadFile<'_>,
     read_included: &ReadIncluded<'_>,
 ) -> Result<(Plan, Table, Diagnostics), Diagnostics> {
+    let files = RefCell::new(SortedMap::new());
+    let read_file = &|file: &str| {
+        read_file(file).inspect(|bytes| drop(files.borrow_mut().insert(file.into(), bytes.clone())))
+    };
     let text = with_unix_lines(text);
     let mut diagnostics = Diagnostics::new(path, &text, overrides, varied);
     let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy().into();
@@ -74,7 +80,31 @@ fn load_checked(
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
     variants.check_small(&root, &mut diagnostics);
     variants.check_kb(&root, &mut diagnostics);
+    let (texts, files) = (variants.no_errors.clone(), files.take());
+    plan.source = Arc::new(ScenarioSource { root: root.clone(), texts, picks: Vec::new(), files });
     if diagnostics.is_empty() { Ok((plan, root, variants.no_errors)) } else { Err(diagnostics) }
+}
+
+impl Plan {
+    /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors that the overrides cause.
+    pub fn with_overrides(&self, overrides: &[String]) -> Result<Plan, Diagnostics> {
+        let ScenarioSource { texts, picks, files, .. } = &*self.source;
+        let texts = &texts.sources;
+        let unknown = || "the scenario did not read this file".to_string();
+        let read_file = |file: &str| files.get(file).cloned().ok_or_else(unknown);
+        let read_included = |file: &str| {
+            let found = texts.included.iter().find(|(path, _)| path == file).ok_or_else(unknown)?;
+            Ok((file.into(), found.1.text.clone()))
+        };
+        let overrides = [&texts.overrides[..], picks, overrides].concat();
+        let (path, text) = (&texts.scenario.path, &texts.scenario.text);
+        load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)
+            .map(|(plan, ..)| plan)
+    }
 }
 
 /// Checks a document in which a syntax error or an unreadable included file has left gaps.
@@ -210,7 +240,12 @@ impl SweepPlan {
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
                 .map_err(|error| diagnostics.add(error))
-                .map(|root| plan_of(plugins, &root, comment, &mut diagnostics, &read_file));
+                .map(|root| {
+                    let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
+                    let (texts, files) = (self.sources.clone(), self.plan.source.files.clone());
+                    let source = ScenarioSource { root, texts, picks: self.picks(index), files };
+                    Plan { source: Arc::new(source), ..plan }
+                });
         plan.ok().filter(|_| diagnostics.is_empty()).ok_or(diagnostics)
     }
 

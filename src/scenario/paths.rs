@@ -232,7 +232,7 @@ fn set_in(
 }
 
 /// Returns the index of the list entry that `key` selects, by number (from 1) or by label.
-fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
+pub(crate) fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
     let labelled = |n: &Item| {

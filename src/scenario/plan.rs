@@ -8,6 +8,7 @@ use super::expectation::ExpectPlan;
 use super::facts::PerformsLookups;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
+use super::source::ScenarioSource;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
 use super::types::{BundlePlan, KbPlan, VaryPlan};
@@ -69,6 +70,8 @@ pub struct Plan {
     pub notes: Vec<Note>,
     /// The files that the plan was read from: the scenario itself, then those it refers to.
     pub files: Vec<PathBuf>,
+    /// The document and files that the plan was built from.
+    pub source: Arc<ScenarioSource>,
     /// Whether the scenario defines a scaled-down variant of itself. The override
     /// [`SMALL`](super::SMALL) selects that variant.
     pub has_small: bool,

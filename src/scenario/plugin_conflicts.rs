@@ -4,11 +4,12 @@
 //! from the later one.
 
 use crate::grammar::{Key, KeywordKind, Spec, Vocabulary};
-use crate::keyword::{KeywordSelector, Plugin, Port};
+use crate::keyword::{KeywordSelector, Plugin};
 use crate::language::{add_tables, all_tables};
 use crate::metrics::Catalogue;
 use crate::plugins::Plugins;
 use crate::setup::Setup;
+use crate::types::Port;
 use std::sync::Arc;
 
 /// The reason why a list of plugins cannot be used.

@@ -122,3 +122,12 @@ impl HostRef {
         HostId(self.0)
     }
 }
+
+/// A transport protocol and port number.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Port {
+    /// A UDP port.
+    Udp(u16),
+    /// A TCP port.
+    Tcp(u16),
+}

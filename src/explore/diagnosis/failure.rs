@@ -69,6 +69,7 @@ impl<'a> Diagnosis<'a> {
             without: options.without,
             skipped: options.skipped,
             fork: options.fork,
+            investigate: options.investigate.map(|it| it as _),
             ..RunOptions::default()
         };
         let result = run(&self.result.scenario, self.plan, options)?;

@@ -8,6 +8,7 @@ mod diff;
 mod excerpts;
 mod failure;
 mod focus;
+mod investigate;
 mod reasons;
 mod when;
 mod why;

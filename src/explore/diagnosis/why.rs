@@ -91,7 +91,17 @@ impl Diagnosis<'_> {
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
             around.chain([trace.excerpt(trace.actions.len(), ROWS_BEFORE, 0)]).flatten().collect();
-        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, warnings, excerpts })
+        let findings = self.causes_and_fix()?;
+        Ok(Explanation {
+            failure: self.failure.clone(),
+            at,
+            findings,
+            brief,
+            chain,
+            all,
+            warnings,
+            excerpts,
+        })
     }
 
     /// Returns the clue for the last message lost while the fault `root` was active. That message

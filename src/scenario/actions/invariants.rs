@@ -58,7 +58,12 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
         Condition::new(description, Vec::new(), ConditionEvaluation::Interval(interval));
     condition.first_violation = Some(Box::new(move |view, within| {
         let Found { rule, at, what } = first_violation(&reported, view, within)?;
-        Some(Violation { at: *at, invariant: Some(rule.name.into()), description: what.clone() })
+        Some(Violation {
+            at: *at,
+            invariant: Some(rule.name.into()),
+            description: what.clone(),
+            lookup: None,
+        })
     }));
     Some(condition.with_fact(RequestedInvariants(rules)))
 }

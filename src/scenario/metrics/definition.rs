@@ -146,7 +146,18 @@ impl MetricDefinition {
         assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
         let (name, unit) = (self.named(parts), self.unit.into());
-        Metric { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
+        Metric {
+            name,
+            unit,
+            n: 1,
+            min,
+            p50,
+            p90,
+            p99,
+            max,
+            is_lower_bound: false,
+            dispersion: None,
+        }
     }
 
     /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
@@ -160,7 +171,7 @@ impl MetricDefinition {
         let (n, [min, p50, p90, p99, max]) = values.summary()?;
         let (name, unit) = (self.named(parts), self.unit.into());
         let dispersion = Some(Box::new(values.dispersion()));
-        Some(Metric { name, unit, n, min, p50, p90, p99, max, dispersion })
+        Some(Metric { name, unit, n, min, p50, p90, p99, max, is_lower_bound: false, dispersion })
     }
 
     /// Returns the name with its placeholders replaced by `parts`.

@@ -95,6 +95,23 @@ pub struct Lookup {
     pub answer: LookupResult,
 }
 
+/// The question why a lookup failed, was slow, or had the wrong result.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FailedLookup {
+    /// The host that performed the lookup.
+    pub client: crate::types::HostRef,
+    /// The name that was queried.
+    pub name: winstorm_wire::NetbiosName,
+    /// The time at which the lookup began.
+    pub started: SimTime,
+    /// The outcome compared with the ground truth.
+    pub result: LookupResult,
+    /// The addresses that were found.
+    pub found: Vec<std::net::Ipv4Addr>,
+    /// The resolution method that produced the addresses.
+    pub method: winstorm_wire::name_calls::LookupOutcome,
+}
+
 /// Lookup counts for one time window at one site.
 #[derive(Copy, Clone, Default, Debug)]
 struct Window {

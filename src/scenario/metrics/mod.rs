@@ -3,6 +3,7 @@
 
 mod attribution;
 pub mod catalogue;
+mod cause;
 mod collector;
 pub mod convergence;
 pub mod cost;
@@ -28,6 +29,7 @@ pub mod sweep;
 pub mod values;
 
 pub use catalogue::Catalogue;
+pub use cause::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
 pub use collector::{Caption, Collector, Heading, Rank, Readings};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};

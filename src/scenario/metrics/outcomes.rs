@@ -1,5 +1,7 @@
 //! The parts of a result that describe what happened: verdicts, violations, faults and notes.
 
+use super::cause::Findings;
+use super::lookups::FailedLookup;
 use super::picture::Excerpt;
 use serde::{Deserialize, Serialize};
 use winstorm_base::SimTime;
@@ -90,6 +92,8 @@ pub struct Violation {
     pub invariant: Option<String>,
     /// A description of the state at that time, using the usual display names of hosts and objects.
     pub description: String,
+    /// The lookup that violated the expectation, if one did.
+    pub lookup: Option<FailedLookup>,
 }
 
 /// The chain of events that led to a failure.
@@ -99,6 +103,8 @@ pub struct Explanation {
     pub failure: ExpectationResult,
     /// The time of the failure.
     pub at: SimTime,
+    /// The root causes, and a fix if one was confirmed.
+    pub findings: Findings,
     /// The three most informative causes, latest first.
     pub brief: Vec<Reason>,
     /// A longer list of about a dozen causes of the failure, which includes those in `brief`.
@@ -278,7 +284,12 @@ impl ExpectationResult {
             kind: ExpectationKind::Always,
             verdict: Verdict::Fail,
             detail: format!("violated at {at}: {what}"),
-            violation: Some(Violation { at, invariant: Some(rule.into()), description: what }),
+            violation: Some(Violation {
+                at,
+                invariant: Some(rule.into()),
+                description: what,
+                lookup: None,
+            }),
         }
     }
 

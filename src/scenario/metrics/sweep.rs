@@ -232,7 +232,7 @@ impl Sweep {
                 self.record_verdicts(&result, &mut row);
                 row.figures.reserve_exact(result.metrics.len());
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
-                    let Metric { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
+                    let Metric { name, unit, n, min, p50, p90, p99, max, dispersion, .. } = m;
                     let figures = MetricValues { n, min, p50, p90, p99, max, dispersion };
                     row.figures.push((self.metric_id(&name, &unit), figures));
                 }

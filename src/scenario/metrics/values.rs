@@ -27,6 +27,10 @@ pub struct Metric {
     pub p99: f64,
     /// Largest value.
     pub max: f64,
+    /// Whether the true values may be larger, because the run ended before an interval that the
+    /// metric measures.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lower_bound: bool,
     /// The mean, deviation and bins of a distribution; `None` for a single number.
     #[serde(skip)]
     pub dispersion: Option<Box<Dispersion>>,

@@ -85,6 +85,7 @@ fn metrics() -> Vec<Metric> {
         p90,
         p99,
         max,
+        is_lower_bound: false,
         dispersion: None,
     };
     let one = |name, unit, value| many(name, unit, 1, [value; 5]);

@@ -18,6 +18,7 @@ mod oracle;
 mod packets;
 pub mod plan;
 pub mod possible_holders;
+pub mod questions;
 pub mod resolver;
 mod state;
 mod steps;

@@ -52,6 +52,7 @@ pub static WINS: Plugin = Plugin {
         state: state::state,
         lane: state::lane,
         topology: state::topology,
+        ..Reporting::EMPTY
     },
     ..Plugin::named("wins")
 };

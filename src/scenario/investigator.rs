@@ -1,0 +1,162 @@
+//! The interface through which a protocol explains why something did not happen.
+//!
+//! A failed run is replayed up to the failure with an [`Investigator`] of each plugin attached.
+//! The failure is then put to them as a *question*, which is a value of any type. The investigator
+//! that knows the type follows the path by which the missing thing should have arrived. Where that
+//! path leaves its protocol, it asks a further question.
+//!
+//! The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the expectation. Otherwise, the
+//! questions are the condition's [`Facts`](crate::Facts), a [`FailedMetric`] or a
+//! [`FailedInvariant`].
+
+use super::condition::View;
+use super::types::HostRef;
+use super::types::Port;
+use crate::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
+use std::any::Any;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_sim::HostEvent;
+use winstorm_wire::NetbiosName;
+
+/// The maximum depth of nested questions. Protocols may refer to each other in a circle.
+const DEPTH_MAX: u32 = 8;
+
+/// Explains the failures that concern one protocol. An investigator exists only while a failure is
+/// diagnosed, so it costs a passing run nothing.
+pub trait Investigator {
+    /// Handles a host event of the replay. Keep only what the state of the world will not show
+    /// later, and keep it as data rather than text.
+    fn on_event(&mut self, _host_event: &HostEvent<'_>, _view: &View<'_>) {}
+
+    /// Answers `question` by reporting to `inquiry`, or does nothing if the question has a type or
+    /// subject that this protocol does not know.
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>);
+}
+
+/// An investigation in progress: the world at the time of the failure, and the findings so far.
+pub struct Inquiry<'a> {
+    /// The state of the run at the time of the failure.
+    pub view: View<'a>,
+    /// The time of the failure.
+    pub at: SimTime,
+    /// `true` if the condition should have held, and `false` if it should not have (`never`).
+    pub is_wanted: bool,
+    investigators: &'a [Box<dyn Investigator>],
+    depth: u32,
+    findings: Findings,
+}
+
+impl<'a> Inquiry<'a> {
+    /// Starts an inquiry into the failure at `at`.
+    pub fn new(
+        view: View<'a>,
+        at: SimTime,
+        is_wanted: bool,
+        investigators: &'a [Box<dyn Investigator>],
+    ) -> Inquiry<'a> {
+        Inquiry { view, at, is_wanted, investigators, depth: 0, findings: Findings::default() }
+    }
+
+    /// Puts `question` to the investigators until one finds a cause. Returns the first cause found,
+    /// so that the caller can add its own context to the summary, or `None` if there is none.
+    pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
+        let known = self.findings.causes.len();
+        self.depth += 1;
+        for investigator in self.investigators {
+            if self.depth <= DEPTH_MAX && self.findings.causes.len() == known {
+                investigator.answer(question, self);
+            }
+        }
+        self.depth -= 1;
+        self.findings.causes.get_mut(known)
+    }
+
+    /// Records a hop that works. `description` is a sentence with a subject and no final period.
+    pub fn passed(&mut self, host: HostRef, description: String) {
+        let hop = Hop { host: self.name(host).into(), description };
+        if !self.findings.ruled_out.contains(&hop) {
+            self.findings.ruled_out.push(hop);
+        }
+    }
+
+    /// Records that the path stops at `host`. The hops recorded since the previous cause become the
+    /// path of this one. Call this once for each independent cause.
+    pub fn stopped(
+        &mut self,
+        host: HostRef,
+        kind: CauseKind,
+        code: &'static str,
+        summary: String,
+    ) -> &mut Cause {
+        let (host, path) = (self.name(host).into(), std::mem::take(&mut self.findings.ruled_out));
+        let (settings, candidates) = Default::default();
+        self.findings.causes.push(Cause { code, kind, host, summary, path, settings, candidates });
+        self.findings.causes.last_mut().expect("a cause was just added")
+    }
+
+    /// Returns the name of `host`.
+    pub fn name(&self, host: HostRef) -> &'a str {
+        self.view.plan.name_of(host)
+    }
+
+    /// Returns the path of a host's key, such as `host.spoke.wins.pull_interval` for the key
+    /// `wins.pull_interval`.
+    pub fn key_of(&self, host: HostRef, key: &str) -> String {
+        format!("host.{}.{key}", crate::document::quoted_key(self.name(host)))
+    }
+
+    /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
+    /// where the scenario sets the key, or `otherwise` if it does not.
+    pub fn setting(&self, path: String, value: Option<String>, otherwise: Origin) -> BlamedSetting {
+        let origin = vec![self.view.plan.source.origin_of(&path).unwrap_or(otherwise)];
+        BlamedSetting { path, value, origin }
+    }
+
+    /// Ends the inquiry and returns what it found.
+    pub fn finish(self) -> Findings {
+        self.findings
+    }
+}
+
+/// The question why the metric with this name is outside its limit.
+pub struct FailedMetric(pub String);
+
+/// The question why the invariant with this name was violated.
+pub struct FailedInvariant(pub String);
+
+/// The question why a host is not running or has no usable address. There is no cause if it runs
+/// and has one.
+pub struct HostUnavailable(pub HostRef);
+
+/// The question why a host that obtains its address from a server has not obtained one.
+pub struct MissingAddress(pub HostRef);
+
+/// The question why no host holds a name, or why its holder does not register it.
+pub struct MissingName(pub NetbiosName);
+
+/// The question why the lease of `host` lacks an option, or has an unsuitable value for it. The
+/// answer blames the server's setting.
+pub struct LeaseOption {
+    /// The host that holds the lease.
+    pub host: HostRef,
+    /// The option's code.
+    pub option: u8,
+    /// Values that might be right, in scenario syntax, from which candidate fixes are made.
+    pub wanted: Vec<String>,
+}
+
+/// The question why packets from a host, or the replies to them, did not arrive. There is no cause
+/// if the network and the receiving host were working.
+pub struct Unreachable {
+    /// The sender.
+    pub from: HostRef,
+    /// The destination address.
+    pub to: Ipv4Addr,
+    /// The destination port.
+    pub port: Port,
+    /// The start of the period in question, which ends at [`Unreachable::until`].
+    pub since: SimTime,
+    /// The end of the period in question, at most [`Inquiry::at`].
+    pub until: SimTime,
+}

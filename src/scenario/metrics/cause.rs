@@ -1,0 +1,132 @@
+//! The root cause of a failure, as plain data.
+
+use serde::Serialize;
+
+/// The reason why something did not happen: the hop at which it stopped, and what stopped it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Cause {
+    /// A stable identifier of the reason, in the form `protocol.reason`, such as
+    /// `wins.pull-not-due`. Failures with the same code fail for the same reason.
+    pub code: &'static str,
+    /// Whether an event, a timer or a setting is to blame.
+    pub kind: CauseKind,
+    /// The name of the host at which the path stopped.
+    pub host: String,
+    /// One or two sentences that state the cause without further context.
+    pub summary: String,
+    /// The hops that were examined and found to work before this cause was found, in order.
+    pub path: Vec<Hop>,
+    /// The settings that are to blame.
+    pub settings: Vec<BlamedSetting>,
+    /// Changes that might remove the cause, best first. Each is a list of `path=value` overrides.
+    /// A candidate is a guess, so it is shown only after a run has confirmed it.
+    #[serde(skip)]
+    pub candidates: Vec<Vec<String>>,
+}
+
+/// The category of a [`Cause`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CauseKind {
+    /// Something happened, such as a crash, a refusal or a lost packet.
+    Event,
+    /// A timer has not expired yet.
+    Timer,
+    /// A setting has the wrong value or is missing.
+    Setting,
+}
+
+/// A part of the path by which a name, lease, value or role should have arrived.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Hop {
+    /// The name of the host.
+    pub host: String,
+    /// A sentence that states what worked, such as `hub has had SQL<20> since 01:00:32`.
+    pub description: String,
+}
+
+/// A setting that contributes to a [`Cause`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct BlamedSetting {
+    /// The path of the key, as `--set` accepts it.
+    pub path: String,
+    /// The value in effect, in scenario syntax; `None` if the setting is missing.
+    pub value: Option<String>,
+    /// Where the value came from, from the immediate source to the original one. For example, a
+    /// lease is followed by the line that configures the DHCP server.
+    pub origin: Vec<Origin>,
+}
+
+/// A source of a setting's value.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "source")]
+pub enum Origin {
+    /// A line of a scenario file or of a file that it refers to.
+    File {
+        /// The path of the file.
+        file: String,
+        /// The line, counted from 1.
+        line: u32,
+    },
+    /// A `--set` or `--vary` option.
+    CommandLine,
+    /// A value in a host's registry.
+    Registry {
+        /// The key and name of the value.
+        value: String,
+    },
+    /// An option in a lease.
+    Lease {
+        /// The name of the server that granted the lease.
+        server: String,
+        /// The option's code.
+        option: u8,
+    },
+    /// The default of a product version.
+    Profile {
+        /// The name of the profile, such as `nt4`.
+        profile: String,
+    },
+    /// The default of the scenario language.
+    Default,
+}
+
+impl std::fmt::Display for Origin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Origin::File { file, line } => write!(f, "{file}:{line}"),
+            Origin::CommandLine => f.write_str("the command line"),
+            Origin::Registry { value } => write!(f, "the registry value {value}"),
+            Origin::Lease { server, option } => {
+                write!(f, "option {option} of the lease from {server}")
+            }
+            Origin::Profile { profile } => write!(f, "the default of the profile {profile}"),
+            Origin::Default => f.write_str("the default"),
+        }
+    }
+}
+
+impl Cause {
+    /// Adds a setting that is to blame.
+    pub fn blame(&mut self, setting: BlamedSetting) -> &mut Cause {
+        self.settings.push(setting);
+        self
+    }
+
+    /// Adds a candidate fix: `path=value` overrides that are applied together.
+    pub fn suggest(&mut self, overrides: impl IntoIterator<Item = String>) -> &mut Cause {
+        self.candidates.push(overrides.into_iter().collect());
+        self
+    }
+}
+
+/// What the investigators found out about a failure.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct Findings {
+    /// The independent causes, in the order of the path. Empty if none was found.
+    pub causes: Vec<Cause>,
+    /// The hops that were found to work and that lead to no cause.
+    pub ruled_out: Vec<Hop>,
+    /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.
+    pub fix: Vec<String>,
+}
