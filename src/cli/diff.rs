@@ -1,8 +1,9 @@
 //! `winstorm diff`: shows where a failing run diverges from the nearest passing run.
 
-use super::exit::{Exit, print_json, print_styled, style};
+use super::exit::{Exit, print_json, print_styled, report_invalid_input, style};
 use super::failure_selection::{CODES, FailureSelection};
 use super::run::SummaryFormat;
+use super::run_selection::seed_override;
 use clap::Args;
 use winstorm_base::figures::pluralize;
 use winstorm_report::{diff_json, diff_text, failure_command};
@@ -17,6 +18,10 @@ pub(super) struct DiffArguments {
     /// Compare with the run of this seed, instead of searching for the closest passing run.
     #[arg(long, value_name = "M")]
     with: Option<u64>,
+    /// Compare with the same seed and this changed setting, such as
+    /// `host.spoke.wins.pull_interval=10min`. Can be repeated.
+    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "with")]
+    with_set: Vec<String>,
     /// Show all differences up to the failure.
     #[arg(long, conflicts_with = "format")]
     full: bool,
@@ -34,14 +39,21 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
             ));
         }
         Some(seed) => ComparisonRun::Seed(seed),
+        None if !arguments.with_set.is_empty() => {
+            if let Some(set) = seed_override(&arguments.with_set) {
+                return Err(usage_error!("--with-set {set}: use --with to compare two seeds"));
+            }
+            failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            ComparisonRun::WithSettings(arguments.with_set.clone())
+        }
         None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(
-            |NoPassingRun { faults, seeds }| {
-                let runs = pluralize(faults as u64, "run");
-                let less = (faults > 0).then(|| format!(", and {runs} with one fault removed"));
-                noteln!(
-                    "found no passing run after trying {seeds} other seeds{}",
-                    less.unwrap_or_default()
-                );
+            |NoPassingRun { faults, steps, seeds }| {
+                let removed =
+                    [(faults, "fault"), (steps, "step")].into_iter().filter(|it| it.0 > 0);
+                let removed = String::from_iter(removed.map(|(runs, what)| {
+                    format!(", and {} with one {what} removed", pluralize(runs as u64, "run"))
+                }));
+                noteln!("found no passing run after trying {seeds} other seeds{removed}");
                 let why = failure_command("why", &failed.result, &failed.failure);
                 noteln!(
                     "the failure does not seem to depend on the seed; to see its cause:  {why}"

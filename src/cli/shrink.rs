@@ -1,4 +1,4 @@
-//! `winstorm shrink`: finds a smaller scenario with the same failure.
+//! `winstorm shrink`: finds a smaller scenario with the same failure and cause.
 
 use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
@@ -68,8 +68,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     noteln!("  from    {}", shrunk.before);
     noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
     noteln!("  fails   {} {}", shrunk.fingerprint, shrunk.describe_seeds());
+    shrunk.causes.iter().for_each(|cause| noteln!("  cause   {}", cause.summary));
     shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
     shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
+    shrunk.doubt().inspect(|doubt| noteln!("  warning {doubt}"));
     match &arguments.out {
         None => print_data(&text)?,
         Some(file) => {
@@ -77,7 +79,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
             noteln!("  rerun   {}", command_line("run", &[path_argument(file)]));
         }
     }
-    Ok(failed.signals.received().unwrap_or(Exit::Success))
+    let exit = if shrunk.is_verified { Exit::Success } else { Exit::Failed };
+    Ok(failed.signals.received().unwrap_or(exit))
 }
 
 fn shrink_failure(error: &ShrinkError) -> Exit {

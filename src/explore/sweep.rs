@@ -1,6 +1,8 @@
 //! Runs a sweep: every combination of varied values with every seed, each run independent of the
 //! others.
 
+use super::diagnosis::{Diagnosis, DiagnosisError};
+use super::fingerprint::role_of;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
 use std::fmt;
@@ -9,10 +11,10 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{Digest, SortedMap, SortedSet};
-use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
+use winstorm_scenario::metrics::{Cause, FailureCause, FaultSpan, RunResult};
 use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
 
 /// The options that select and control the runs of a sweep.
@@ -229,8 +231,8 @@ fn digest_of(plan: Plan) -> u64 {
     let mut folding = Folding(Digest::default(), Vec::with_capacity(4096));
     // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
     // affect a run.
-    let (notes, files, opening_comment, text) = Default::default();
-    let plan = Plan { notes, files, opening_comment, text, ..plan };
+    let (notes, files, opening_comment, text, source) = Default::default();
+    let plan = Plan { notes, files, opening_comment, text, source, ..plan };
     write!(folding, "{plan:?}").expect("writing to memory cannot fail");
     folding.0.fold_bytes(&folding.1);
     folding.0.value()
@@ -282,6 +284,11 @@ fn run_one(
     if !on {
         return Ok(None);
     }
+    result.causes = match causes_of(&plan, &result, options.stopped) {
+        Ok(causes) => causes,
+        Err(DiagnosisError::Stopped) => return Ok(None),
+        Err(error) => return Err(SweepError::Build(error.to_string())),
+    };
     let kept = seed - options.seeds.start() < LINES_SEEDS_MAX;
     let lines = match kept {
         true => result.sampled_series(plan.duration),
@@ -292,4 +299,26 @@ fn run_one(
     result.interruptions = Vec::new();
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
+}
+
+/// Investigates each failure of a run, and returns the causes that were found.
+fn causes_of(
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    stopped: &(dyn Fn() -> bool + Sync),
+) -> Result<Vec<FailureCause>, DiagnosisError> {
+    let mut all = Vec::new();
+    for (expectation, failure) in (0..).zip(&result.expectations) {
+        let Some(diagnosis) = Diagnosis::new(plan, result, failure, stopped) else { continue };
+        let causes = diagnosis.causes()?.causes;
+        let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
+        let signature = each(|it| format!("{} at {}", it.code, role_of(&it.host))).join(", ");
+        let summary = each(|it| it.summary.clone()).join(" ");
+        all.extend((!causes.is_empty()).then_some(FailureCause {
+            expectation,
+            signature,
+            summary,
+        }));
+    }
+    Ok(all)
 }

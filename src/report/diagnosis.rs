@@ -83,10 +83,17 @@ pub fn diff_text(
 ) -> String {
     let width = style.width.max(WIDTH_MIN);
     let half = (width - 3) / 2;
-    let (other, short) = match divergence.other {
+    let (other, short) = match &divergence.other {
+        ComparisonRun::WithoutStep(_, step) => {
+            (format!("the same seed without this step: {step}"), "without that step".into())
+        }
+        ComparisonRun::WithSettings(sets) => {
+            let sets = sets.join(" and ");
+            (format!("the same seed with {sets}"), "with that setting".into())
+        }
         ComparisonRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
         ComparisonRun::WithoutFault(place) => {
-            let fault = &result.faults[place];
+            let fault = &result.faults[*place];
             let at = SimTime((fault.from * 1e9).round() as u64);
             let other = format!("the same seed without this fault: {} at {at}", fault.title());
             (other, "without that fault".into())
@@ -131,17 +138,26 @@ pub fn diff_text(
 /// Returns the comparison of two runs as a JSON object. Each item of its `rows` key is a pair: an
 /// event of the failing run, and the corresponding event of the run it is compared with.
 pub fn diff_json(result: &RunResult, divergence: &RunDivergence) -> Value {
-    let (seed, without) = match divergence.other {
-        ComparisonRun::Seed(seed) => (seed, None),
-        ComparisonRun::WithoutFault(place) => (result.seed, Some(&result.faults[place])),
-    };
+    let (mut seed, mut without, mut step, mut sets) = (result.seed, None, None, &[][..]);
+    match &divergence.other {
+        ComparisonRun::Seed(other) => seed = *other,
+        ComparisonRun::WithoutFault(place) => without = Some(&result.faults[*place]),
+        ComparisonRun::WithoutStep(_, description) => step = Some(description),
+        ComparisonRun::WithSettings(overrides) => sets = overrides,
+    }
     let rows =
         divergence.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
     json!({
         "scenario": result.scenario,
         "seed": result.seed,
         "failure": divergence.failure,
-        "other": { "seed": seed, "without": without, "verdict": divergence.verdict },
+        "other": {
+            "seed": seed,
+            "without": without,
+            "without_step": step,
+            "set": sets,
+            "verdict": divergence.verdict,
+        },
         "rows": rows.collect::<Vec<_>>(),
     })
 }

@@ -57,6 +57,7 @@ mod regressions;
 mod report;
 mod rule_coverage;
 mod run_reporting;
+mod same_cause;
 mod saved_sweeps;
 mod scale;
 mod scenario_captures;

@@ -1,22 +1,26 @@
 //! Finds the nearest passing run, and where the failing run diverges from it.
 //!
-//! The nearest run is the same seed with one fault removed, trying the latest fault first; the two
-//! runs are identical up to that fault. Failing that, it is the seed with the most similar faults.
+//! The nearest run is the same seed with one fault or step removed, trying the latest first; the two
+//! runs are identical up to that point. Next comes the same seed with the setting that `why` blames
+//! corrected. Failing that, the nearest run is the seed with the most similar faults.
 //! Two seeds differ in every millisecond, so the comparison covers only which host does what and
 //! how often, among the actions relevant to the failure.
 
 use super::causal_trace::Suspect;
 use super::failure::{Diagnosis, DiagnosisError, without};
+use super::focus::Focus;
 use super::reasons::{moments, without_numbers};
 use crate::run::RunOptions;
 use std::collections::VecDeque;
-use winstorm_base::{SimDuration, SortedMap, sort_by_key};
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_scenario::StepRef;
 use winstorm_scenario::metrics::{
     ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
 };
 
-/// The number of simulation events that a search for a passing run may use. There are two searches,
-/// each with this budget: one removes a fault at a time, and one tries other seeds.
+/// The number of simulation events that a search for a passing run may use. There are three
+/// searches, each with this budget: for a fault to remove, a step to remove, and another seed.
 ///
 /// Regardless of this budget, each search makes between 2 and `SEARCH_RUNS_MAX` runs.
 const SEARCH_EVENTS: u64 = 30_000_000;
@@ -33,8 +37,8 @@ const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 impl Diagnosis<'_> {
     /// Searches for a passing run that is as similar as possible to the failing run.
     ///
-    /// The same seed is tried first, with one fault removed at a time. Other seeds are tried next.
-    /// If no run passes, the inner `Err` gives the number of runs tried.
+    /// The same seed is tried first, with one fault or step removed at a time, and then with the fix
+    /// that [`Diagnosis::why`] finds. Other seeds are tried last. If no run passes, the inner `Err` gives the number of runs tried.
     ///
     /// # Errors
     ///
@@ -43,14 +47,25 @@ impl Diagnosis<'_> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(2, SEARCH_RUNS_MAX);
         let begun =
             self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
-        for occurrence in (0..begun).rev().take(runs) {
-            if self.rerun(without(Suspect::Fault(occurrence)))?.verdict() == Verdict::Pass {
-                return Ok(Ok(ComparisonRun::WithoutFault(occurrence)));
+        let faults = (0..begun).rev().take(runs).map(ComparisonRun::WithoutFault);
+        let mut steps = Vec::from_iter((0..).map(StepRef).zip(&self.plan.steps));
+        steps.retain(|(_, step)| step.at <= self.violation.at);
+        sort_by_key(&mut steps, |(_, step)| step.at);
+        let without_steps = steps.iter().rev().take(runs).map(|(index, step)| {
+            ComparisonRun::WithoutStep(*index, format!("{} at {}", step.describe(), step.at))
+        });
+        for other in faults.chain(without_steps) {
+            if self.rerun(options_of(&other))?.verdict() == Verdict::Pass {
+                return Ok(Ok(other));
             }
+        }
+        let fix = self.causes_and_fix()?.fix;
+        if !fix.is_empty() {
+            return Ok(Ok(ComparisonRun::WithSettings(fix)));
         }
         let mut passing = Vec::new();
         for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
-            let other = self.rerun(options_of(ComparisonRun::Seed(seed)))?;
+            let other = self.rerun(options_of(&ComparisonRun::Seed(seed)))?;
             passing
                 .extend((other.verdict() == Verdict::Pass).then(|| (self.distance(&other), seed)));
             if passing.len() == SEEDS_COMPARED {
@@ -58,7 +73,8 @@ impl Diagnosis<'_> {
             }
         }
         let nearest = passing.into_iter().min().map(|(_, seed)| ComparisonRun::Seed(seed));
-        Ok(nearest.ok_or(NoPassingRun { faults: begun.min(runs), seeds: runs }))
+        let (faults, steps) = (begun.min(runs), steps.len().min(runs));
+        Ok(nearest.ok_or(NoPassingRun { faults, steps, seeds: runs }))
     }
 
     /// Measures how much the run `other` differs from the failing run. Returns the number of faults
@@ -79,18 +95,38 @@ impl Diagnosis<'_> {
     /// # Errors
     ///
     /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    ///
+    /// # Panics
+    ///
+    /// Panics if [`Plan::with_overrides`](winstorm_scenario::Plan::with_overrides) rejects the
+    /// settings of `other`.
     pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, DiagnosisError> {
         let (at, trace, focus) = self.failure_context()?;
-        let verdict = self.rerun(options_of(other))?.verdict();
-        let ours = moments(&trace, &focus);
-        let theirs = moments(&self.causal_trace(at, options_of(other))?, &focus);
-        let rows = side_by_side(ours, theirs, other);
+        let plan = match &other {
+            ComparisonRun::WithSettings(sets) => {
+                Arc::new(self.plan.with_overrides(sets).expect("the caller checks the settings"))
+            }
+            _ => self.plan.clone(),
+        };
+        let theirs = Diagnosis { plan: &plan, ..*self };
+        let until = Some(SimTime::ZERO + plan.duration);
+        let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict();
+        let their_trace = theirs.causal_trace(at, options_of(&other))?;
+        // A focus refers to hosts by number, which a setting can change.
+        let has_same_hosts =
+            plan.hosts.iter().map(|it| &it.name).eq(self.plan.hosts.iter().map(|it| &it.name));
+        let their_focus =
+            (!has_same_hosts).then(|| Focus::of(&theirs, at, &focus.description, &their_trace));
+        let theirs = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
+        let rows = side_by_side(moments(&trace, &focus), theirs, &other);
         Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, rows })
     }
 }
 
-fn options_of(other: ComparisonRun) -> RunOptions<'static> {
-    match other {
+fn options_of(other: &ComparisonRun) -> RunOptions<'static> {
+    match *other {
+        ComparisonRun::WithoutStep(step, _) => without(Suspect::Step(step)),
+        ComparisonRun::WithSettings(_) => RunOptions::default(),
         ComparisonRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
         ComparisonRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
     }
@@ -103,7 +139,7 @@ fn options_of(other: ComparisonRun) -> RunOptions<'static> {
 fn side_by_side(
     ours: Vec<Reason>,
     theirs: Vec<Reason>,
-    other: ComparisonRun,
+    other: &ComparisonRun,
 ) -> Vec<[Option<Reason>; 2]> {
     let mut rows = Vec::from_iter(ours.into_iter().map(|reason| [Some(reason), None]));
     let mut left = theirs;

@@ -18,7 +18,7 @@ pub struct Diagnosis<'a> {
     pub(super) result: &'a RunResult,
     pub(super) failure: &'a ExpectationResult,
     pub(super) violation: &'a Violation,
-    stopped: &'a (dyn Fn() -> bool + Sync),
+    pub(super) stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// An error that prevents a failure from being diagnosed.

@@ -47,7 +47,7 @@ impl Diagnosis<'_> {
     }
 
     /// Returns the causes of the failure, and the first candidate fix with which the run passes.
-    pub(super) fn causes_and_fix(&self) -> Result<Findings, DiagnosisError> {
+    pub(crate) fn causes_and_fix(&self) -> Result<Findings, DiagnosisError> {
         let mut findings = self.causes()?;
         for candidate in findings.causes.iter().flat_map(|cause| &cause.candidates) {
             let Ok(plan) = self.plan.with_overrides(candidate) else { continue };

@@ -4,6 +4,7 @@ use super::node::ScenarioNode;
 use crate::fingerprint::Fingerprint;
 use std::sync::Arc;
 use winstorm_base::SimTime;
+use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{DrawnActions, Plan};
 
 /// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
@@ -16,6 +17,9 @@ pub(super) struct Counterexample {
     pub scenario: ScenarioNode,
     pub plan: Arc<Plan>,
     pub seed: u64,
+    /// The result of the run and the index of the failure among its expectations; `None` before the
+    /// first run.
+    pub run: Option<Arc<(RunResult, usize)>>,
     pub drawn: DrawnActions,
     /// The number of faults that were due in the run, including those that were skipped to stay
     /// within a fault budget.

@@ -5,6 +5,7 @@
 //! generate candidates, search through them, and test each one. The user guide is `docs/shrink.md`.
 
 mod candidate;
+mod causes;
 mod cuts;
 mod derandomize;
 mod layout;

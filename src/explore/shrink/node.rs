@@ -201,6 +201,13 @@ impl ScenarioNode {
     /// suspect. The values that `control` has instead are saved in `control_overrides`.
     pub(crate) fn contrast(&mut self, control: &ScenarioNode) {
         if self.form == NodeForm::List {
+            if control.is_sublist_of(self) {
+                let mut kept = control.children.iter().peekable();
+                for item in &mut self.children {
+                    item.is_suspect = kept.next_if(|it| it.has_same_content(item)).is_none();
+                }
+                return;
+            }
             let pairs = self.children.iter_mut().zip(&control.children);
             return pairs.for_each(|(a, b)| a.contrast(b));
         }
@@ -212,12 +219,23 @@ impl ScenarioNode {
                 |it: &ScenarioNode| it.children.len() == part.children.len() && has_tables(it);
             match other {
                 Some(other) if other.has_same_content(part) => {}
-                Some(it) if it.form == NodeForm::Table || is_pair(it) => part.contrast(it),
+                Some(it) if it.form == NodeForm::Table || is_pair(it) || it.is_sublist_of(part) => {
+                    part.contrast(it)
+                }
                 _ => part.is_suspect = true,
             }
         }
         let differs = |it: &&ScenarioNode| self.get(&it.key).is_none_or(|own| own.is_suspect);
         self.control_overrides = control.children.iter().filter(differs).cloned().collect();
+    }
+
+    /// Returns `true` if this is a list that results from removing some, but not all, items of
+    /// `other`.
+    fn is_sublist_of(&self, other: &ScenarioNode) -> bool {
+        let mut items = other.children.iter();
+        self.form == NodeForm::List
+            && (1..other.children.len()).contains(&self.children.len())
+            && self.children.iter().all(|own| items.any(|it| it.has_same_content(own)))
     }
 
     /// Returns a copy of the scenario without the parts that are suspected of causing the failure.

@@ -64,6 +64,7 @@ pub(super) fn original(
         scenario,
         plan: plan.clone(),
         seed: result.seed,
+        run: None,
         drawn: DrawnActions::default(),
         fingerprint: Fingerprint::of(plan, result, failure),
         faults_due: result.faults.len(),
@@ -90,32 +91,40 @@ fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
 }
 
 /// Lists the settings that may have caused the failure. The candidates are the injected bugs, each
-/// `--set` override alone, and all overrides together.
+/// `--set` override alone, all overrides together, and the settings that `fix` corrects.
 ///
-/// Each item holds a description of the candidate and a copy of the scenario in which the
+/// Each item holds a description of the correction and a copy of the scenario in which the
 /// candidate's settings are marked as suspect.
 fn suspects(
     plugins: &Plugins,
     scenario: &ScenarioNode,
     file: &Path,
     overrides: &[String],
+    fix: &[String],
 ) -> impl Iterator<Item = (String, ScenarioNode)> {
     let mut injected = scenario.clone();
     injected.change_all(&mut |node| node.is_suspect = node.key == INJECTED_BUGS_KEY);
     let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
     let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
     choices.extend((sets.len() > 1).then_some(sets));
-    let overridden = choices.into_iter().filter_map(move |left_out| {
-        let rest = Vec::from_iter(overrides.iter().filter(|set| !left_out.contains(set)).cloned());
+    let options = |sets: &[String]| format!("--set {}", sets.join(" --set "));
+    let without = choices.into_iter().map(move |left_out| {
+        let rest = overrides.iter().filter(|set| !left_out.contains(set)).cloned();
+        (format!("without {}", options(&left_out)), Vec::from_iter(rest))
+    });
+    let fixed =
+        (!fix.is_empty()).then(|| (format!("with {}", options(fix)), [overrides, fix].concat()));
+    let overridden = without.chain(fixed).filter_map(move |(change, rest)| {
         let mut marked = scenario.clone();
         marked.contrast(&load_with_overrides(plugins, file, &rest).ok()?);
         // A control that kept all its original actions, or its duration, would not shrink with the
         // scenario.
         marked.control_overrides.retain(|it| scenario.get(&it.key).is_none());
         marked.children.iter_mut().filter(|it| it.is_required).for_each(|it| it.is_suspect = false);
-        Some((format!("--set {}", left_out.join(" --set ")), marked))
+        Some((change, marked))
     });
-    let all = std::iter::once((format!("`{INJECTED_BUGS_KEY}`"), injected)).chain(overridden);
+    let all =
+        std::iter::once((format!("without `{INJECTED_BUGS_KEY}`"), injected)).chain(overridden);
     all.filter(|(_, marked)| !marked.control().has_same_content(marked))
 }
 
@@ -127,11 +136,14 @@ pub(super) fn controls_of(
     trial: &Trial<'_>,
     it: &mut Counterexample,
     overrides: &[String],
+    fix: &[String],
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
-    for (what, scenario) in suspects(trial.plugins, &it.scenario.clone(), trial.file, overrides) {
+    for (what, scenario) in
+        suspects(trial.plugins, &it.scenario.clone(), trial.file, overrides, fix)
+    {
         let (marked, control) =
-            (Counterexample { scenario, ..it.clone() }, ControlRun::Without(what));
+            (Counterexample { scenario, ..it.clone() }, ControlRun::Corrected(what));
         if trial.passes(&marked, &control)? {
             (*it, controls) = (marked, vec![control]);
             break;

@@ -7,6 +7,7 @@ use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use winstorm_base::{SimDuration, escape_controls};
+use winstorm_scenario::metrics::Cause;
 
 /// The number of lines that fit on one screen. A longer result is written without headers and blank
 /// lines.
@@ -68,6 +69,12 @@ pub struct ShrunkScenario {
     /// The fingerprint of the shrunk scenario's failure. Its phase may differ from that of the
     /// original failure if shrinking removed an unrelated fault.
     pub fingerprint: Fingerprint,
+    /// The causes of the shrunk scenario's failure, which are also those of the original. Empty if
+    /// the investigators found none.
+    pub causes: Vec<Cause>,
+    /// Whether a cause, a control or an invariant shows that the shrunk scenario fails for the
+    /// original reason.
+    pub is_verified: bool,
     /// The size of the original scenario.
     pub before: ScenarioSize,
     /// The size of the shrunk scenario.
@@ -133,10 +140,20 @@ impl ShrunkScenario {
             origin += &format!(" Passes {}.", self.passes.join(", and "));
         }
         let fails = format!("Violates {} {}.", self.fingerprint, self.describe_seeds());
-        let head =
-            String::from_iter([origin, fails].map(|text| comment(&escape_controls(&text)) + "\n"));
+        let causes = self.causes.iter().map(|cause| format!("Cause: {}", cause.summary));
+        let doubt = self.doubt().map(|doubt| format!("Warning: {doubt}."));
+        let lines = [origin, fails].into_iter().chain(causes).chain(doubt);
+        let head = String::from_iter(lines.map(|text| comment(&escape_controls(&text)) + "\n"));
         let pretty = head.clone() + &pretty_toml_of(&scenario);
         if pretty.lines().count() <= SCREEN_LINES { pretty } else { head + &toml_of(&scenario) }
+    }
+
+    /// Returns a warning if the shrunk scenario may fail for another reason than the original.
+    pub fn doubt(&self) -> Option<&'static str> {
+        (!self.is_verified).then_some(
+            "the cause of the failure is unknown and no known change removes it, so this scenario \
+             may fail for another reason than the original",
+        )
     }
 
     /// Describes the seeds with which the scenario fails, as a phrase that follows "fails".

@@ -19,6 +19,7 @@ use super::outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
 use super::search::{PANEL, Reduction, Shrinker};
 use super::times::{earlier_ends, rounder_times, shorter_pauses};
 use super::trial::{ControlRun, OTHER_SEEDS, Trial};
+use crate::diagnosis::Diagnosis;
 use crate::pool::in_order;
 use std::path::Path;
 use std::sync::Arc;
@@ -78,11 +79,16 @@ pub fn shrink(
 ) -> Result<ShrunkScenario, ShrinkError> {
     let ShrinkOptions { threads, spent, log } = options;
     let (plugins, file, notes) = (plan.plugins(), Path::new(&result.scenario), &plan.notes);
-    let (controls, runs) = Default::default();
-    let mut trial = Trial { plugins, file, notes, controls, spent, stop_at: TIDY_UNTIL, runs };
+    let (controls, findings, runs) = Default::default();
+    let mut trial =
+        Trial { plugins, file, notes, controls, findings, spent, stop_at: TIDY_UNTIL, runs };
     let mut first = original(&trial, plan, result, failure)?;
-    trial.controls = controls_of(&trial, &mut first, &result.overrides)?;
-    if trial.controls.is_empty() && first.property == PropertyKind::Liveness {
+    trial.findings = trial.investigate(&first)?;
+    let is_over = || trial.is_over();
+    let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
+    let fix = diagnosis.and_then(|it| it.causes_and_fix().ok()).unwrap_or_default().fix;
+    trial.controls = controls_of(&trial, &mut first, &result.overrides, &fix)?;
+    if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }
     let (best, rejected) = (first.clone(), Default::default());
@@ -204,6 +210,8 @@ fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
         && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
     let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
     scenario.set("title", NodeForm::Text(title.clone()));
+    // The original's description is the fallback, in case the budget has run out.
+    let causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
     let mut seeds = (0, 0);
     let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
     in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
@@ -211,6 +219,8 @@ fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
     });
     ShrunkScenario {
         warnings: warnings(&trial, first, &best, is_cut_short),
+        causes,
+        is_verified: trial.can_verify() || best.property == PropertyKind::Invariant,
         before: ScenarioSize::of(first),
         after: ScenarioSize::of(&best),
         passes: trial.controls.iter().map(ControlRun::describe).collect(),
@@ -243,13 +253,6 @@ fn warnings(
             "the original fails with every seed from 1 to {OTHER_SEEDS}, so the failure does not \
              depend on the seed"
         ));
-    }
-    if trial.controls.is_empty() && best.property != PropertyKind::Invariant {
-        all.push(
-            "no known change makes this scenario pass; check that it still fails for the original \
-             reason"
-                .into(),
-        );
     }
     let ranges = random_values(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
     let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));

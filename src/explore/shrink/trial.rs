@@ -1,19 +1,22 @@
 //! Tests whether a scenario has the wanted failure, and for the same reason.
 //!
-//! Most expectations can be violated simply by removing the server. Any change that made the
-//! original pass is therefore kept as a control, and must make the smaller scenario pass too.
+//! Most expectations can be violated simply by removing the server. A smaller scenario must
+//! therefore have the cause that `why` finds in the original. In addition, any change that made the
+//! original pass is kept as a control, and must make the smaller scenario pass too.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
+use super::causes::is_same_cause;
 use super::node::{EXPECT, ScenarioNode};
 use super::repair::load_repaired;
 use super::times::{time_at, time_form};
+use crate::diagnosis::Diagnosis;
 use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
+use winstorm_scenario::metrics::{ExpectationResult, Findings, Note, RunResult, Verdict};
 use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
 
 /// The number of seeds tried when looking for a seed with which the scenario passes.
@@ -22,9 +25,9 @@ pub(super) const OTHER_SEEDS: u64 = 8;
 /// A change to a failing scenario, such as removing its faults, that makes the scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ControlRun {
-    /// The parts of the scenario file that are suspected of causing the failure are removed. The
-    /// string describes those parts.
-    Without(String),
+    /// The parts of the scenario file that are suspected of causing the failure are removed or
+    /// corrected. The string describes the change, as in "without `injected_bugs`".
+    Corrected(String),
     /// The faults that come from the original scenario are disabled.
     NoFaults,
     /// Every goal in the scenario gets this many additional nanoseconds to be reached.
@@ -48,6 +51,8 @@ pub(super) enum Rejection {
     Passes,
     #[error("different failure: {0}")]
     Another(String),
+    #[error("different cause: {0}")]
+    AnotherCause(String),
     #[error("fails with too few seeds")]
     TooFewSeeds,
     #[error("trivial failure: it does not pass {0}")]
@@ -65,6 +70,8 @@ pub(super) struct Trial<'a> {
     /// same notes.
     pub notes: &'a [Note],
     pub controls: Vec<ControlRun>,
+    /// What the investigators found in the original scenario.
+    pub findings: Findings,
     /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
     /// The percentage of the shrinking budget after which trial runs are aborted.
@@ -76,7 +83,7 @@ impl ControlRun {
     /// Describes this change as a phrase that completes "it passes", such as "with another seed".
     pub(super) fn describe(&self) -> String {
         match self {
-            ControlRun::Without(what) => format!("without {what}"),
+            ControlRun::Corrected(change) => change.clone(),
             ControlRun::NoFaults => "without its faults".to_string(),
             ControlRun::MoreTime(_) => "with a later deadline".to_string(),
             ControlRun::OtherSeed => "with another seed".to_string(),
@@ -149,6 +156,8 @@ impl Trial<'_> {
         let found = violation.map_or(&failure.detail, |it| &it.description).clone();
         let violated_at = violation.map_or(SimTime::ZERO + result.sim_time, |it| it.at);
         let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
+        let failure = result.expectations.iter().position(|one| one == failure);
+        let run = Some(Arc::new((result, failure.expect("the failure is one of the results"))));
         Ok(Counterexample {
             scenario,
             plan,
@@ -159,17 +168,51 @@ impl Trial<'_> {
             violated_at,
             found,
             is_first,
+            run,
             ..*like
         })
     }
 
-    /// Returns whether `it` fails in the same way with `seed`.
+    /// Returns what the investigators find in the run of `it`.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Rejection::Stopped` if the budget runs out.
+    pub(super) fn investigate(&self, it: &Counterexample) -> Result<Findings, Rejection> {
+        let (result, failure) = &**it.run.as_ref().expect("the counterexample has been run");
+        let is_over = || self.is_over();
+        let diagnosis = Diagnosis::new(&it.plan, result, &result.expectations[*failure], &is_over);
+        self.runs.fetch_add(1, Ordering::Relaxed);
+        diagnosis.map_or(Ok(Findings::default()), |it| it.causes().map_err(|_| Rejection::Stopped))
+    }
+
+    /// Checks that `it` has the cause of the original failure.
+    fn check_cause(&self, it: &Counterexample) -> Result<(), Rejection> {
+        // An invariant or a control identifies a failure whose cause is unknown well enough.
+        let is_identified = it.property == PropertyKind::Invariant
+            || self.controls.iter().any(|it| matches!(it, ControlRun::Corrected(_)));
+        if self.findings.causes.is_empty() && is_identified {
+            return Ok(());
+        }
+        let findings = self.investigate(it)?;
+        if is_same_cause(&findings, &self.findings) {
+            return Ok(());
+        }
+        let other = findings.causes.first().map_or("unknown", |cause| &cause.summary);
+        Err(Rejection::AnotherCause(other.into()))
+    }
+
+    /// Returns whether `it` fails in the same way, and for the same cause, with `seed`.
     ///
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
     pub(crate) fn fails_with(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
-        match self.reproduce(&it.scenario, &it.plan, seed, it) {
+        let checked = |found| match self.findings.causes.is_empty() {
+            true => Ok(found),
+            false => self.check_cause(&found).map(|()| found),
+        };
+        match self.reproduce(&it.scenario, &it.plan, seed, it).and_then(checked) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
             found => Ok(found.is_ok_and(|found| found.fingerprint == it.fingerprint)),
         }
@@ -178,12 +221,12 @@ impl Trial<'_> {
     /// Checks that the counterexample `it` fails for the same reason as `before`.
     ///
     /// An expectation can fail in several ways, so the two failure messages are compared word by
-    /// word. The messages must use the same words. If the trial has control runs, which are
-    /// variants of the scenario that must pass, it is enough that most words match.
+    /// word. The messages must use the same words. If the cause is known or the trial has control
+    /// runs, it is enough that most words match.
     ///
     /// # Errors
     ///
-    /// Returns a rejection if the messages differ, or if `it` also fails a control run.
+    /// Returns a rejection if the messages or causes differ, or if `it` also fails a control run.
     pub(crate) fn check_controls(
         &self,
         it: &Counterexample,
@@ -191,15 +234,21 @@ impl Trial<'_> {
     ) -> Result<(), Rejection> {
         let (now, then) = (wording(&it.found), wording(&before.found));
         let shared = now.iter().filter(|&it| then.contains(it)).count();
-        let is_alike =
-            now == then || !self.controls.is_empty() && 2 * shared >= now.len().min(then.len());
+        let is_alike = now == then || self.can_verify() && 2 * shared >= now.len().min(then.len());
         if it.property != PropertyKind::Invariant && !is_alike {
             return Err(Rejection::Another(it.found.clone()));
         }
         self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
             true => Ok(()),
             false => Err(Rejection::Trivial(control.describe())),
-        })
+        })?;
+        self.check_cause(it)
+    }
+
+    /// Returns `true` if a known cause or a control shows whether a smaller scenario fails for the
+    /// original reason.
+    pub(super) fn can_verify(&self) -> bool {
+        !self.controls.is_empty() || !self.findings.causes.is_empty()
     }
 
     /// Runs the counterexample `it` with the change `control` applied, and returns whether the
@@ -214,7 +263,7 @@ impl Trial<'_> {
         control: &ControlRun,
     ) -> Result<bool, Rejection> {
         let plan = self.load(&mut match control {
-            ControlRun::Without(_) => it.scenario.control(),
+            ControlRun::Corrected(_) => it.scenario.control(),
             ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),
             ControlRun::NoFaults | ControlRun::OtherSeed => it.scenario.clone(),
         });

@@ -142,12 +142,13 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     }
     page.paragraph(
         "soft",
-        "Runs are grouped if they failed the same expectation with the same message, ignoring numbers.",
+        "Runs are grouped if they failed the same expectation for the same cause or, if the cause is \
+         unknown, with the same message, ignoring numbers.",
     );
     let head = [
         "setting",
         "expectation",
-        "first message",
+        "first cause or message",
         "#runs",
         "#of",
         "#share",
@@ -161,7 +162,11 @@ fn failures(page: &mut Html, sweep: &Sweep) {
         let [again, why] =
             [replay_command(sweep, c, seed), why_command(sweep, g)].map(|command| escape(&command));
         let commands = Markup(format!("<td><code>{again}</code><code>{why}</code></td>"));
-        setting(sweep, c) + td("fail", &g.expectation) + td("", &g.detail) + figures + commands
+        setting(sweep, c)
+            + td("fail", &g.expectation)
+            + td("", g.cause.as_ref().unwrap_or(&g.detail))
+            + figures
+            + commands
     });
     page.table(&head, rows);
 }

@@ -15,7 +15,7 @@ use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep, VERSION};
-use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
+use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
@@ -52,6 +52,8 @@ struct RowJson {
     metrics: Vec<(String, String)>,
     verdicts: Vec<(u32, Verdict)>,
     failures: Vec<(Option<u32>, String)>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    causes: Vec<FailureCause>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     inconclusive: Vec<(u32, String)>,
     /// Scalar metrics as `(metric index, value)`.
@@ -205,6 +207,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         metrics,
         verdicts: row.verdicts.clone(),
         failures: row.failures.clone(),
+        causes: row.causes.clone(),
         inconclusive: row.inconclusive.clone(),
         impact: row.impact.clone(),
         numbers,
@@ -232,7 +235,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let all =
         line.verdicts.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
     let known = (line.combination as usize) < sweep.combinations.len();
-    if !known || !all.chain(open).all(expected) {
+    if !known || !all.chain(open).chain(line.causes.iter().map(|it| it.expectation)).all(expected) {
         return None;
     }
     let numbers = line.numbers.into_iter().map(|(id, value)| (id, MetricValues::single(value)));
@@ -258,6 +261,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         events: line.events,
         verdicts: line.verdicts,
         failures: line.failures,
+        causes: line.causes,
         inconclusive: line.inconclusive,
         impact: line.impact,
         figures,

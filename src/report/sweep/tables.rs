@@ -9,7 +9,6 @@ use super::advice::replay_command;
 use crate::summary::verdict_name;
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::failures::failure_signature;
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
@@ -57,7 +56,11 @@ pub(crate) fn verdict_of(row: &Row) -> &'static str {
 /// Describes the failures of a run: each failed expectation and what was observed.
 pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
     let one = |(expectation, detail): &(Option<u32>, String)| {
-        format!("{}: {}", sweep.expectation_name(*expectation), failure_signature(detail))
+        format!(
+            "{}: {}",
+            sweep.expectation_name(*expectation),
+            row.signature_of(*expectation, detail)
+        )
     };
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }
@@ -98,17 +101,23 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
 /// Returns the contents of `failures.csv`.
 pub(crate) fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
-    let head = ["combination", "seed", "expectation", "what", "detail", "rerun", "verdict"];
+    let head =
+        ["combination", "seed", "expectation", "what", "detail", "rerun", "verdict", "cause"];
     csv_row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
         let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::Inconclusive));
         for (expectation, detail, verdict) in failed.chain(open) {
             let (c, seed) = (row.combination as usize, row.seed);
-            let (name, what) = (sweep.expectation_name(expectation), failure_signature(detail));
+            let (name, what) =
+                (sweep.expectation_name(expectation), row.signature_of(expectation, detail));
             let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
             let verdict = verdict_name(verdict);
-            csv_row(&mut out, [&number, &seed.to_string(), name, &what, detail, &again, verdict]);
+            let cause = row.cause_of(expectation).map_or("", |cause| &cause.summary);
+            csv_row(
+                &mut out,
+                [&number, &seed.to_string(), name, &what, detail, &again, verdict, cause],
+            );
         }
     }
     out

@@ -343,7 +343,7 @@ fn failures(out: &mut String, sweep: &Sweep, ranks: &[usize], limits: Limits, st
             value(g.share(), "%"),
             g.first_seed
         );
-        finding(out, (Paint::Bad, "FAIL"), [&what, &g.detail], style);
+        finding(out, (Paint::Bad, "FAIL"), [&what, g.cause.as_ref().unwrap_or(&g.detail)], style);
         let command = replay_command(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("  rerun  {command}\n"));
     }

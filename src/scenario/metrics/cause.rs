@@ -130,3 +130,14 @@ pub struct Findings {
     /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.
     pub fix: Vec<String>,
 }
+
+/// The causes of one failed expectation, in the short form that a sweep stores for each run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, serde::Deserialize)]
+pub struct FailureCause {
+    /// The index of the expectation in its run or sweep.
+    pub expectation: u32,
+    /// The code of each cause with the role of its host, such as `wins.pull-not-due at spoke`.
+    pub signature: String,
+    /// The summaries of the causes.
+    pub summary: String,
+}

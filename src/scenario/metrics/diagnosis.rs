@@ -1,14 +1,19 @@
 //! The results of diagnosing a failure, as plain data.
 
 use super::outcomes::{ExpectationResult, Reason, Verdict};
+use crate::types::StepRef;
 use winstorm_base::SimTime;
 
 /// A similar run with which a failing run is compared.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ComparisonRun {
     /// A run of the same seed without the fault at this index in
     /// [`RunResult::faults`](super::RunResult::faults).
     WithoutFault(usize),
+    /// A run of the same seed without this step, which the string describes.
+    WithoutStep(StepRef, String),
+    /// A run of the same seed with these further `path=value` overrides.
+    WithSettings(Vec<String>),
     /// A run of the same scenario with another seed.
     Seed(u64),
 }
@@ -19,6 +24,8 @@ pub enum ComparisonRun {
 pub struct NoPassingRun {
     /// The number of runs with one fault removed.
     pub faults: usize,
+    /// The number of runs with one step removed.
+    pub steps: usize,
     /// The number of runs with another seed.
     pub seeds: usize,
 }

@@ -1,16 +1,30 @@
-//! Groups the failures of a sweep. Runs that fail the same expectation with the same message,
-//! ignoring numbers, count as one finding.
+//! Groups the failures of a sweep. Runs that fail the same expectation for the same cause count as
+//! one finding. If the cause is unknown, the messages are compared instead, ignoring numbers.
 
-use super::sweep::{INTERNAL_EXPECTATION, Sweep};
+use super::cause::FailureCause;
+use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
 use winstorm_base::figures::seconds_per;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 
 /// The maximum length of a failure signature, in characters.
 const SIGNATURE_LEN_MAX: usize = 160;
 
-/// Returns the signature by which failures are grouped: the message `detail` with its numbers
-/// masked.
-pub fn failure_signature(detail: &str) -> String {
+impl Row {
+    /// Returns the cause of this run's failure of an expectation, if it is known.
+    pub fn cause_of(&self, expectation: Option<u32>) -> Option<&FailureCause> {
+        self.causes.iter().find(|cause| Some(cause.expectation) == expectation)
+    }
+
+    /// Returns the signature by which this run's failure of an expectation is grouped: that of its
+    /// cause, or else the message `detail` with its numbers masked.
+    pub fn signature_of(&self, expectation: Option<u32>, detail: &str) -> String {
+        let cause = self.cause_of(expectation);
+        cause.map_or_else(|| failure_signature(detail), |cause| cause.signature.clone())
+    }
+}
+
+/// Returns the message `detail` with its numbers masked.
+fn failure_signature(detail: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in without_digits(detail).split(' ') {
         let core = word.trim_end_matches([',', ';', ':', '.', ')']);
@@ -51,8 +65,10 @@ pub struct FailureGroup {
     pub combination: u32,
     /// The expectation's name, or [`INTERNAL_EXPECTATION`] for a panic.
     pub expectation: String,
-    /// The failure message with its numbers masked.
+    /// What the failures have in common; see [`Row::signature_of`].
     pub signature: String,
+    /// The cause of the first occurrence, if it is known.
+    pub cause: Option<String>,
     /// The full message of the first occurrence.
     pub detail: String,
     /// The number of runs that failed in this way.
@@ -91,11 +107,12 @@ impl Sweep {
                 // A run counts once per group, however often it fails in that way.
                 let mut counted = SortedSet::new();
                 for (id, detail) in &row.failures {
-                    let key = (*id, failure_signature(detail));
+                    let key = (*id, row.signature_of(*id, detail));
                     let group = found.entry(key.clone()).or_insert_with(|| FailureGroup {
                         combination: combination as u32,
                         expectation: self.expectation_name(*id).to_string(),
                         signature: key.1.clone(),
+                        cause: row.cause_of(*id).map(|cause| cause.summary.clone()),
                         detail: detail.clone(),
                         count: 0,
                         runs: rows.len() as u64,

@@ -29,7 +29,7 @@ pub mod sweep;
 pub mod values;
 
 pub use catalogue::Catalogue;
-pub use cause::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
+pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
 pub use collector::{Caption, Collector, Heading, Rank, Readings};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};

@@ -2,6 +2,7 @@
 
 use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
+use super::cause::FailureCause;
 use super::impact::Impact;
 use super::outcomes::{
     ExpectationResult, Explanation, FaultSpan, NotableEvent, Note, SwarmResult, Verdict,
@@ -39,6 +40,8 @@ pub struct RunResult {
     pub ends_early: bool,
     /// The result of each expectation, in file order.
     pub expectations: Vec<ExpectationResult>,
+    /// The causes of the failures, by which a sweep groups them. Only a sweep fills this in.
+    pub causes: Vec<FailureCause>,
     /// Distributions and counts, in a fixed order.
     pub metrics: Vec<Metric>,
     /// The names of the metrics that the expectations test.

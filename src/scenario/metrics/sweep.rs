@@ -5,6 +5,7 @@
 //! seed regardless of which worker ran them, so merging the shards of a sweep reproduces the whole.
 
 use super::catalogue::Catalogue;
+use super::cause::FailureCause;
 use super::definition::MetricDefinition;
 use super::impact::Impact;
 use super::outcomes::{FaultSpan, Verdict};
@@ -108,6 +109,8 @@ pub struct Row {
     /// The failures, as `(expectation index, message)`. The index is `None` for a panic in
     /// winstorm.
     pub failures: Vec<(Option<u32>, String)>,
+    /// The causes of the failures, as far as they are known.
+    pub causes: Vec<FailureCause>,
     /// The inconclusive expectations, as `(index, reason)`.
     pub inconclusive: Vec<(u32, String)>,
     /// The metric values, each with its index in [`Sweep::metrics`].
@@ -218,6 +221,7 @@ impl Sweep {
             events: 0,
             verdicts: Vec::new(),
             failures: Vec::new(),
+            causes: Vec::new(),
             inconclusive: Vec::new(),
             figures: Vec::new(),
             lines: Vec::new(),
@@ -251,9 +255,8 @@ impl Sweep {
         let groups = Vec::from_iter(groups.filter_map(|it| Some((id_of(it.title)?, it.names))));
         row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
         let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
-        for (name, e) in
-            distinct(titles.iter().map(String::as_str)).iter().zip(&result.expectations)
-        {
+        let names = distinct(titles.iter().map(String::as_str));
+        for (index, (name, e)) in names.iter().zip(&result.expectations).enumerate() {
             let rule = e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
             let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(&rule)));
             let (id, detail) = match (id_of(name), group) {
@@ -266,6 +269,8 @@ impl Sweep {
                 Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
                 None => row.verdicts.push((id, e.verdict)),
             }
+            let causes = result.causes.iter().filter(|it| it.expectation as usize == index);
+            row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
             match e.verdict {
                 Verdict::Fail => row.failures.push((Some(id), detail)),
                 Verdict::Inconclusive => row.inconclusive.push((id, detail)),

@@ -1,0 +1,133 @@
+//! Tests that `shrink`, `diff` and sweeps use the cause that `why` finds in a misconfigured network.
+
+use crate::support::assert_contains_all;
+use crate::support::files::{arg, read_file, temp_file};
+use crate::support::program::{expect_code, output_of};
+use serde_json::Value;
+
+/// Two sites whose client looks up a server at the other site. Each test adds the hosts.
+const SITES: &str = r#"
+title = "two sites"
+duration = "3h"
+subnet = { head = "10.1.0.0/24", branch = "10.2.0.0/24" }
+router.r.on = ["head", "branch"]
+host."idle-{1..3}".on = "head"
+expect = [{ always = "SQL is found", lookup_success.at_least = "100%" }]
+"#;
+
+const LOOKUP: &str = r#"step = [{ at = "2h", lookup = { host = "client", name = "sql" } }]"#;
+
+const SLOW_PULL: &str = r#"
+host.hub = { on = "head", boot = "00:00", wins.partners = ["spoke"] }
+host.spoke = { on = "branch", boot = "00:00", wins = { partners = ["hub"], pull_interval = "12h" } }
+host.sql = { on = "head", boot = "1h", nbt.servers = ["hub"] }
+host.client = { on = "branch", nbt.servers = ["spoke"] }
+"#;
+
+const OTHER_SCOPE: &str = r#"
+host.wins = { on = "head", wins = true }
+host.sql = { on = "head", nbt = { servers = ["wins"], scope = "LAB" } }
+host.client = { on = "branch", nbt.servers = ["wins"] }
+"#;
+
+const B_NODE_BY_LEASE: &str = r#"
+host.wins = { on = "head", wins = true }
+host.sql = { on = "head", nbt.servers = ["wins"] }
+host.client = { on = "branch", boot = "2min", dhcp = true }
+[host.dhcp]
+on = "branch"
+dhcp_server.wins = ["wins"]
+dhcp_server.node_type = "B"
+dhcp_server.scopes = [{ subnet = "branch", range = "10.2.0.100..10.2.0.109" }]
+"#;
+
+/// The first pull is due after the first lookups, so no single setting is wrong.
+const NOT_PULLED_YET: &str = r#"
+host.hub = { on = "head", boot = "00:00", wins.partners = ["spoke"] }
+host.spoke = { on = "branch", boot = "00:00", wins.partners = ["hub"] }
+host.sql = { on = "head", boot = "2min", nbt.servers = ["hub"] }
+host.client = { on = "branch", nbt.servers = ["spoke"] }
+workload.w.lookups = { hosts = "client", names = ["sql"], every = "5min", from = "5min", distribution = "fixed" }
+"#;
+
+const HEALTHY: &str = r#"
+host.wins = { on = "head", wins = true }
+host.sql = { on = "head", nbt.servers = ["wins"] }
+host.client = { on = "branch", nbt.servers = ["wins"] }
+"#;
+
+const HARMFUL_STEP: &str = r#"step = [
+    { at = "1h", delete_record = { server = "wins", name = "SQL#20" } },
+    { at = "2h", lookup = { host = "client", name = "sql" } },
+]"#;
+
+fn first_cause(file: &str) -> Value {
+    expect_code(0, &["why", file, "--format", "json"]).json()["causes"][0].take()
+}
+
+#[test]
+fn a_shrunk_scenario_has_the_cause_of_the_original() {
+    for (steps, hosts, kept) in [
+        (LOOKUP, SLOW_PULL, &["hub", "spoke", "12h"][..]),
+        (LOOKUP, OTHER_SCOPE, &["LAB"]),
+        (LOOKUP, B_NODE_BY_LEASE, &["dhcp_server", "\"B\""]),
+        ("", NOT_PULLED_YET, &["hub", "spoke"]),
+        (HARMFUL_STEP, HEALTHY, &["delete_record"]),
+    ] {
+        let (folder, big) = temp_file("big.toml", &format!("{SITES}{steps}{hosts}"));
+        let small = folder.path().join("small.toml");
+        expect_code(0, &["shrink", arg(&big), "--budget", "1h", "--out", arg(&small)]);
+        let text = read_file(&small);
+        let [before, after] = [&big, &small].map(|file| first_cause(arg(file)));
+        assert!(before["code"].is_string(), "{hosts}");
+        assert_eq!((&before["code"], &before["host"]), (&after["code"], &after["host"]), "{text}");
+        assert!(text.contains("# Cause: ") && !text.contains("idle"), "{text}");
+        let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
+        assert_contains_all(&body, kept);
+    }
+}
+
+#[test]
+fn diff_removes_a_step() {
+    let (_folder, file) = temp_file("s.toml", &format!("{SITES}{HARMFUL_STEP}{HEALTHY}"));
+    assert_contains_all(&output_of(0, &["diff", arg(&file)]), &["without this step", "SQL<20>"]);
+}
+
+#[test]
+fn diff_compares_with_another_setting() {
+    let (_folder, file) = temp_file("s.toml", &format!("{SITES}{LOOKUP}{SLOW_PULL}"));
+    let diff =
+        |code, set| expect_code(code, &["diff", arg(&file), "--format=json", "--with-set", set]);
+    let set = "host.spoke.wins.pull_interval=10min";
+    let given = diff(0, set).json();
+    assert_eq!(
+        (&given["other"]["set"][0], &given["other"]["verdict"]),
+        (&set.into(), &"pass".into())
+    );
+    assert_ne!(given["rows"], Value::Array(Vec::new()));
+    assert_contains_all(&diff(2, "host.spoke.wins.pul_interval=1h").stderr, &["pull_interval"]);
+    assert_contains_all(&diff(2, "seed=4").stderr, &["use --with"]);
+    // Without the option, the setting is the one that `why` blames.
+    assert_contains_all(&output_of(0, &["diff", arg(&file)]), &["with host.spoke.wins."]);
+}
+
+#[test]
+fn a_sweep_groups_failures_with_one_message_by_their_causes() {
+    let steps = r#"step = [{ at = "2h", lookup = { host = "client", name = "sql" } }]
+        fault = [{ at = "110min", lasts = "1h", power_cut = "one of {hub,spoke}" }]
+        host.hub = { on = "head", wins = true }
+        host.spoke = { on = "branch", wins = true }
+        host.sql = { on = "head", nbt.servers = ["hub"] }
+        host.client = { on = "branch", nbt.servers = ["spoke"] }"#;
+    let (folder, file) = temp_file("s.toml", &format!("{SITES}{steps}"));
+    let out = folder.path().join("out");
+    let arguments =
+        ["sweep", arg(&file), "--seeds", "1..12", "--format", "json", "--out", arg(&out)];
+    let json = expect_code(1, &arguments).json();
+    let groups = json["failures"].as_array().expect("a list");
+    assert_eq!(groups.len(), 2, "{groups:#?}");
+    assert_eq!(groups.iter().filter_map(|it| it["count"].as_u64()).sum::<u64>(), 12);
+    let causes = groups.iter().map(|it| it["what"].as_str().expect("a signature"));
+    assert_contains_all(&read_file(out.join("failures.csv")), &Vec::from_iter(causes));
+    assert!(groups.iter().all(|it| it["cause"].is_string()), "{groups:#?}");
+}
