@@ -30,6 +30,16 @@ pub struct BrowserHost {
     sessions: ListSessions,
 }
 
+/// The settings of a running [`BrowserHost`] that an administrator can change. They last until the
+/// host restarts, even if its address changes.
+#[derive(Debug)]
+pub(crate) struct RunningSettings {
+    /// The configuration that was read when the browser last started.
+    pub config: Arc<BrowserConfig>,
+    pub runs: bool,
+    pub was_promoted: bool,
+}
+
 impl BrowserHost {
     /// Creates a service that waits for [`BrowserInput::Boot`]. Only the first 256 of `addresses`
     /// are served.
@@ -64,6 +74,19 @@ impl BrowserHost {
                 queued_fetches: Vec::new(),
             },
         }
+    }
+
+    pub(crate) fn running_settings(&self) -> RunningSettings {
+        let Computer { runs, was_promoted, .. } = self.computer;
+        RunningSettings { config: self.computer.config.clone(), runs, was_promoted }
+    }
+
+    /// Continues with the `settings` of an earlier service. Call this before
+    /// [`BrowserInput::Boot`].
+    pub(crate) fn restore(&mut self, settings: RunningSettings) {
+        let own = &mut self.computer;
+        RunningSettings { config: own.config, runs: own.runs, was_promoted: own.was_promoted } =
+            settings;
     }
 
     /// Returns the current configuration.
@@ -229,6 +252,10 @@ impl Machine for BrowserHost {
                 if runs == (self.role(0) == BrowserRole::NonBrowser) {
                     self.administer(now, out, |cx| cx.switch_browser());
                 }
+            }
+            BrowserInput::Crash => {
+                self.computer.runs = false;
+                self.administer(now, out, |cx| cx.stop_browser(false));
             }
             BrowserInput::PrimaryController(is_primary) => {
                 self.computer.was_promoted = is_primary;

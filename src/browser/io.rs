@@ -39,6 +39,9 @@ pub enum BrowserInput<'a> {
     /// Starts (`true`) or stops (`false`) the browser. The host continues to announce itself as a
     /// server in either case (MS-BRWS 3.3.7).
     Runs(bool),
+    /// The browser crashes. Unlike a browser that is stopped, it forces no election and does not
+    /// announce its new role.
+    Crash,
     /// The host becomes the primary domain controller (`true`) or a backup domain controller
     /// (`false`).
     PrimaryController(bool),

@@ -164,7 +164,7 @@ impl DhcpMessage {
             Opcode::BootReply => false,
             Opcode::Unknown(code) => return Err(MessageError::Operation(code)),
         };
-        // The codec would panic on a longer hardware address.
+        // RFC 2131 section 2: the `chaddr` field has 16 bytes.
         if header.hlen() > 16 {
             return Err(MessageError::HardwareLength(header.hlen()));
         }

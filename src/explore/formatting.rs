@@ -56,6 +56,15 @@ struct HostFormatter(Arc<Plan>);
 
 impl EventFormatter for HostFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, _: &World) -> Option<Annotation> {
+        if let Some(&winstorm_sim::ServiceControlEvent { name, runs }) =
+            host_event.kind.protocol_event()
+        {
+            let description = match runs {
+                true => format!("restarts the {name} service"),
+                false => format!("no longer runs the {name} service, which has crashed"),
+            };
+            return Some(Annotation::new(Lifecycle, description, vec![name.into()]));
+        }
         let (kind, description) = match host_event.kind {
             HostEventKind::Up => (Lifecycle, "is up"),
             HostEventKind::Down(how) => (Lifecycle, how.description()),

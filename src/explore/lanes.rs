@@ -187,6 +187,9 @@ impl HostLane {
             (HostState::On, _) if host.address().is_unspecified() => {
                 (LaneTone::Troubled, "no IP address")
             }
+            (HostState::On, None) if host.address().is_link_local() => {
+                (LaneTone::Troubled, "self-assigned IP address")
+            }
             (HostState::On, None) => (LaneTone::On, "on"),
             (HostState::On, Some(tone)) => (tone, &*text),
         };

@@ -21,6 +21,9 @@ const KEYS_LISTED: usize = 16;
 /// is valid.
 const TABLES_LISTED: usize = 3;
 
+/// The keys that earlier versions accepted and that have no equivalent under another name.
+const REMOVED_KEYS: [&str; 2] = ["malformed_packet", "malformed_stops"];
+
 /// Checks the structure of a whole scenario, reading its names in its own code page.
 pub(crate) fn check_scenario(
     vocabulary: &Vocabulary,
@@ -83,6 +86,10 @@ fn unknown_key(
     let diagnostic = Diagnostic::new(span, format!("unknown key `{key}`"));
     let names = || spec.all_keys(vocabulary).map(|key| key.name);
     let takes = |near| format!("{} accepts: {}", spec.what, listed(near, names(), KEYS_LISTED));
+    if REMOVED_KEYS.contains(&key) {
+        let hint = "to simulate the failure of a service, use the fault `service_crash`";
+        return (Diagnostic::new(span, format!("`{key}` has been removed")).hint(hint), None);
+    }
     if key == INCLUDE {
         return (diagnostic.hint("move `include` above the first [table] of the file"), None);
     }

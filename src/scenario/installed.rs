@@ -15,6 +15,9 @@ pub struct InstalledService {
     pub is_first: bool,
     /// Whether the service uses its host's processor and disk.
     pub is_server: bool,
+    /// The name under which `service_crash` and `service_runs` know the service, if they do. It
+    /// must match [`Service::process`](winstorm_sim::Service::process).
+    pub process_name: Option<&'static str>,
     /// Typed metadata that the service declares about itself.
     pub facts: Facts,
     /// Installs the service on a host.
@@ -32,6 +35,7 @@ impl InstalledService {
             description,
             is_first: false,
             is_server: false,
+            process_name: None,
             facts: Facts::default(),
             install: Box::new(install),
         }

@@ -142,6 +142,13 @@ pub trait Setup: Sync {
         false
     }
 
+    /// Returns the name under which `service_crash` and `service_runs` know this protocol's service
+    /// on `host`, if the host has one. It must match
+    /// [`Service::process`](winstorm_sim::Service::process).
+    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+        None
+    }
+
     // Phase 4: check.
 
     /// Returns whether anything in `plan` may use this protocol.

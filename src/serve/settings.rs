@@ -234,9 +234,6 @@ impl Settings {
         profile.backup = self
             .backup_every_ns
             .map(|every| BackupSettings { every: SimDuration(every), at_stop: true });
-        // Disable the defect Q155701: it would stop the server for good, because nothing restarts
-        // the service.
-        profile.malformed_stops = false;
         profile.only_configured_partners = !self.any_partner;
         profile.query_ttl = self.query_ttl.unwrap_or(profile.query_ttl);
         Some(profile)

@@ -13,7 +13,7 @@ use super::world::{PendingNotification, World};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, RngFactory, Scheduler, SimTime};
+use winstorm_base::{Now, Prefix, RngFactory, Scheduler, SimTime};
 use winstorm_registry::Registry;
 
 /// A host's attachment to the network: interface, subnet and address.
@@ -224,14 +224,23 @@ impl HostContext<'_> {
         self.world.adapter_toward(self.h, to)
     }
 
-    /// Returns the network mask of `subnet`.
+    /// Returns the host's network mask on `subnet`.
     pub fn netmask_of(&self, subnet: SubnetId) -> Ipv4Addr {
-        self.world.net.prefix(subnet).netmask()
+        self.network_on(subnet).netmask()
     }
 
-    /// Returns the directed broadcast address of `subnet`.
+    /// Returns the directed broadcast address that the host uses on `subnet`. This is
+    /// 169.254.255.255 while the host has a self-assigned address there.
     pub fn broadcast_of(&self, subnet: SubnetId) -> Ipv4Addr {
-        self.world.net.prefix(subnet).broadcast()
+        self.network_on(subnet).broadcast()
+    }
+
+    fn network_on(&self, subnet: SubnetId) -> Prefix {
+        let host = &self.world.hosts[self.h];
+        match host.address.is_link_local() && host.subnet == subnet {
+            true => self.world.net.network_of(host.interface),
+            false => self.world.net.prefix(subnet),
+        }
     }
 
     /// Sends a datagram from the interface `from`.
@@ -240,7 +249,8 @@ impl HostContext<'_> {
         self.world.send(from, header, payload, self.sched);
     }
 
-    /// Assigns the host an address on its subnet, or removes its address if `address` is `None`.
+    /// Assigns the host an address on its subnet or in 169.254/16, or removes its address if
+    /// `address` is `None`.
     ///
     /// The services that were installed after the calling service depend on the address. They start
     /// when the host gains an address, and stop when the host loses it.
@@ -251,7 +261,7 @@ impl HostContext<'_> {
         match address {
             None => self.world.net.drop_address(host.interface),
             Some(new) => {
-                if self.world.net.move_interface(host.interface, host.subnet, new).is_err() {
+                if self.world.net.assign_address(host.interface, new).is_err() {
                     return false;
                 }
             }
@@ -325,7 +335,7 @@ mod tests {
     use super::*;
     use crate::HostSpec;
     use crate::net::{MediumConfig, Network};
-    use winstorm_base::{ActorId, Prefix};
+    use winstorm_base::ActorId;
 
     /// Runs `act` on a host that has no system installed.
     fn on_bare_host(act: impl FnOnce(&mut HostContext<'_>)) {

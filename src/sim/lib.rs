@@ -49,6 +49,7 @@ mod pending_steps;
 mod ports;
 mod programs;
 mod service;
+mod service_control;
 mod sharing;
 mod sockets;
 mod system;
@@ -62,7 +63,8 @@ pub use host_context::{Adapter, HostContext};
 pub use host_event::{DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent};
 pub use host_state::{HostId, HostState, StopKind};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
-pub use service::{HostNotice, Received, Service, ServicePlacement};
+pub use service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
+pub use service_control::ServiceControlEvent;
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use system::{
     AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec,

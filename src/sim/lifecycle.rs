@@ -142,6 +142,7 @@ impl World {
 
     pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let was_up = self.hosts[h].is_up();
+        self.deferred_controls.retain(|control| control.0.0 as usize != h);
         let host = &mut self.hosts[h];
         host.state = HostState::Off;
         host.armed = SimTime::MAX;
@@ -196,6 +197,7 @@ impl World {
         self.emit(h, HostEventKind::Paused(false), sched);
         self.with_host_bus(h, SharedBus::resume, sched);
         self.call_all(h, sched, |service, cx| service.resumed(cx));
+        self.apply_deferred_controls(id, sched);
         for packet in std::mem::take(&mut self.hosts[h].parked) {
             self.receive(h, packet, sched);
         }

@@ -2,7 +2,7 @@
 //! host.
 
 use super::host_event::HostEventKind;
-use super::host_state::{HostId, HostState, StopKind};
+use super::host_state::{HostState, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};
@@ -23,12 +23,17 @@ pub(super) struct ProgramContext<'a> {
 type ProgramAction = fn(&mut ProgramContext);
 
 impl World {
-    /// Crashes the program `name` on a host. Does nothing if the program is not running.
-    pub fn crash_program(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
-        let h = id.0 as usize;
-        let Some(p) = self.hosts[h].system().and_then(|own| own.program(name)) else { return };
-        ProgramContext { world: self, sched, h, p }.crash();
-        self.rearm(h, sched);
+    /// Runs `act` on the program `name` of host `h`, if there is one.
+    pub(super) fn with_program(
+        &mut self,
+        h: usize,
+        name: &str,
+        sched: &mut Kernel,
+        act: ProgramAction,
+    ) {
+        if let Some(p) = self.hosts[h].system().and_then(|system| system.program(name)) {
+            act(&mut ProgramContext { world: self, sched, h, p });
+        }
     }
 
     pub(super) fn each_program(&mut self, h: usize, sched: &mut Kernel, act: ProgramAction) {
@@ -49,9 +54,7 @@ impl World {
             HostNotice::AddressDown { interface, .. } => return self.net.detach(*interface),
             _ => return,
         };
-        if let Some(p) = self.hosts[h].system().and_then(|system| system.program(name)) {
-            act(&mut ProgramContext { world: self, sched, h, p });
-        }
+        self.with_program(h, name, sched, act);
     }
 
     /// Carries out the program step `number` of host `h`, or defers it while the host is paused.
@@ -71,9 +74,10 @@ impl World {
 }
 
 impl ProgramContext<'_> {
-    /// Starts the program after its host has booted, if it is configured to start automatically.
+    /// Starts the program after its host has booted or after a crash, if it is configured to start
+    /// automatically.
     pub(super) fn boot(&mut self) {
-        if self.program().spec.automatic {
+        if self.program().spec.automatic && self.program().state == ProgramState::Stopped {
             self.start();
         }
     }
@@ -124,7 +128,7 @@ impl ProgramContext<'_> {
         self.emit_state(false);
     }
 
-    fn crash(&mut self) {
+    pub(super) fn crash(&mut self) {
         if self.program().state != ProgramState::Stopped {
             self.end(true);
             self.notify(HostNotice::NotRunning);

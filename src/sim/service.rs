@@ -34,6 +34,20 @@ pub trait Service: Any + Debug {
         false
     }
 
+    /// Returns the Windows service that this service runs, if a fault can crash it on its own.
+    ///
+    /// A service that returns `Some` also implements [`Service::crash`] and [`Service::restart`].
+    fn process(&self) -> Option<ServiceProcess> {
+        None
+    }
+
+    /// Ends the running [process](Service::process) without a clean shutdown. The process sends
+    /// nothing more, and loses whatever it has not written to the disk.
+    fn crash(&mut self, _cx: &mut HostContext<'_>) {}
+
+    /// Starts the [process](Service::process) again if it is down because of [`Service::crash`].
+    fn restart(&mut self, _cx: &mut HostContext<'_>) {}
+
     /// Handles an incoming datagram.
     ///
     /// If handling the datagram takes processor time, returns the kind of work to queue on the
@@ -98,6 +112,10 @@ pub trait Service: Any + Debug {
 
     /// Called when the host has stopped or has lost the address that the service depends on. The
     /// service must discard its in-memory state.
+    ///
+    /// If [`HostContext::host_state`] is not `Off`, only the address is gone, and [`Service::boot`]
+    /// is called again when the host has a new one. The service should then keep the changes that
+    /// users and programs have made to it.
     fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>);
 
     /// Called when the host resumes after a pause.
@@ -118,6 +136,22 @@ pub trait Service: Any + Debug {
     /// A notice is a [`HostNotice`] or a value of a type that a protocol defines. Use
     /// `notice.downcast_ref()` to select the types that concern the service.
     fn notice(&mut self, _notice: &dyn Any, _cx: &mut HostContext<'_>) {}
+}
+
+/// The name and state of a Windows service; see [`Service::process`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct ServiceProcess {
+    /// The name in the service control manager, such as `Browser`.
+    pub name: &'static str,
+    /// Whether the service is running.
+    pub runs: bool,
+}
+
+/// An action of a fault on a service or program.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum Control {
+    Crash,
+    Restart,
 }
 
 /// A datagram delivered to a service.

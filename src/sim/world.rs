@@ -14,7 +14,7 @@ use super::host_state::{HostId, HostState};
 use super::kernel::Kernel;
 use super::kind;
 use super::ports::{Ports, Sniffer, TopicReader};
-use super::service::{HostNotice, Received, Service};
+use super::service::{Control, HostNotice, Received, Service};
 use super::shared::SharedBus;
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
@@ -25,7 +25,8 @@ use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, RngFactory, Scheduler, SimTime, SpareOutbox, prefetch, reserve_in_large_pages,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SortedSet, SpareOutbox, prefetch,
+    reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -84,6 +85,9 @@ pub struct World {
     pub(super) rng_factory: RngFactory,
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
+    /// The service crashes and restarts that wait for a paused host to resume, each with the name
+    /// of its service.
+    pub(super) deferred_controls: Vec<(HostId, Box<str>, Control)>,
     is_delivering: bool,
     /// State shared between services, with one value per type.
     shared: Vec<(TypeId, Box<dyn Any>)>,
@@ -106,6 +110,7 @@ impl World {
             rng_factory: streams,
             ports: Ports::default(),
             pending: VecDeque::new(),
+            deferred_controls: Vec::new(),
             is_delivering: false,
             shared: Vec::new(),
             tcp_out: SpareOutbox::default(),
@@ -356,8 +361,8 @@ impl World {
                 Some(Delivery::Unicast { host, packet, .. }) => {
                     self.receive(host.0 as usize, packet, sched)
                 }
-                Some(Delivery::Broadcast { subnet, packet, .. }) => {
-                    self.broadcast(subnet, packet, sched)
+                Some(Delivery::Broadcast { subnet, packet, only, .. }) => {
+                    self.broadcast(subnet, packet, only, sched)
                 }
                 None => {}
             }
@@ -386,8 +391,15 @@ impl World {
         }
     }
 
-    /// Delivers a broadcast to its subscribers and then to sniffers.
-    fn broadcast(&mut self, subnet: SubnetId, packet: PacketHandle, sched: &mut Kernel) {
+    /// Delivers a broadcast to its subscribers and then to sniffers. If `only` is given, all other
+    /// hosts are skipped.
+    fn broadcast(
+        &mut self,
+        subnet: SubnetId,
+        packet: PacketHandle,
+        only: Option<ActorId>,
+        sched: &mut Kernel,
+    ) {
         let view = self.net.packet(packet);
         let mut woken = std::mem::take(&mut self.woken);
         woken.clear();
@@ -395,7 +407,12 @@ impl World {
         if view.header.transport == Transport::Udp {
             self.ports.collect_recipients(subnet, port, view.payload, &mut woken);
         }
-        for &h in &woken {
+        let is_impaired = only.is_some() || self.net.impairs_receivers(sched.now());
+        let skipped = match is_impaired {
+            true => self.skipped_recipients(subnet, packet, only, &woken, sched),
+            false => SortedSet::new(),
+        };
+        for &h in woken.iter().filter(|h| !skipped.contains(*h)) {
             let host = &self.hosts[h as usize];
             if host.is_running()
                 && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
@@ -413,7 +430,7 @@ impl World {
         self.wake_ups += woken.len() as u64;
         self.woken = woken;
         for Sniffer { host: h, slot } in self.ports.sniffers(subnet, port) {
-            if self.hosts[h].state == HostState::On {
+            if self.hosts[h].state == HostState::On && !skipped.contains(&(h as u32)) {
                 self.wake_ups += 1;
                 self.deliver_datagram(h, slot, packet, sched, |service, received, cx| {
                     service.on_sniffed(&Received { broadcast: true, ..*received }, cx);
@@ -422,6 +439,30 @@ impl World {
             }
         }
         self.net.release(packet);
+    }
+
+    /// Returns the subscribers and sniffers that do not receive a broadcast now, because this copy
+    /// is `only` for another host or because a fault on the host drops or delays the broadcast.
+    #[cold]
+    fn skipped_recipients(
+        &mut self,
+        subnet: SubnetId,
+        packet: PacketHandle,
+        only: Option<ActorId>,
+        subscribers: &[u32],
+        sched: &mut Kernel,
+    ) -> SortedSet<u32> {
+        let port = self.net.packet(packet).header.destination.port();
+        let sniffers = self.ports.sniffers(subnet, port).into_iter().map(|it| it.host as u32);
+        let all: SortedSet<u32> = subscribers.iter().copied().chain(sniffers).collect();
+        let is_skipped = |&h: &u32| match only {
+            Some(host) => host.0 != h,
+            None => {
+                self.hosts[h as usize].is_running()
+                    && !self.net.impair_broadcast(packet, ActorId(h), sched)
+            }
+        };
+        all.iter().copied().filter(is_skipped).collect()
     }
 
     /// Delivers a packet to host `h`, which becomes responsible for releasing it.

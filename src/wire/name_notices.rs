@@ -51,7 +51,7 @@ pub struct PrimaryController(pub bool);
 pub struct NetbiosSwitched(pub bool);
 
 /// The name resolution settings that a host has obtained from the network (RFC 2132 8.7).
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct NetworkSettings {
     /// The NetBIOS name servers, primary first.
     pub name_servers: Arc<[Ipv4Addr]>,

@@ -75,7 +75,7 @@ impl BrowserContext<'_> {
 
     /// Stops the browser. If it was the master and `forces_election` is `true`, also forces an
     /// election so that another host takes over.
-    fn stop_browser(&mut self, forces_election: bool) {
+    pub(crate) fn stop_browser(&mut self, forces_election: bool) {
         let was_master = self.is_master();
         self.release_names();
         self.own.election = Default::default();

@@ -11,7 +11,8 @@ use winstorm_wire::NetbiosName;
 pub(super) fn describe_electorate(plan: &WorldPlan, it: &Electorate) -> String {
     let scope = String::from_utf8_lossy(it.scope.as_bytes());
     let dot = if scope.is_empty() { "" } else { "." };
-    format!("{}{dot}{scope} on {}", it.group.text(), plan.subnets[it.subnet.index()].name)
+    let network = if it.is_link_local { " (169.254/16)" } else { "" };
+    format!("{}{dot}{scope} on {}{network}", it.group.text(), plan.subnets[it.subnet.index()].name)
 }
 
 pub(super) fn describe_role(status: &BrowserStatus) -> &'static str {

@@ -10,11 +10,12 @@ use super::registry::configured;
 use super::sessions::SessionStreams;
 use super::sniffing::Sniffing;
 use crate::fetch::{SESSION_PORT, ServerEntry, SessionEvent};
+use crate::host::RunningSettings;
 use crate::wire::browse::{FrameKind, peek_frame, to_netbios_name};
 use crate::wire::datagram::PORT;
 use crate::{
     BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
-    BrowserOutput, DomainRole, ElectionCause, ListKind,
+    BrowserOutput, BrowserRole, DomainRole, ElectionCause, ListKind,
 };
 use std::any::Any;
 use std::net::SocketAddrV4;
@@ -25,11 +26,14 @@ use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostState, LogEntry, Received, Service, StopKind,
-    Subscription, World,
+    Adapter, HostContext, HostEventKind, HostState, LogEntry, Received, Service, ServiceProcess,
+    StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::{NetbiosSwitched, PrimaryController};
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// The name of the Computer Browser service in the service control manager.
+pub(super) const SERVICE: &str = "Browser";
 
 #[derive(Debug)]
 pub(super) struct BrowserService {
@@ -44,6 +48,10 @@ pub(super) struct BrowserService {
     starts: u32,
     /// The state machine, present while the host is on and has an address.
     machine: Option<BrowserHost>,
+    /// The settings to continue with, while the host runs without an address or without NetBIOS.
+    suspended: Option<Box<RunningSettings>>,
+    /// Whether a fault has crashed the browser, and nothing has started the browser since.
+    has_crashed: bool,
     adapters: Vec<BoundAdapter>,
     streams: SessionStreams,
 }
@@ -101,6 +109,8 @@ impl BrowserService {
             computer,
             starts: 0,
             machine: None,
+            suspended: None,
+            has_crashed: false,
             adapters: Vec::new(),
             streams: SessionStreams::default(),
         }
@@ -123,7 +133,12 @@ impl BrowserService {
 
     /// Starts the browser and rereads the registry, as `net start browser` does.
     pub(super) fn start(&mut self, cx: &mut HostContext<'_>) {
-        self.handle_input(BrowserInput::Configure(configured(&self.plan, cx.registry())), cx);
+        let config = configured(&self.plan, cx.registry());
+        self.has_crashed = false;
+        if let Some(settings) = &mut self.suspended {
+            (settings.config, settings.runs) = (config.clone(), true);
+        }
+        self.handle_input(BrowserInput::Configure(config), cx);
         self.handle_input(BrowserInput::Runs(true), cx);
     }
 
@@ -223,11 +238,16 @@ impl BrowserService {
     /// list.
     fn emit_status(&mut self, adapter: u8, cx: &mut HostContext<'_>) {
         let machine = self.machine.as_ref().expect("only a running browser has a status");
-        let BoundAdapter { at: (interface, subnet, _), status: reported, .. } =
+        let BoundAdapter { at: (interface, subnet, address), status: reported, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());
         let status = BrowserStatus {
-            electorate: Electorate { subnet: *subnet, group: config.domain, scope },
+            electorate: Electorate {
+                subnet: *subnet,
+                group: config.domain,
+                scope,
+                is_link_local: address.is_link_local(),
+            },
             interface: *interface,
             role: machine.role(adapter),
             is_domain_master: machine.is_domain_master(),
@@ -284,6 +304,22 @@ impl Service for BrowserService {
         port == PORT
     }
 
+    fn process(&self) -> Option<ServiceProcess> {
+        let runs = self.machine.as_ref().is_some_and(|it| it.role(0) != BrowserRole::NonBrowser);
+        Some(ServiceProcess { name: SERVICE, runs })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.has_crashed = true;
+        self.handle_input(BrowserInput::Crash, cx);
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        if self.has_crashed {
+            self.start(cx);
+        }
+    }
+
     fn on_datagram(
         &mut self,
         received: &Received<'_>,
@@ -338,7 +374,11 @@ impl Service for BrowserService {
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
         let (config, rng) =
             (configured(&self.plan, cx.registry()), (cx.rng_factory().clone(), rng));
-        self.machine = Some(BrowserHost::new(config, self.computer, self.role, &addresses, rng));
+        let mut machine = BrowserHost::new(config, self.computer, self.role, &addresses, rng);
+        if let Some(settings) = self.suspended.take() {
+            machine.restore(*settings);
+        }
+        self.machine = Some(machine);
         cx.accept_streams(SESSION_PORT);
         self.handle_input(BrowserInput::Boot, cx);
     }
@@ -353,6 +393,11 @@ impl Service for BrowserService {
         for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.status.is_some())
         {
             cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
+        }
+        if cx.host_state() == HostState::Off {
+            (self.suspended, self.has_crashed) = (None, false);
+        } else if let Some(machine) = &self.machine {
+            self.suspended = Some(Box::new(machine.running_settings()));
         }
         (self.machine, self.streams) = Default::default();
         cx.end_work();

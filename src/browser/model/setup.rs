@@ -99,6 +99,10 @@ impl Setup for BrowserSetup {
             && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
     }
 
+    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+        plan.browser_of(host).map(|_| super::service::SERVICE)
+    }
+
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let why = match plan.browser_of(host) {
             None => "the host does not take part in browsing; add `browser = true`",

@@ -32,6 +32,10 @@ impl Setup for ClusterSetup {
         !plan.clusters().is_empty()
     }
 
+    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+        plan.cluster_of(host).map(|_| super::service::SERVICE)
+    }
+
     fn keys(&self) -> &'static [ContributedKeys] {
         grammar::KEYS
     }

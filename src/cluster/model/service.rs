@@ -22,11 +22,13 @@ use winstorm_registry::{KeyPath, WatchId, names_equal};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{
-    HostContext, HostEventKind, HostNotice, HostState, Received, Service, StopKind,
+    HostContext, HostEventKind, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
 };
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_notices::{VirtualNameChange, VirtualNameStatus};
 
+/// The name of the cluster service in the service control manager.
+pub(super) const SERVICE: &str = "ClusSvc";
 /// The name of the registry hive that holds the cluster database.
 pub(crate) const CLUSTER_KEY: &str = "Cluster";
 /// The request ID used for cluster database changes made by cluster-aware programs on the node. The
@@ -68,6 +70,8 @@ pub struct ClusterHost {
     pub(super) out: Outbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
     pub(super) hung: bool,
+    /// Whether a fault has crashed the service, and nothing has started the service since.
+    has_crashed: bool,
     resumed_at: Option<SimTime>,
     /// The time of the service's next start.
     start_at: Option<SimTime>,
@@ -110,6 +114,7 @@ impl ClusterHost {
             machine: None,
             out: Outbox::default(),
             hung: false,
+            has_crashed: false,
             resumed_at: None,
             start_at: None,
             switches: None,
@@ -252,7 +257,7 @@ impl ClusterHost {
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(cx).account, ..switches };
         self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
-        self.hung = false;
+        (self.hung, self.has_crashed) = (false, false);
         cx.emit_event(ClusterProtocolEvent::Up);
         let system = cx.system().expect("a cluster node has a system");
         // A missing or unreadable file is for the service to handle.
@@ -361,6 +366,21 @@ impl Service for ClusterHost {
         port == PORT
     }
 
+    fn process(&self) -> Option<ServiceProcess> {
+        Some(ServiceProcess { name: SERVICE, runs: self.machine.is_some() })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.kill(cx);
+        self.has_crashed = true;
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        if self.has_crashed {
+            self.start(cx);
+        }
+    }
+
     fn on_datagram(
         &mut self,
         received: &Received<'_>,
@@ -426,7 +446,7 @@ impl Service for ClusterHost {
 
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
         self.on_process_exit(None, cx);
-        (self.start_at, self.stop_by) = (None, None);
+        (self.start_at, self.stop_by, self.has_crashed) = (None, None, false);
         // Locks on this host's files end with the host.
         let me = self.node;
         self.site(cx).locks.retain(|(owner, _), _| *owner != me);

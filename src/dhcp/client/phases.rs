@@ -344,7 +344,9 @@ impl DhcpClient {
 
     pub(super) fn on_address_in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut ClientOut) {
         match (self.phase, &self.lease) {
-            (LeasePhase::CheckingPrivate, _) if self.private == Some(address) => {
+            (LeasePhase::CheckingPrivate | LeasePhase::Pausing, _)
+                if self.private == Some(address) =>
+            {
                 self.tries += 1;
                 if self.tries < CONFLICTS_MAX {
                     return self.choose_private(now, out);

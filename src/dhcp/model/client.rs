@@ -127,15 +127,21 @@ impl ClientService {
                         cx.emit_event(ClientProtocolEvent::Has(lease.address, lease.server, *how));
                         self.remembered = self.client.lease().cloned();
                     } else {
+                        cx.set_address(None);
                         found.push(ClientInput::AddressInUse { address: lease.address });
                     }
                 }
                 ClientOutput::Private { address } => {
-                    cx.set_address(None);
-                    cx.emit_event(ClientProtocolEvent::Private(*address));
+                    // The options of an earlier lease no longer apply.
+                    cx.notify(NetworkSettings::default());
+                    match cx.set_address(Some(*address)) {
+                        true => cx.emit_event(ClientProtocolEvent::Private(*address)),
+                        false => found.push(ClientInput::AddressInUse { address: *address }),
+                    }
                 }
                 ClientOutput::Lost { address, reason: why } => {
-                    cx.set_address(None);
+                    // A private address stays in use if an offered lease falls through.
+                    cx.set_address(self.client.address().filter(Ipv4Addr::is_link_local));
                     if *why != LossReason::Moved {
                         self.remembered = None;
                     }
@@ -244,8 +250,9 @@ impl Service for ClientService {
         cx.emit_event(ClientProtocolEvent::Carried(false));
         self.handle_input(ClientInput::LinkUp, cx);
         // The exception is a host that is back on its old subnet and never noticed that it was
-        // away.
-        if self.client.address().is_some_and(|own| cx.set_address(Some(own))) {
+        // away. A private address is valid on any subnet.
+        let keeps_address = self.client.address().is_some_and(|own| cx.set_address(Some(own)));
+        if keeps_address && self.client.lease().is_some() {
             cx.emit_event(ClientProtocolEvent::Carried(true));
         }
     }

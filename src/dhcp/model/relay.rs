@@ -10,17 +10,24 @@ use winstorm_base::{Machine, Outbox, SimTime, SortedSet};
 use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostContext, HostId, Received, Service, StopKind, Subscription, World};
+use winstorm_sim::net::{PacketHeader, SubnetId};
+use winstorm_sim::{
+    HostContext, HostId, HostState, Received, Service, ServiceProcess, StopKind, Subscription,
+    World,
+};
+
+/// The name of the relay agent service in Windows NT 4.0.
+const SERVICE: &str = "RelayAgent";
 
 /// Returns a service definition that installs a DHCP relay agent, which forwards client requests to
 /// `servers`.
 pub(super) fn relay(description: String, servers: Vec<Ipv4Addr>) -> InstalledService {
     let install = move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
-        world.add_service(host.id(), Box::new(Relay { servers: servers.clone(), agent: None }));
+        let relay = Relay { servers: servers.clone(), agent: None, has_crashed: false };
+        world.add_service(host.id(), Box::new(relay));
     };
-    InstalledService::new(description, install)
+    InstalledService { process_name: Some(SERVICE), ..InstalledService::new(description, install) }
 }
 
 /// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives
@@ -32,6 +39,8 @@ pub(super) struct RelayHosts(pub SortedSet<HostId>);
 struct Relay {
     servers: Vec<Ipv4Addr>,
     agent: Option<RelayAgent>,
+    /// Whether the agent is down because of a crash, in which case a new address does not start it.
+    has_crashed: bool,
 }
 
 impl Relay {
@@ -72,7 +81,32 @@ impl Service for Relay {
 
     fn on_deadline(&mut self, _: &mut HostContext<'_>) {}
 
+    fn process(&self) -> Option<ServiceProcess> {
+        Some(ServiceProcess { name: SERVICE, runs: self.agent.is_some() })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.on_host_down(StopKind::Crash, cx);
+        self.has_crashed = true;
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        if std::mem::take(&mut self.has_crashed) && !cx.adapter().2.is_unspecified() {
+            self.boot(cx);
+        }
+    }
+
+    fn moved(&mut self, from: SubnetId, cx: &mut HostContext<'_>) {
+        if self.agent.is_some() {
+            cx.listen(from, SERVER_PORT, SERVERS, Subscription::Unsubscribed);
+            self.boot(cx);
+        }
+    }
+
     fn boot(&mut self, cx: &mut HostContext<'_>) {
+        if self.has_crashed {
+            return;
+        }
         let own = cx.adapters().map(|(.., address)| address).collect();
         self.agent = Some(RelayAgent::new(RelayConfig::new(self.servers.clone()), own));
         self.listen(Subscription::Exclusive, cx);
@@ -85,6 +119,7 @@ impl Service for Relay {
         let host = cx.host();
         cx.shared::<RelayHosts>().0.remove(&host);
         self.agent = None;
+        self.has_crashed &= cx.host_state() != HostState::Off;
     }
 }
 

@@ -24,7 +24,7 @@ use winstorm_sim::disk::Drive;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{
     Adapter, Host, HostContext, HostEventKind, HostNotice, ProtocolEvent, Received, Service,
-    ServicePlacement, StopKind, Subscription, World,
+    ServicePlacement, ServiceProcess, StopKind, Subscription, World,
 };
 
 /// The path of the lease file on the host's local disk.
@@ -90,7 +90,12 @@ pub(super) fn install_server(
         };
         world.add_service(host.id(), Box::new(service));
     };
-    InstalledService { is_server: true, ..InstalledService::new(description, install) }
+    let process_name = Some(SERVICE);
+    InstalledService {
+        is_server: true,
+        process_name,
+        ..InstalledService::new(description, install)
+    }
 }
 
 /// An event that reports that a DHCP server cannot start, because its lease file is unreadable.
@@ -278,6 +283,24 @@ impl Service for ServerService {
 
     fn has_service_name(&self, name: &str) -> bool {
         self.is_clustered && name == SERVICE
+    }
+
+    fn process(&self) -> Option<ServiceProcess> {
+        Some(ServiceProcess { name: SERVICE, runs: self.server.is_some() })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.end(cx);
+        cx.end_work();
+        if self.is_clustered {
+            cx.notify(HostNotice::NotRunning(SERVICE.into()));
+        }
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        if !self.is_clustered {
+            self.start(cx);
+        }
     }
 
     fn on_datagram(

@@ -8,7 +8,7 @@ use crate::{Lease, ServerEvent};
 use winstorm_base::{SimDuration, WallTime};
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
-use winstorm_sim::HostEventKind;
+use winstorm_sim::{HostEventKind, ServiceControlEvent};
 
 const GIVEN: StateTableHeader = ("leases granted", &["address", "client", "expires"]);
 const HELD: StateTableHeader = ("leases held", &["address", "from", "renews", "expires"]);
@@ -32,7 +32,8 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     // The server emits no event when a cluster starts or stops it, so check whenever roles move.
-    if matches!(what, HostEventKind::Up) || what.moves_roles() {
+    let is_control = what.protocol_event::<ServiceControlEvent>().is_some();
+    if matches!(what, HostEventKind::Up) || what.moves_roles() || is_control {
         let state = server_of(view.host()).map(|_| (LaneTone::Serving, "serving DHCP".into()));
         out.set_host_state("dhcp", state);
     }

@@ -5,7 +5,10 @@ use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, StopKind};
+use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind};
+
+/// The name of the DNS server in the service control manager.
+pub(super) const SERVICE: &str = "DNS";
 
 /// A DNS server event for the collectors and the trace, with the name it concerns.
 #[derive(Clone, Debug)]
@@ -17,11 +20,12 @@ impl ProtocolEvent for DnsProtocolEvent {}
 pub(super) struct DnsService {
     installed: DnsServerConfig,
     pub machine: DnsServer,
+    runs: bool,
 }
 
 impl DnsService {
     pub(super) fn new(config: DnsServerConfig) -> DnsService {
-        DnsService { machine: DnsServer::new(config.clone()), installed: config }
+        DnsService { machine: DnsServer::new(config.clone()), installed: config, runs: false }
     }
 }
 
@@ -50,7 +54,19 @@ fn apply_outputs(
 
 impl Service for DnsService {
     fn listens_on(&self, port: u16) -> bool {
-        port == PORT
+        port == PORT && self.runs
+    }
+
+    fn process(&self) -> Option<ServiceProcess> {
+        Some(ServiceProcess { name: SERVICE, runs: self.runs })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.on_host_down(StopKind::Crash, cx);
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        self.boot(cx);
     }
 
     fn on_datagram(
@@ -65,7 +81,7 @@ impl Service for DnsService {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.machine.next_deadline()
+        self.machine.next_deadline().filter(|_| self.runs)
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -75,10 +91,12 @@ impl Service for DnsService {
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.runs = true;
         self.on_deadline(cx);
     }
 
     fn on_host_down(&mut self, how: StopKind, _: &mut HostContext<'_>) {
+        self.runs = false;
         match how {
             StopKind::Wipe => self.machine = DnsServer::new(self.installed.clone()),
             StopKind::ShutDown | StopKind::Crash | StopKind::PowerCut => self.machine.restart(),

@@ -64,6 +64,10 @@ impl Setup for DnsSetup {
         text.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
 
+    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+        plan.dns_server_of(host).map(|_| super::server::SERVICE)
+    }
+
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
             if let Some(config) = builder.plan.dns_server_of(host) {

@@ -3,7 +3,7 @@
 
 use super::client::ResolverService;
 use super::plan::DnsPlanExt;
-use super::server::{DnsProtocolEvent, DnsService};
+use super::server::{DnsProtocolEvent, DnsService, SERVICE};
 use super::zones::describe_record;
 use crate::{DnsServerConfig, DnsServerEvent};
 use winstorm_base::figures::abbreviate_list;
@@ -51,6 +51,14 @@ pub(super) fn topology(plan: &winstorm_scenario::Plan) -> Topology {
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     if matches!(what, HostEventKind::Up) && view.plan.dns_server_of(view.me).is_some() {
         out.set_host_state("dns", Some((LaneTone::Serving, "serving DNS".into())));
+    }
+    if let Some(&winstorm_sim::ServiceControlEvent { name: SERVICE, runs }) = what.protocol_event()
+    {
+        let state = match runs {
+            true => (LaneTone::Serving, "serving DNS".into()),
+            false => (LaneTone::Troubled, "DNS server crashed".into()),
+        };
+        out.set_host_state("dns", Some(state));
     }
     if let Some(DnsProtocolEvent(_, DnsServerEvent::Answered(_))) = what.protocol_event() {
         out.count_answer("DNS");

@@ -96,7 +96,10 @@ impl ImportedNetwork {
             }
             host.by_dhcp = Some(lease.is_some());
             let lease = lease.cloned().unwrap_or_default();
-            self.configure_netbios(address, host, &lease);
+            // Samba ignores the NetBIOS options of a lease, so its settings must be written out.
+            let none = OptionFacts::default();
+            let netbios = if host.profile == Some("samba") { &none } else { &lease };
+            self.configure_netbios(address, host, netbios);
             self.configure_dns(host, &lease, zone.as_ref());
             let (serves, has_dhcp) = (servers.contains(&address), dhcp.contains(&address));
             self.choose_profile(address, host, serves, has_dhcp);

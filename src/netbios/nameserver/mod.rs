@@ -82,8 +82,6 @@ pub trait Effects {
     fn multicast(&mut self, _to: SocketAddrV4, _ttl: u8, _bytes: &[u8]) {}
     /// Requests a backup of the database that includes everything stored so far.
     fn backup(&mut self, _reason: BackupReason) {}
-    /// Reports that the server has crashed on a packet that it could not parse (Q155701).
-    fn failed(&mut self) {}
     /// Reports that a registration was dropped because the queue was full.
     fn queue_full(&mut self) {}
     /// Reports that the host's NetBT client, rather than the WINS server, answered a request about
@@ -466,7 +464,6 @@ impl NameHost {
                 }
                 WinsOutput::Multicast { to, ttl, bytes } => fx.multicast(to, ttl, out.bytes(bytes)),
                 WinsOutput::Backup(reason) => fx.backup(reason),
-                WinsOutput::Failed => fx.failed(),
                 WinsOutput::Store(ref op) => {
                     server.submitted += 1;
                     server.fold_store(op, &out);

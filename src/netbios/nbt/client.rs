@@ -46,7 +46,7 @@ pub struct NbtClient {
     pub(super) granted: bool,
     /// Whether the `<20>` name of the Server service can no longer be registered. This models the
     /// bug of Q139932, in which the name is not registered again once the service has stopped.
-    server_name_lost: bool,
+    pub(super) server_name_lost: bool,
     /// Whether the client registers only its first address with name servers. This models the bug
     /// of Q304559, which `nbtstat -RR` triggers.
     pub(super) adapters_forgotten: bool,
@@ -364,7 +364,7 @@ impl NbtClient {
         }
         self.lifecycle = NbtLifecycle::Running;
         if !self.config.profile.preloads_before_network {
-            self.preload(Vec::new(), now);
+            self.preload(self.included_files_read(), now);
         }
         for held in &mut self.names {
             held.timer = now + self.config.profile.service_spacing * u64::from(held.service);

@@ -26,6 +26,7 @@
 mod address_selection;
 mod cache;
 mod calls;
+mod carried;
 mod client;
 mod defend;
 mod identity;
@@ -51,6 +52,7 @@ mod types;
 pub use address_selection::OwnSubnet;
 pub(crate) use address_selection::choose_address;
 pub use cache::ADDRESSES_MAX;
+pub(crate) use carried::CarriedState;
 pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role};
 pub use injected_bugs::NbtInjectedBug;

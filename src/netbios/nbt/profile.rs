@@ -208,6 +208,9 @@ pub struct NbtProfile {
     /// Whether a client with manually configured servers ignores the node type that DHCP supplies
     /// in option 46 (Q142042).
     pub static_servers_make_h: bool,
+    /// Whether the client applies the NetBIOS options of a DHCP lease. Samba's nmbd reads only its
+    /// configuration file.
+    pub follows_dhcp: bool,
     /// Whether an M-node switches to its other server each time a request for one of its names goes
     /// unanswered (Q151472).
     pub swaps_for_each_name: bool,
@@ -321,6 +324,7 @@ impl NbtProfile {
             proxy_checks_claims: false,
             capitalizes_scope: true,
             static_servers_make_h: false,
+            follows_dhcp: true,
             swaps_for_each_name: false,
             skips_multihomed_refresh: false,
             releases_first_adapter: service_pack < 4,
@@ -404,6 +408,7 @@ impl NbtProfile {
             overwrite_demand: false,
             service_spacing: SimDuration::ZERO,
             release_refresh: None,
+            follows_dhcp: false,
             ..NbtProfile::w2k()
         }
     }

@@ -33,6 +33,8 @@ pub struct NbtConfig {
     pub keeps_node_type: bool,
     /// Whether the scope was set on the host and takes precedence over DHCP option 47.
     pub keeps_scope: bool,
+    /// Whether the host uses no name server rather than those of DHCP option 44.
+    pub declines_leased_servers: bool,
     /// The host's LMHOSTS file, if any.
     pub lmhosts: Option<Arc<Lmhosts>>,
 }
@@ -46,6 +48,7 @@ impl NbtConfig {
             scope: ScopeId::none(),
             keeps_node_type: node_type.is_some(),
             keeps_scope: false,
+            declines_leased_servers: false,
             lmhosts: None,
         }
     }

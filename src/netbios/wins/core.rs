@@ -12,7 +12,9 @@ use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
 use super::names::NameTable;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId};
+use super::reply::NameRequest;
 use super::versions::VersionCounter;
+use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -46,6 +48,8 @@ pub struct Core {
     pub(super) emits_undo: bool,
     /// The names that can only have static mappings.
     pub(super) static_only: Vec<String>,
+    /// The requests that wait until the next commit makes version IDs available, oldest first.
+    pub(super) postponed: VecDeque<NameRequest>,
     versions: VersionCounter,
     /// The number of operations submitted to the database. This counter also numbers them.
     store_ops: u64,
@@ -146,6 +150,7 @@ impl Core {
             counters: Counters::default(),
             emits_undo: false,
             static_only: Vec::new(),
+            postponed: VecDeque::new(),
             versions: VersionCounter::default(),
             store_ops: 0,
         }
@@ -203,8 +208,8 @@ impl Core {
     /// Assigns this server's next version ID to the record for `name`.
     ///
     /// Version IDs are reserved in blocks in the database. Returns `None` if no ID is available
-    /// because the next block has not reached the disk yet. The caller should then drop the
-    /// request, and the client will retry.
+    /// because the next block has not reached the disk yet. The caller should then postpone the
+    /// change.
     pub(crate) fn assign_version(
         &mut self,
         name: NetbiosName,

@@ -226,8 +226,6 @@ pub enum WinsOutput {
     /// Copy the database, with everything stored so far, to the backup folder. The caller reports
     /// the result with [`WinsInput::BackupDone`], unless the reason is `BackupReason::AtStop`.
     Backup(BackupReason),
-    /// The service has crashed and no longer responds (Q155701). The caller may restart it.
-    Failed,
     /// Report an observation.
     Observe(Observation),
 }

@@ -186,8 +186,6 @@ profile! {
     /// `SPEC_GRP_MASKS`: masks for the group names that the administrator has declared special
     /// groups.
     special_group_masks: Vec<GroupMask> = Vec::new();
-    /// Whether a malformed packet stops the service (Q155701, until 4.0 SP3).
-    malformed_stops: bool = version == Nt40 && !from(Nt40, 4);
 
     /// `BurstHandling`: whether registrations are answered immediately, with a short TTL, once the
     /// queue length reaches `burst_queue_size`.
@@ -519,7 +517,7 @@ impl WinsProfile {
         let verify_min = hours(576).max(self.extinction_interval * 3);
         let verify_max = SimDuration::from_secs(9999 * 3600 + 59 * 60 + 59);
         within("verification_interval", self.verification_interval, verify_min, verify_max);
-        // An interval of zero would cause a busy loop (Q253343).
+        // A periodic task needs a positive interval.
         let tick = SimDuration::from_millis(1);
         if let Some(every) = self.scavenge_every {
             within("scavenge_every", every, SimDuration::from_secs(1), longest);

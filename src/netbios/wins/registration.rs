@@ -189,13 +189,13 @@ impl Ctx<'_> {
         None
     }
 
-    /// Stores the result of `decision` and responds. Drops the request if it needs a version and
-    /// none is available.
+    /// Stores the result of `decision` and responds. Postpones the request if it needs a version
+    /// and none is available.
     fn apply_registration(&mut self, request: &NameRequest, decision: Decision) {
         let version = match decision {
             Decision::Restamp => None,
             _ => match self.core.assign_version(request.name, self.out) {
-                None => return self.drop_request(request),
+                None => return self.postpone_request(request),
                 version => version,
             },
         };
@@ -334,7 +334,7 @@ impl Ctx<'_> {
         // A challenge of a record that was deleted in the meantime ends as `Changed`.
         let mut record = stored.expect("the challenged record is unchanged").into_owned();
         let Some(version) = self.core.assign_version(request.name, self.out) else {
-            return self.drop_request(request);
+            return self.postpone_request(request);
         };
         let own = self.core.own;
         let stamp = self.now.wall + self.core.profile.renewal_interval;

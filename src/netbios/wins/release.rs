@@ -74,7 +74,7 @@ impl Ctx<'_> {
         // Take ownership of a replica, so that the release replicates to its original owner.
         if stored.owner != own {
             let Some(version) = self.core.assign_version(request.name, self.out) else {
-                return self.drop_request(&request);
+                return self.postpone_request(&request);
             };
             stored.owner = own;
             stored.version = version;

@@ -15,6 +15,10 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// Q123170).
 const REQUEST_ADDRESSES_MAX: usize = 25;
 
+/// The maximum number of requests that wait for a version ID; further ones are dropped. This equals
+/// the length of the registration queue on Windows (Q154410).
+pub(super) const POSTPONED_MAX: usize = 25_000;
+
 /// A parsed registration, refresh or release request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct NameRequest {
@@ -130,6 +134,14 @@ impl Ctx<'_> {
         let NameRequest { id, name, scope, flags, .. } = request;
         let bytes = self.out.write(|buf| compose::wack(*id, name, scope, seconds, *flags, buf));
         self.out.push(WinsOutput::Send { to: request.from, bytes, after_commit: false });
+    }
+
+    /// Queues a request until version IDs are available, or drops it if the queue is full.
+    pub(super) fn postpone_request(&mut self, request: &NameRequest) {
+        match self.core.postponed.len() < POSTPONED_MAX {
+            true => self.core.postponed.push_back(request.clone()),
+            false => self.drop_request(request),
+        }
     }
 
     /// Drops a request without responding. The client will retransmit it.

@@ -6,7 +6,8 @@ use super::counters::Counters;
 use super::exchanges::Challenges;
 use super::injected_bugs::WinsInjectedBug;
 use super::io::{
-    BackupReason, EventSubject, Observation, OperatorAction, WinsEvent, WinsInput, WinsOutput,
+    BackupReason, EventSubject, Observation, OperatorAction, RequestKind, WinsEvent, WinsInput,
+    WinsOutput,
 };
 use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
@@ -143,7 +144,7 @@ impl WinsServer {
         self.challenges.len()
     }
 
-    /// Returns `true` if the service has been started and has not stopped or failed since.
+    /// Returns `true` if the service has been started and has not stopped since.
     pub fn is_running(&self) -> bool {
         self.running
     }
@@ -206,6 +207,7 @@ impl WinsServer {
         self.challenges.clear();
         self.scavenger = Scavenger::default();
         self.statics.clear();
+        self.core.postponed.clear();
         self.core.challenges_wanted.clear();
         self.core.demands_wanted.clear();
         self.core.verifications_wanted.clear();
@@ -255,26 +257,44 @@ impl WinsServer {
             }
             _ => match (NameRequest::from_packet(packet, from), queued) {
                 (None, _) => self.on_malformed_packet(from, out),
-                (Some(request), _) if opcode == Opcode::Release => ctx.release(request),
-                (Some(request), Some(queued)) => ctx.handle_burst_request(request, queued),
-                (Some(request), None) => {
-                    let is_waiting = self.challenges.is_waiting(&request);
-                    if let Some(request) = ctx.register(request, is_waiting) {
-                        self.challenge_for(request, now, out);
-                    }
+                // A release must not overtake the registration that it undoes.
+                (Some(request), _)
+                    if opcode == Opcode::Release && !ctx.core.postponed.is_empty() =>
+                {
+                    ctx.postpone_request(&request);
                 }
+                (Some(request), Some(queued)) if opcode != Opcode::Release => {
+                    ctx.handle_burst_request(request, queued);
+                }
+                (Some(request), _) => self.on_request(request, now, out),
             },
         }
     }
 
-    /// Logs and drops a malformed packet. Before 4.0 SP4, such a packet stops the service
-    /// (Q155701).
+    /// Handles a registration, refresh or release request.
+    fn on_request(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        if request.request_kind == RequestKind::Release {
+            return ctx.release(request);
+        }
+        let is_waiting = self.challenges.is_waiting(&request);
+        if let Some(request) = ctx.register(request, is_waiting) {
+            self.challenge_for(request, now, out);
+        }
+    }
+
+    /// Handles the requests that were waiting for a version ID, as long as IDs are available.
+    fn resume_requests(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+        while self.core.versions_available() > 0
+            && let Some(request) = self.core.postponed.pop_front()
+        {
+            self.on_request(request, now, out);
+        }
+    }
+
+    /// Logs and drops a malformed packet.
     fn on_malformed_packet(&mut self, from: SocketAddrV4, out: &mut Outbox<WinsOutput>) {
         self.core.log_about(WinsEvent::MalformedPacket, EventSubject::peer(*from.ip()), out);
-        if self.core.profile.malformed_stops {
-            out.push(WinsOutput::Failed);
-            self.running = false;
-        }
     }
 
     fn operate(&mut self, action: OperatorAction, now: Now, out: &mut Outbox<WinsOutput>) {
@@ -316,6 +336,7 @@ impl WinsServer {
     fn run_deferred_work(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         self.core.reserve_versions(out);
         self.enter_statics(now, out);
+        self.resume_requests(now, out);
         self.begin_wanted(now, out);
         self.replication.after_input(&mut Ctx { core: &mut self.core, now, out });
         self.core.reserve_versions(out);

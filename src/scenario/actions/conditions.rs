@@ -71,12 +71,14 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             let hosts = table.get("on").and_then(|n| builder.step_hosts(n))?;
             let service = table.get("service")?;
             let program = service.text()?.to_string();
-            builder.require_program(&hosts.hosts, &program, service.span);
+            let is_built_in = builder.require_service(&hosts.hosts, &program, service.span);
             let description =
                 format!("{program} is running on {}", builder.describer().target(&hosts));
             let wanted = program.clone();
-            let concerns = |what: &HostEventKind| {
-                matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
+            let concerns = move |what: &HostEventKind| {
+                matches!(what, Program { .. } | Up | Down(_))
+                    || what.moves_roles()
+                    || is_built_in && matches!(what, HostEventKind::Protocol(..))
             };
             let holds = move |host: &Host| runs(host, &wanted);
             let found = move |host: &Host, name: &str| match runs(host, &program) {
@@ -240,9 +242,7 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 
 /// Returns whether a service or program is running on `host`.
 fn runs(host: &Host, program: &str) -> bool {
-    let mut programs = host.system().into_iter().flat_map(|system| system.programs());
-    let is_program = |name: &str| name.eq_ignore_ascii_case(program);
-    host.is_up() && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)
+    host.is_up() && host.process_state(program) == ProgramState::Running
 }
 
 /// Creates a condition that is true when `holds` returns `true` for every currently targeted host.

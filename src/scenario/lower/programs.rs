@@ -202,6 +202,36 @@ impl PlanBuilder<'_> {
             .add(diagnostic.suggest_among(program, "services of this host", &known).if_none(&none));
     }
 
+    /// Reports the first of `hosts` that has neither a built-in nor a scenario-defined service
+    /// called `name`. Returns `true` if the service is a built-in one.
+    pub(crate) fn require_service(&mut self, hosts: &[HostRef], name: &str, span: Span) -> bool {
+        let is_it = |own: &str| own.eq_ignore_ascii_case(name);
+        let mut is_built_in = false;
+        for &host in hosts {
+            let installed = self.plan.installed.iter().filter(|it| it.hosts.contains(&host));
+            let mut known: Vec<&str> =
+                self.plugins.setups().filter_map(|it| it.process_name(&self.plan, host)).collect();
+            known.extend(installed.filter_map(|it| it.what.process_name));
+            is_built_in |= known.iter().any(|own| is_it(own));
+            let group = self.plan.group_of(host);
+            known.extend(group.programs.iter().map(|program| program.name.as_str()));
+            if !known.iter().any(|own| is_it(own)) {
+                let message = format!("host `{}` has no service `{name}`", self.plan.name_of(host));
+                let none = format!(
+                    "configure a built-in service on the host, or define a new service: \
+                     [host.\"{}\".service.{name}]",
+                    group.template
+                );
+                let diagnostic = Diagnostic::new(span, message);
+                self.out.add(
+                    diagnostic.suggest_among(name, "services of this host", &known).if_none(&none),
+                );
+                break;
+            }
+        }
+        is_built_in
+    }
+
     /// Reads the services and programs of a host entry.
     fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let mut programs: Vec<ProgramSpec> = Vec::new();

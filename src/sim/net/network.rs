@@ -1,6 +1,8 @@
 //! The network as the world sees it: building the topology, sending packets, handling events and
 //! receiving deliveries.
 
+mod link_local;
+
 use super::address::PrefixTable;
 use super::capture::{Capture, Frame, FrameLocation, Identifications, Station};
 use super::counters::{DropCause, MediumCounters};
@@ -59,6 +61,9 @@ pub enum Delivery {
         from: InterfaceId,
         /// The handle with which to read and release the packet.
         packet: PacketHandle,
+        /// The only host that receives this copy, if a fault on that host has delayed or duplicated
+        /// the broadcast; see [`Network::impair_broadcast`].
+        only: Option<ActorId>,
     },
 }
 
@@ -78,6 +83,8 @@ pub struct Network {
     interfaces: Vec<Interface>,
     subnets: Vec<Subnet>,
     prefixes: PrefixTable,
+    /// The interface that has each self-assigned address.
+    link_local: SortedMap<u32, u32>,
     routers: Vec<Router>,
     links: Vec<Link>,
     routes: Routes,
@@ -111,6 +118,7 @@ impl Network {
             interfaces: Vec::new(),
             subnets: Vec::new(),
             prefixes: PrefixTable::default(),
+            link_local: SortedMap::new(),
             routers: Vec::new(),
             links: Vec::new(),
             routes: Routes::default(),
@@ -295,7 +303,7 @@ impl Network {
     pub fn detach(&mut self, interface: InterfaceId) {
         let old = &mut self.interfaces[interface.0 as usize];
         let had = std::mem::take(&mut old.address);
-        if std::mem::take(&mut old.attached) && had != 0 {
+        if std::mem::take(&mut old.attached) && had != 0 && self.link_local.remove(&had).is_none() {
             self.subnets[old.subnet.0 as usize].set_holder(Ipv4Addr::from(had), None);
         }
     }
@@ -386,7 +394,9 @@ impl Network {
         slot.target_kind = HopTarget::Interface;
         let address = slot.destination;
         let prefix = subnet.prefix;
-        if address == u32::MAX || address == u32::from(prefix.broadcast()) {
+        if self.is_self_assigned(interface) {
+            self.send_link_local(index, here, sched);
+        } else if address == u32::MAX || address == u32::from(prefix.broadcast()) {
             self.broadcast(index, here, HopTarget::Subnet, sched);
         } else if prefix.contains(Ipv4Addr::from(address)) {
             self.packets.slot_mut(index).subnet = here;
@@ -436,7 +446,8 @@ impl Network {
             let (interface, packet) = (InterfaceId(target), PacketHandle(index));
             return Some(Delivery::Unicast { host, interface, packet });
         }
-        medium.counters.delivered += 1;
+        // The original of a copy for one listener has already been counted.
+        medium.counters.delivered += u64::from(kind != HopTarget::Listener);
         self.on_broadcast(index, sched)
     }
 
@@ -455,7 +466,11 @@ impl Network {
                 }
                 sched.fold(self.packets.content_hash(index));
                 let (subnet, packet) = (SubnetId(target), PacketHandle(index));
-                Some(Delivery::Broadcast { subnet, from, packet })
+                Some(Delivery::Broadcast { subnet, from, packet, only: None })
+            }
+            HopTarget::Listener => {
+                let (subnet, packet) = (SubnetId(slot.subnet), PacketHandle(index));
+                Some(Delivery::Broadcast { subnet, from, packet, only: Some(ActorId(target)) })
             }
             HopTarget::Relay => {
                 self.relay_onto(index, target, None, sched);
@@ -520,7 +535,8 @@ impl Network {
     /// Returns `true` if `interface` receives the broadcast `handle`.
     ///
     /// The interface must be up and on the broadcast's subnet. The sender does not receive its own
-    /// broadcast, and neither does an interface that a partition separates from the sender.
+    /// broadcast, and neither does an interface that a partition separates from the sender. Only a
+    /// broadcast to 255.255.255.255 passes between link-local addresses and other addresses.
     pub fn receives_broadcast(
         &mut self,
         handle: PacketHandle,
@@ -530,6 +546,12 @@ impl Network {
         let slot = self.packets.slot(handle.0);
         let listener = self.interfaces[interface.0 as usize];
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
+            return false;
+        }
+        let is_link_local = |address| Ipv4Addr::from_bits(address).is_link_local();
+        if slot.destination != u32::MAX
+            && is_link_local(slot.destination) != is_link_local(listener.address)
+        {
             return false;
         }
         if self.rules.any_active(now) {
@@ -543,6 +565,44 @@ impl Network {
         }
         self.mark_taken(handle, listener.host);
         true
+    }
+
+    /// Returns `true` if a fault on some host may affect the broadcasts that the host receives. If
+    /// so, call [`Network::impair_broadcast`] for each recipient of a broadcast.
+    #[inline]
+    pub fn impairs_receivers(&mut self, now: SimTime) -> bool {
+        self.rules.impairs_receivers(now)
+    }
+
+    /// Applies the packet faults on `host` to the broadcast `handle`, which has just arrived. Call
+    /// this at most once for each host.
+    ///
+    /// Returns `true` if the host receives the broadcast now. A delayed or duplicated broadcast
+    /// arrives later, as a [`Delivery::Broadcast`] for that host only.
+    pub fn impair_broadcast<S: Scheduler>(
+        &mut self,
+        handle: PacketHandle,
+        host: ActorId,
+        sched: &mut S,
+    ) -> bool {
+        let (slot, now) = (self.packets.slot(handle.0), sched.now());
+        if self.interfaces[slot.from.0 as usize].host == host {
+            return true;
+        }
+        let actor = self.subnets[slot.subnet as usize].actor;
+        let fate = self.rules.receiver_fate(host, SubnetId(slot.subnet), now);
+        if let Some(cause) = fate.dropped {
+            self.packet_events.lost(handle.0, cause, Some(host));
+            return false;
+        }
+        let is_delayed = !fate.extra_delay.is_zero();
+        for _ in 0..u8::from(is_delayed) + u8::from(fate.duplicate) {
+            let copy = self.duplicate(handle.0);
+            let slot = self.packets.slot_mut(copy);
+            (slot.target_kind, slot.target) = (HopTarget::Listener, host.0);
+            sched.schedule(now + fate.extra_delay, actor, NETWORK_EVENT | copy);
+        }
+        !is_delayed
     }
 
     #[inline(always)]
@@ -826,6 +886,9 @@ impl Network {
     }
 
     fn holder_anywhere(&self, address: u32) -> Option<u32> {
+        if let Some(&holder) = self.link_local.get(&address) {
+            return Some(holder);
+        }
         let subnet = self.prefixes.find(address)?;
         self.subnets[subnet.0 as usize].holder(address).filter(|h| h & ROUTER_BIT == 0)
     }
@@ -888,8 +951,13 @@ impl Network {
         let is_up = |i: Interface| {
             i.is_live() && self.media[self.subnets[i.subnet.0 as usize].medium as usize].up
         };
+        let share_network = match (self.is_self_assigned(a), self.is_self_assigned(b)) {
+            (true, true) => a.subnet == b.subnet,
+            (one, other) => one == other,
+        };
         is_up(a)
             && is_up(b)
+            && share_network
             && self.is_reachable(a.subnet, b.subnet)
             && self.rules.blocking_rule(&PacketAttributes::between(a, b), now).is_none()
     }

@@ -107,6 +107,9 @@ pub(super) enum HopTarget {
     SubnetRelayed,
     /// A router that is to forward the packet as a broadcast.
     Relay,
+    /// A copy of a broadcast for a single host, which a fault on that host has delayed or
+    /// duplicated.
+    Listener,
 }
 
 /// The storage for one packet. The first cache line holds everything needed for forwarding.

@@ -85,7 +85,7 @@ pub enum RuleScope {
     Host(ActorId),
     /// Packets that this host sends on this subnet.
     Sent(ActorId, SubnetId),
-    /// Packets that this host receives on this subnet, excluding broadcasts.
+    /// Packets that this host receives on this subnet.
     Received(ActorId, SubnetId),
 }
 
@@ -149,6 +149,8 @@ pub(super) struct Rules {
     unfinished: Vec<u32>,
     /// The indices in `entries` of the rules that are currently active.
     active: Vec<u32>,
+    /// Whether an active rule impairs the packets that a particular host receives.
+    impairs_receivers: bool,
     /// The next time at which a rule begins or ends, and `active` must therefore be recomputed.
     next_change: SimTime,
 }
@@ -237,6 +239,11 @@ impl Rules {
                 self.next_change = self.next_change.min(rule.end);
             }
         }
+        let effect = |&i: &u32| &self.entries[i as usize].rule.effect;
+        self.impairs_receivers = self.active.iter().map(effect).any(|effect| {
+            use RuleScope::{Host, Received};
+            matches!(effect, RuleEffect::Impair { scope: Host(_) | Received(..), .. })
+        });
     }
 
     /// Applies every active rule that matches `packet`, and records the effects in `fate`.
@@ -250,6 +257,35 @@ impl Rules {
                 counters.count(now);
             }
         }
+    }
+
+    /// Returns `true` if a rule that is active at `now` impairs the packets that a particular host
+    /// receives.
+    #[inline]
+    pub(super) fn impairs_receivers(&mut self, now: SimTime) -> bool {
+        self.any_active(now) && self.impairs_receivers
+    }
+
+    /// Applies the active rules on `host` to a broadcast that arrives on `subnet`.
+    ///
+    /// All other impairments were applied when the broadcast was put on the subnet.
+    pub(super) fn receiver_fate(
+        &mut self,
+        host: ActorId,
+        subnet: SubnetId,
+        now: SimTime,
+    ) -> PacketFate {
+        let scopes = [RuleScope::Host(host), RuleScope::Received(host, subnet)];
+        let mut fate = PacketFate::PASS;
+        for &i in &self.active {
+            let RuleEntry { rule, counters, rng } = &mut self.entries[i as usize];
+            let applies = fate.dropped.is_none()
+                && matches!(&rule.effect, RuleEffect::Impair { scope, .. } if scopes.contains(scope));
+            if applies && rule.effect.act(rng, &mut fate) {
+                counters.count(now);
+            }
+        }
+        fate
     }
 
     /// Returns `true` if a partition or filter rule prevents a broadcast from reaching the host

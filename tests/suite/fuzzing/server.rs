@@ -393,8 +393,6 @@ impl Rig {
                 WinsOutput::Store(op) => self.keep(op, &out, features),
                 WinsOutput::Undo(_) => panic!("no undo was requested"),
                 WinsOutput::Backup(_) => self.backup = true,
-                // A world would restart the server; here that is left to the script.
-                WinsOutput::Failed => features.reach(56, 0),
                 WinsOutput::Observe(seen) => self.observe(seen, features),
             }
         }

@@ -32,8 +32,6 @@ pub(super) struct FollowUps {
     /// Inputs to pass to the WINS server after it returns. Each reports the result of a request
     /// that completed immediately, such as a refused connection attempt.
     pub(super) inputs: Vec<WinsInput<'static>>,
-    /// Whether the server has crashed.
-    pub(super) failed: bool,
     /// Whether NetBT has finished releasing its names.
     pub(super) stopped: bool,
 }
@@ -193,10 +191,6 @@ impl Effects for SimulatedEffects<'_, '_> {
             // Backups take no simulated time.
             self.after.inputs.push(WinsInput::BackupDone { ok: true });
         }
-    }
-
-    fn failed(&mut self) {
-        self.after.failed = true;
     }
 
     fn queue_full(&mut self) {

@@ -20,19 +20,21 @@ pub use store::SimulatedStore;
 use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall};
 use crate::nbt::model::NbtProtocolEvent;
-use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
+use crate::nbt::{CarriedState, NbtClient, NbtConfig, NbtInput, OwnSubnet};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use effects::SimulatedEffects;
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use wins::WinsPart;
+use wins::{WinsFailure, WinsPart};
 use winstorm_base::{SimTime, earliest};
 use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
 use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
-use winstorm_sim::{Host, HostContext, HostNotice, HostState, Received, Service, StopKind};
+use winstorm_sim::{
+    Host, HostContext, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
+};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
 use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
@@ -44,6 +46,8 @@ pub(crate) struct NetbiosNameService {
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
     lease: Option<Box<LeaseOptions>>,
+    /// The state to continue with, while the host runs without an address or without NetBIOS.
+    carried: Option<Box<CarriedState>>,
     switch: switching::NetbiosSwitch,
     own: NameHost,
     extra_addresses: Vec<ExtraAddress>,
@@ -127,7 +131,7 @@ impl NetbiosNameService {
 
     /// Runs the closure `input` on the NetBT client and WINS server of the address `at`, and then
     /// performs any resulting work. Such work includes passing results back to the server,
-    /// scheduling a commit, and handling a crash or shutdown.
+    /// scheduling a commit, and handling a shutdown.
     fn act(
         &mut self,
         at: AddressSlot,
@@ -149,9 +153,6 @@ impl NetbiosNameService {
         let after = fx.after;
         if !after.inputs.is_empty() {
             after.inputs.into_iter().for_each(|input| self.handle_wins(input, cx));
-        }
-        if after.failed {
-            return self.wins_crashed(cx);
         }
         if has_wins {
             self.after_wins(cx);
@@ -185,7 +186,8 @@ impl NetbiosNameService {
 
     /// Returns the manually `configured` name servers or, if there are none, those of the lease.
     fn servers(&self, configured: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
-        let lease = self.lease.as_ref().filter(|_| configured.is_empty());
+        let declines = self.install.as_ref().is_some_and(|it| it.config.declines_leased_servers);
+        let lease = self.lease.as_ref().filter(|_| configured.is_empty() && !declines);
         lease.map_or(configured, |lease| &lease.name_servers).clone()
     }
 
@@ -236,6 +238,29 @@ impl NetbiosNameService {
         }
     }
 
+    /// Applies the NetBIOS options of a DHCP lease, unless the client ignores them.
+    fn apply_lease(&mut self, settings: &NetworkSettings, cx: &mut HostContext<'_>) {
+        if self.install.as_ref().is_some_and(|install| !install.config.profile.follows_dhcp) {
+            return;
+        }
+        let NetworkSettings { name_servers, node_type, scope, .. } = settings.clone();
+        self.lease = Some(Box::new(LeaseOptions { name_servers, node_type, scope }));
+        self.switch.by_lease = settings.netbios_off;
+        // The lease may replace a self-assigned address, which must not reach the new servers.
+        if !cx.adapter().2.is_unspecified() {
+            self.learn_address(cx);
+        }
+        self.follow_switch(cx);
+        self.apply_settings(cx);
+    }
+
+    /// Saves the state of NetBT before the client is discarded on a host that keeps running.
+    fn save_netbt(&mut self) {
+        if let Some(netbt) = self.own.netbt().filter(|_| !self.switch.is_stopping) {
+            self.carried = Some(Box::new(netbt.carried_state()));
+        }
+    }
+
     /// Starts or stops receiving all broadcasts on a subnet, if the host is a proxy agent.
     fn sniff(&self, on: SubnetId, wants: bool, cx: &mut HostContext<'_>) {
         if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
@@ -278,6 +303,20 @@ impl Service for NetbiosNameService {
 
     fn has_service_name(&self, name: &str) -> bool {
         name == WINS && self.is_clustered()
+    }
+
+    fn process(&self) -> Option<ServiceProcess> {
+        self.wins.as_ref().map(|_| ServiceProcess { name: WINS, runs: self.wins().is_some() })
+    }
+
+    fn crash(&mut self, cx: &mut HostContext<'_>) {
+        self.crash_wins(cx);
+    }
+
+    fn restart(&mut self, cx: &mut HostContext<'_>) {
+        if !self.is_clustered() && self.has_wins_failure(WinsFailure::Crash) {
+            self.start_wins(cx);
+        }
     }
 
     fn on_datagram(
@@ -403,7 +442,10 @@ impl Service for NetbiosNameService {
                 _ => (install.config.clone(), install.servers.clone()),
             };
             let (config, servers) = (self.config(config, cx), self.servers(&servers));
-            let netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
+            let mut netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
+            if let Some(state) = self.carried.take() {
+                netbt.restore(*state);
+            }
             self.own = NameHost::new(Some(netbt));
             for (_, on, _) in Vec::from_iter(cx.adapters()) {
                 self.sniff(on, true, cx);
@@ -423,6 +465,10 @@ impl Service for NetbiosNameService {
     }
 
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
+        match cx.host_state() {
+            HostState::Off => self.carried = None,
+            _ => self.save_netbt(),
+        }
         self.cancel_subscriptions(cx);
         (self.switch.is_stopping, self.switch.is_stopped) = (false, false);
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
@@ -431,7 +477,7 @@ impl Service for NetbiosNameService {
         }
         self.discard_wins(cx);
         if let Some(part) = &mut self.wins {
-            part.place = None;
+            (part.place, part.failure) = (None, None);
         }
         for extra in std::mem::take(&mut self.extra_addresses) {
             listen(&extra.host, cx.adapter_of(extra.interface).1, false, cx);
@@ -444,7 +490,7 @@ impl Service for NetbiosNameService {
     }
 
     fn disk_has_room(&mut self, cx: &mut HostContext<'_>) {
-        if self.wins.as_ref().is_some_and(|part| part.has_failed) {
+        if self.has_wins_failure(WinsFailure::Database) {
             self.start_wins(cx);
         }
     }
@@ -472,11 +518,7 @@ impl Service for NetbiosNameService {
             };
             self.handle_netbt(AddressSlot::Extra(place), input, cx);
         } else if let Some(settings) = notice.downcast_ref::<NetworkSettings>() {
-            let NetworkSettings { name_servers, node_type, scope, .. } = settings.clone();
-            self.lease = Some(Box::new(LeaseOptions { name_servers, node_type, scope }));
-            self.switch.by_lease = settings.netbios_off;
-            self.follow_switch(cx);
-            self.apply_settings(cx);
+            self.apply_lease(settings, cx);
         }
         let Some(notice) = notice.downcast_ref::<HostNotice>() else { return };
         match *notice {

@@ -128,6 +128,9 @@ impl NetbiosWorldExt for World {
         with_names(self, id, sched, |names, cx| {
             let Some(install) = &mut names.install else { return };
             (install.servers, install.plain_servers) = (servers.clone(), servers.clone());
+            if install.config.declines_leased_servers {
+                Arc::make_mut(&mut install.config).declines_leased_servers = false;
+            }
             if install.plain_config.node_type.is_none() && !install.config.keeps_node_type {
                 // The node type was H or B only by default, so derive it again from the new
                 // servers.
@@ -156,6 +159,7 @@ impl NetbiosWorldExt for World {
                 false => NbtInput::RemoveName { name },
             };
             if std::mem::replace(&mut install.identity.role, role) != role {
+                names.carried.iter_mut().for_each(|state| state.set_name(name, primary));
                 names.handle_netbt(AddressSlot::Own, input, cx);
                 cx.notify(PrimaryController(primary));
             }

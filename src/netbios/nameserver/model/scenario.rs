@@ -274,6 +274,10 @@ impl Setup for NameSetup {
         plan.wins_servers().count()
     }
 
+    fn process_name(&self, plan: &WorldPlan, host: HostRef) -> Option<&'static str> {
+        plan.server_on(host).map(|_| wins::SERVICE)
+    }
+
     fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
         plan.server_on(host).is_some()
     }

@@ -36,6 +36,7 @@ impl NetbiosNameService {
                     cx.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released));
                 }
                 self.cancel_subscriptions(cx);
+                self.save_netbt();
                 self.switch.is_stopping = true;
                 cx.notify(NetbiosSwitched(false));
                 self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, cx);

@@ -28,6 +28,15 @@ use winstorm_wire::NetbiosName;
 /// The path of the database on the host's disk, with the same file name as on Windows.
 const DATABASE_FILE: &str = "wins/wins.mdb";
 
+/// The reason why a WINS service has ended unexpectedly or has failed to start.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum WinsFailure {
+    /// A fault has crashed the service.
+    Crash,
+    /// The database could not be opened or written.
+    Database,
+}
+
 /// The state of a host's WINS service other than the server process itself, such as its
 /// installation, database, timers and connections.
 #[derive(Debug)]
@@ -36,9 +45,8 @@ pub(super) struct WinsPart {
     /// The prefix of the service's RNG stream names.
     path: String,
     pub(super) store: SimulatedStore,
-    /// Whether the service is down because it crashed (Q155701) or because its database could not
-    /// be opened or written.
-    pub(super) has_failed: bool,
+    /// The failure that keeps the service down, if any.
+    pub(super) failure: Option<WinsFailure>,
     /// The cluster resources on which the WINS service runs. `None` unless the service is clustered
     /// and this node currently owns it.
     pub(super) place: Option<ServicePlacement>,
@@ -69,7 +77,7 @@ impl WinsPart {
         Box::new(WinsPart {
             path: format!("{host_path}/wins"),
             store: SimulatedStore::new(install.clustered || install.has_file),
-            has_failed: false,
+            failure: None,
             place: None,
             written_at: SimTime::MAX,
             commit_at: SimTime::MAX,
@@ -275,7 +283,7 @@ impl NetbiosNameService {
     /// Stops the service because its database cannot be written (Q134958). The host stays up.
     fn wins_failed(&mut self, cx: &mut HostContext<'_>) {
         self.part().log(WinsEvent::DatabaseError, EventSubject::SERVER, cx);
-        self.wins_crashed(cx);
+        self.wins_exited(WinsFailure::Database, cx);
     }
 }
 
@@ -303,10 +311,10 @@ impl NetbiosNameService {
             AddressSlot::Own => cx.adapter().2,
             AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
         };
-        part.has_failed = false;
+        part.failure = None;
         let Some(file) = part.drive(cx).map(Drive::open) else { return };
         let Ok(loaded) = part.store.open(file) else {
-            part.has_failed = true;
+            part.failure = Some(WinsFailure::Database);
             return;
         };
         // Queue the writes made while opening (a new file, a repair) before any that the service
@@ -349,10 +357,21 @@ impl NetbiosNameService {
         self.part().drive(cx).into_iter().for_each(Drive::close);
     }
 
+    /// Ends the service at once. Changes that it has not committed are lost.
+    pub(super) fn crash_wins(&mut self, cx: &mut HostContext<'_>) {
+        // Close the drive so that no further write reaches the database.
+        self.part().drive(cx).into_iter().for_each(Drive::close);
+        self.wins_exited(WinsFailure::Crash, cx);
+    }
+
+    pub(super) fn has_wins_failure(&self, failure: WinsFailure) -> bool {
+        self.wins.as_ref().is_some_and(|part| part.failure == Some(failure))
+    }
+
     /// Handles an unexpected exit of the service. The host stays up.
-    pub(super) fn wins_crashed(&mut self, cx: &mut HostContext<'_>) {
+    fn wins_exited(&mut self, failure: WinsFailure, cx: &mut HostContext<'_>) {
         self.discard_wins(cx);
-        self.part().has_failed = true;
+        self.part().failure = Some(failure);
         if self.part().place.is_some() {
             cx.notify(HostNotice::NotRunning(WINS.into()));
         }

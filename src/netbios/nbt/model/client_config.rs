@@ -137,6 +137,7 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
         builder.out.refuse(node.span, message, hint);
     }
     nbt.plain.servers.clone_from(&nbt.server_addresses);
+    nbt.declines_leased_servers = table.get("servers").is_some_and(|it| it.items().is_empty());
     if table.get("servers").is_none() {
         nbt.plain.servers.extend(runs_wins.then_some(own));
         let list = if registry_servers.is_empty() { &nbt.plain.servers } else { &registry_servers };
@@ -300,6 +301,7 @@ pub(super) fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan 
         node_type: NodeType::B,
         server_addresses: Vec::new(),
         server_hosts: Vec::new(),
+        declines_leased_servers: false,
         domain: None,
         role: Role::Workstation,
         local_master: false,

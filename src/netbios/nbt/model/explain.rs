@@ -44,8 +44,10 @@ pub(crate) fn client_lines(describer: &Describer<'_>, host: HostRef, whose: &str
 
 fn client(describer: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
-    if !nbt.config().keeps_node_type && describer.plan.hosts[host.index()].address.is_unspecified()
-    {
+    let has_lease = describer.plan.hosts[host.index()].address.is_unspecified();
+    if has_lease && !nbt.profile.follows_dhcp {
+        text.push_str(" that ignores the NetBIOS options of DHCP");
+    } else if has_lease && !nbt.config().keeps_node_type {
         text.push_str(" unless DHCP sets another node type");
     }
     let all = nbt.server_addresses.iter().zip(&nbt.server_hosts);

@@ -131,6 +131,10 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
         capitalizes_scope: Switch,
             "Whether the configuration dialog converts a manually entered scope to uppercase \
              (Q163112).";
+        follows_dhcp: Switch,
+            "Whether the client applies the NetBIOS options of its DHCP lease: WINS servers, node \
+             type, scope and the option that disables NetBIOS. Samba does so only if a script of \
+             the DHCP client rewrites its configuration.";
         static_servers_make_h: Switch,
             "Whether a client with manually configured WINS servers ignores the node type in DHCP \
              option 46 (Q142042).";
@@ -166,8 +170,9 @@ pub static CLIENT: Spec = Spec {
             key(
                 "servers",
                 List(&HostOrAddress),
-                "The host's WINS servers, with the primary first. Default: those set in its \
-                 registry or by DHCP; a WINS server uses itself.",
+                "The host's WINS servers, with the primary first; `[]` means no server even if \
+                 DHCP supplies one. Default: those set in its registry or by DHCP; a WINS server \
+                 uses itself.",
             ),
             key(
                 "domain",

@@ -36,6 +36,8 @@ pub struct NbtPlan {
     pub server_addresses: Vec<Ipv4Addr>,
     /// The host at each server address, in the same order, or `None` if no host has the address.
     pub server_hosts: Vec<Option<HostRef>>,
+    /// Whether the scenario gives an empty list of servers, which overrides a DHCP lease.
+    pub declines_leased_servers: bool,
     /// The host's domain or workgroup.
     pub domain: Option<DomainRef>,
     /// The host's role in its domain or workgroup.
@@ -71,6 +73,7 @@ impl NbtPlan {
                 || profile.static_servers_make_h && !servers.is_empty(),
             keeps_scope: scope.is_some(),
             scope: scope.unwrap_or_default(),
+            declines_leased_servers: self.declines_leased_servers,
             lmhosts: self.lmhosts.clone(),
             profile,
             node_type,

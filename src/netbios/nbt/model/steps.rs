@@ -21,25 +21,8 @@ use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A malformed name service packet. Its header announces one question, but no question follows.
-const TRUNCATED_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
-
 /// The NetBT steps, most frequently used first.
 pub(super) static STEPS: &[Keyword<Step>] = &[
-    table_keyword(
-        key("malformed_packet", Table(&MALFORMED), "Sends a malformed packet to UDP port 137."),
-        "A port scanner or a faulty driver sends invalid data to the name service port.",
-        |builder, table| {
-            let host = table.get("host").and_then(|n| builder.host(n));
-            let to = table.get("to").and_then(|n| builder.address_of(n));
-            let (host, (to, _)) = (host?, to?);
-            let description =
-                format!("{} sends a malformed packet to {to}", builder.describer().host(host));
-            Some(Step::at_each(&[host], description, unavailable_reason, move |host, context| {
-                context.world.send_datagram(host.id(), to, PORT, TRUNCATED_PACKET, context.sched);
-            }))
-        },
-    ),
     table_keyword(
         key("register", Table(&REGISTER), "Makes a host register an additional NetBIOS name."),
         "A program that has its own NetBIOS name starts, such as a database or a fax service.",
@@ -184,13 +167,6 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
 const CLAIM_DOC: &str = "Sends a single registration or release request to a WINS server, as \
                          third-party software does.";
 
-static MALFORMED: Spec = spec(
-    "a malformed packet",
-    &[
-        required_key("host", Ref("host"), "The host that sends the packet."),
-        required_key("to", HostOrAddress, "The host or address that the packet is sent to."),
-    ],
-);
 static REGISTER: Spec = spec(
     "a registration",
     &[
@@ -286,8 +262,10 @@ fn client(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
 
 /// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
 pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str> {
-    let lacks_netbt = world.host(host.id()).nbt().is_none();
-    unavailable_reason(host, world).or(lacks_netbt.then_some("has NetBIOS disabled"))
+    let live = world.host(host.id());
+    unavailable_reason(host, world)
+        .or(live.address().is_unspecified().then_some("has no IP address"))
+        .or(live.nbt().is_none().then_some("has NetBIOS disabled"))
 }
 
 /// Returns whether `host` may hold `name`, with any suffix, at some time during the run.

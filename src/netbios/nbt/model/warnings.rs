@@ -128,7 +128,7 @@ fn warn_unused_node_settings(builder: &mut PlanBuilder<'_>, host: HostRef, table
     let has_lease = builder.plan.hosts[host.index()].address.is_unspecified();
     let (keys, why) = match nbt.node_type {
         // A lease may bring servers.
-        _ if nbt.plain.node_type.is_none() && has_lease => return,
+        _ if nbt.plain.node_type.is_none() && has_lease && nbt.profile.follows_dhcp => return,
         _ if nbt.server_addresses.is_empty() => (SERVER_KEYS, "the host has no WINS server"),
         NodeType::B => (SERVER_KEYS, "a B-node never contacts a WINS server"),
         NodeType::P => (BROADCAST_KEYS, "a P-node never broadcasts"),
@@ -148,7 +148,7 @@ fn warn_unused_switches(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Ta
     let is_multihomed = builder.plan.hosts[host.index()].adapters().count() > 1;
     let may_be_m = nbt.node_type == NodeType::M || has_lease;
     let needs: [(bool, &[&str], &str); 7] = [
-        (has_lease, &["static_servers_make_h"], "the host does not use DHCP"),
+        (has_lease, &["follows_dhcp", "static_servers_make_h"], "the host does not use DHCP"),
         (may_be_m, &["swaps_for_each_name"], "the host is not an M-node"),
         (nbt.lmhosts.is_some(), LMHOSTS_KEYS, "the host has no `lmhosts`"),
         (nbt.profile.uses_lmhosts, &["lmhosts"], "LMHOSTS lookup is disabled"),

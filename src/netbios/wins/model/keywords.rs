@@ -119,7 +119,6 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         static_members_stay: Switch,
             "Whether the server refuses to delete a single address from a static multihomed \
              record (Q150731).";
-        malformed_stops: Switch, "Whether a malformed packet stops the WINS service (Q155701).";
         special_group_masks,
             "Masks of 32 hexadecimal digits for the group names that are treated as special \
              groups (SPEC_GRP_MASKS).";

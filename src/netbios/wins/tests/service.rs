@@ -27,15 +27,28 @@ fn an_idle_server_has_one_deadline() {
 }
 
 #[test]
-fn registrations_are_dropped_until_the_reserve_is_durable_but_queries_are_not() {
+fn registrations_wait_until_the_reserve_is_durable_but_queries_do_not() {
     let mut bench = Bench::stopped(nt40());
     bench.disk_works = false;
     bench.give(WinsInput::Start);
     assert_eq!(bench.register(1, "A", Unique), Reply::Silence);
     assert_eq!(bench.query("A"), None);
     assert_eq!(bench.stored, [StoreOp::ReserveVersions { upto: VersionId(VERSION_RESERVE) }]);
+    let before = bench.sent.len();
     bench.durable();
-    assert_eq!(bench.register(1, "A", Unique), Reply::Positive);
+    assert_eq!(bench.reply_since(before, host(1)), Reply::Positive);
+    assert_eq!(bench.server.counters().dropped, 0);
+}
+
+#[test]
+fn requests_that_wait_for_the_reserve_are_bounded() {
+    let mut bench = Bench::stopped(nt40());
+    bench.disk_works = false;
+    bench.give(WinsInput::Start);
+    for _ in 0..=crate::wins::reply::POSTPONED_MAX {
+        bench.register(1, "A", Unique);
+    }
+    assert_eq!(bench.server.counters().dropped, 1);
 }
 
 #[test]

@@ -245,17 +245,3 @@ fn the_node_type_is_not_answered_and_the_ttl_of_queries_is_a_parameter() {
         assert_eq!(record.entries().next().unwrap().flags.node_type(), NodeType::B);
     }
 }
-
-// rule: register/screen/malformed-stops
-#[test]
-fn a_malformed_packet_ends_the_service_before_sp4() {
-    let mut bench = Bench::new(WinsProfile::new(WinsVersion::Nt40, 3));
-    bench.register(1, "A", Unique);
-    bench.request(host(9), &[0; 7]);
-    assert!(bench.saw(WinsEvent::MalformedPacket) && !bench.server.is_running());
-    assert_eq!(bench.register(1, "A", Unique), Reply::Silence);
-    assert_eq!(bench.server.next_deadline(), None);
-    let mut bench = Bench::new(WinsProfile::new(WinsVersion::Nt40, 4));
-    bench.request(host(9), &[0; 7]);
-    assert_eq!(bench.register(1, "A", Unique), Reply::Positive);
-}

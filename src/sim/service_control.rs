@@ -1,0 +1,92 @@
+//! Crashes and restarts a single service or program, by name, while its host keeps running.
+
+use super::host::Host;
+use super::host_event::ProtocolEvent;
+use super::host_state::{HostId, HostState};
+use super::kernel::Kernel;
+use super::service::{Control, Service};
+use super::system::ProgramState;
+use super::world::World;
+use winstorm_base::Scheduler;
+
+/// The event emitted when a [`Service`] has crashed, or has been restarted after a crash.
+#[derive(Clone, Debug)]
+pub struct ServiceControlEvent {
+    /// The name of the service; see [`Service::process`].
+    pub name: &'static str,
+    /// Whether the service is now running.
+    pub runs: bool,
+}
+
+impl ProtocolEvent for ServiceControlEvent {}
+
+impl Host {
+    /// Returns the state of the service or program `name`, ignoring case. A name that the host does
+    /// not know counts as stopped.
+    pub fn process_state(&self, name: &str) -> ProgramState {
+        if self.running_process(name).is_some() {
+            return ProgramState::Running;
+        }
+        let mut programs = self.system().into_iter().flat_map(|system| system.programs());
+        let program = programs.find(|(own, _)| own.eq_ignore_ascii_case(name));
+        program.map_or(ProgramState::Stopped, |(_, state)| state)
+    }
+
+    /// Returns the service's own spelling of `name` if a [`Service`] of that name is running.
+    fn running_process(&self, name: &str) -> Option<&'static str> {
+        let mut all = self.services().filter_map(Service::process);
+        all.find(|it| it.runs && it.name.eq_ignore_ascii_case(name)).map(|it| it.name)
+    }
+}
+
+impl World {
+    /// Crashes the service or program `name` on a host. Does nothing if it is not running. On a
+    /// paused host, the crash happens when the host resumes.
+    pub fn crash_service(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
+        self.control(id, name, Control::Crash, sched);
+    }
+
+    /// Restarts the service or program `name` after [`World::crash_service`]. On a paused host, the
+    /// restart happens when the host resumes.
+    ///
+    /// A program is restarted only if it starts automatically. Any other program is left to the
+    /// service that started it.
+    pub fn restart_service(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
+        self.control(id, name, Control::Restart, sched);
+    }
+
+    pub(super) fn apply_deferred_controls(&mut self, id: HostId, sched: &mut Kernel) {
+        let due = Vec::from_iter(self.deferred_controls.extract_if(.., |it| it.0 == id));
+        due.into_iter().for_each(|(_, name, control)| self.control(id, &name, control, sched));
+    }
+
+    fn control(&mut self, id: HostId, name: &str, control: Control, sched: &mut Kernel) {
+        let h = id.0 as usize;
+        match self.hosts[h].state {
+            HostState::On => {}
+            HostState::Paused => return self.deferred_controls.push((id, name.into(), control)),
+            HostState::Off | HostState::Booting | HostState::ShuttingDown => return,
+        }
+        let before = self.hosts[h].running_process(name);
+        self.call_all(h, sched, |service, cx| {
+            let Some(own) = service.process().filter(|it| it.name.eq_ignore_ascii_case(name))
+            else {
+                return;
+            };
+            match (control, own.runs) {
+                (Control::Crash, true) => service.crash(cx),
+                (Control::Restart, false) => service.restart(cx),
+                _ => {}
+            }
+        });
+        let after = self.hosts[h].running_process(name);
+        if let Some(name) = before.xor(after) {
+            self.events.emit(sched.now(), id, ServiceControlEvent { name, runs: after.is_some() });
+        }
+        match control {
+            Control::Crash => self.with_program(h, name, sched, |program| program.crash()),
+            Control::Restart => self.with_program(h, name, sched, |program| program.boot()),
+        }
+        self.rearm(h, sched);
+    }
+}
