@@ -28,6 +28,7 @@ mod forgiving_language;
 mod formats;
 mod fuzz;
 mod fuzzing;
+mod host_changes;
 mod impact;
 mod import;
 mod ineffective_settings;

@@ -140,8 +140,7 @@ lookup_success = {{ at_least = "100%" }}
     let absent = run(&text("10.1.0.200"));
     assert_eq!(verdict(&absent, "it"), Verdict::Fail);
     assert_eq!(figure(&absent, "lookup.success"), 0.0);
-    let reported = warnings_of(&text("10.1.0.200"));
-    assert_contains(&reported, &["no host in this scenario is a member of `CORP#1C`"]);
+    assert_eq!(warnings_of(&text("10.1.0.200")), "");
 }
 
 #[test]

@@ -141,3 +141,14 @@ fn without_a_database_hosts_come_from_a_zone() {
     let text = scenario(&factory("records.txt"));
     assert_contains_all(&text, &["[host.wins-a.wins]", "-{1..12}\"]"]);
 }
+
+#[test]
+fn a_samba_host_with_a_lease_keeps_its_own_wins_servers() {
+    let dhcp = "option netbios-name-servers 10.0.0.2;\n\
+                subnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.9 10.0.0.99; }";
+    let samba =
+        "[global]\nnetbios name = vault\ninterfaces = 10.0.0.20/24\nwins server = 10.0.0.2\n";
+    let text = scenario(&[file("dhcpd.conf", dhcp), file("smb.conf", samba)]);
+    let (_, host) = text.split_once("[host.vault]").expect("the Samba host");
+    assert_contains_all(host.split("\n[").next().unwrap(), &["dhcp = true", "nbt.servers"]);
+}
