@@ -47,7 +47,7 @@ pub use winstorm_scenario::{Diagnostics, PluginError, Plugins};
 pub mod machine {
     pub use winstorm_base::{
         ByteRange, DurationRange, EnumNames, Machine, Now, Odds, Outbox, RngFactory, RngStream,
-        SimDuration, SimTime, SpareOutbox, WallTime, earliest, enum_names,
+        SimDuration, SimTime, SpareOutbox, TimerPhase, WallTime, earliest, enum_names,
     };
 }
 

@@ -39,6 +39,7 @@ mod seeds;
 pub mod sorted_map;
 pub mod text;
 mod time;
+mod timer_phase;
 
 pub use bytes::{BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput};
 pub use csv::csv_row;
@@ -60,6 +61,7 @@ pub use seeds::cases;
 pub use seeds::seeds;
 pub use sorted_map::{SortedMap, SortedSet};
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
+pub use timer_phase::TimerPhase;
 
 /// Defines a `u32` newtype for indices into one particular list.
 #[macro_export]

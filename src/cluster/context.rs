@@ -10,7 +10,7 @@ use crate::{
     ResourceCall, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
-use winstorm_base::{Now, Outbox};
+use winstorm_base::{Now, Outbox, SimTime, TimerPhase};
 use winstorm_registry::KeyPath;
 
 /// The context that a component of the cluster service uses while it handles one input. Provides
@@ -21,6 +21,10 @@ pub(super) struct Context<'a> {
     pub config: &'a ClusterConfig,
     /// The ID of this node.
     pub me: NodeId,
+    /// The time at which the service started.
+    pub started: SimTime,
+    /// The phase with which heartbeats and health polls start.
+    pub timer_phase: TimerPhase,
     /// The outputs for the host.
     pub out: &'a mut Outbox<ClusterOutput>,
     /// The notices queued for other parts.

@@ -60,12 +60,15 @@ impl Driver {
         let (plan, ActionState { actors, rng_factory, .. }) = (&self.plan, &self.action_state);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
-            if let Boot::Between { low, high } = host.boot {
-                let mut stream = rng_factory.stream(&format!("host/{}/first-boot", host.name));
-                sched.set_lane(actor);
-                let at = stream.draw_future_time(|stream| SimTime(stream.between(low.0, high.0)));
-                sched.schedule(at, actor, kind::BOOT);
-            }
+            let at = match host.boot {
+                Boot::Unspecified => SimTime::ZERO,
+                Boot::Between { low, high } => rng_factory
+                    .stream(&format!("host/{}/first-boot", host.name))
+                    .draw_future_time(|stream| SimTime(stream.between(low.0, high.0))),
+                Boot::ByWorkload(_) | Boot::Off => continue,
+            };
+            sched.set_lane(actor);
+            sched.schedule(at, actor, kind::BOOT);
         }
         for (index, occurrence) in self.occurrences.iter().enumerate() {
             let actor = actors.fault_actors[occurrence.fault.index()];
@@ -116,6 +119,9 @@ impl Driver {
                     drawn.boots.push((host, now));
                 }
                 context.boot(host);
+                if self.plan.hosts[host.index()].boot == Boot::Unspecified {
+                    context.world.randomize_timer_phases(host.id());
+                }
             }
             kind::BACK => context.boot(host),
             kind::BEGIN => {
@@ -195,7 +201,7 @@ impl Driver {
             kind::WORK => Some(EntryRef::Workload(WorkloadRef(index))),
             kind::BOOT => match self.plan.hosts[event.target.0 as usize].boot {
                 Boot::ByWorkload(storm) => Some(EntryRef::Workload(storm)),
-                Boot::Between { .. } | Boot::Off => None,
+                Boot::Unspecified | Boot::Between { .. } | Boot::Off => None,
             },
             _ => None,
         }

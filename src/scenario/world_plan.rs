@@ -244,6 +244,9 @@ pub struct HostPlan {
 /// When a host is first powered on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Boot {
+    /// The scenario does not say. The host comes up at 00:00, but stands for one that has been
+    /// running for a long time, so the periodic timers of its services have a random phase.
+    Unspecified,
     /// At a time drawn from `low..=high`.
     Between {
         /// The earliest boot time.
@@ -328,7 +331,6 @@ impl HostPlan {
     /// Creates a host that boots at the start of the run, and has no computer name or services.
     pub(crate) fn new(name: String, group: GroupRef, subnet: SubnetId, address: Ipv4Addr) -> Self {
         let (computer, interfaces, has_server, needs_registry) = Default::default();
-        let boot = Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO };
         HostPlan {
             name,
             computer,
@@ -336,10 +338,16 @@ impl HostPlan {
             subnet,
             address,
             interfaces,
-            boot,
+            boot: Boot::Unspecified,
             has_server,
             needs_registry,
         }
+    }
+
+    /// Returns `true` if the host is a server or cluster node whose periodic timers start with a
+    /// random phase.
+    pub fn has_random_timer_phase(&self) -> bool {
+        self.boot == Boot::Unspecified && (self.has_server || self.needs_registry)
     }
 
     /// Returns the subnet and address of each adapter, starting with the primary one.

@@ -13,7 +13,7 @@ use super::world::{PendingNotification, World};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, RngFactory, Scheduler, SimTime};
+use winstorm_base::{Now, RngFactory, Scheduler, SimTime, TimerPhase};
 use winstorm_registry::Registry;
 
 /// A host's attachment to the network: interface, subnet and address.
@@ -61,6 +61,22 @@ impl HostContext<'_> {
     /// Returns the run's factory of random number streams.
     pub fn rng_factory(&self) -> &RngFactory {
         &self.world.rng_factory
+    }
+
+    /// Returns the phase with which the service's periodic timers start. Call this in
+    /// [`Service::boot`](super::Service::boot).
+    ///
+    /// If the scenario does not say when the host boots, the host stands for one that has been
+    /// running for a long time. The service's first start then gets a random phase from the stream
+    /// `{path}/timer-phase`, where `path` identifies the service, as in `host/wins-2/wins`. In every
+    /// other case, including a reboot, the result is [`TimerPhase::ZERO`].
+    pub fn timer_phase(&self, path: &str) -> TimerPhase {
+        match self.world.hosts[self.h].random_phase_from {
+            Some(first) if usize::from(first) <= self.slot => {
+                TimerPhase::random(&mut self.rng_factory().stream(&format!("{path}/timer-phase")))
+            }
+            _ => TimerPhase::ZERO,
+        }
     }
 
     /// Returns the host's registry, disk and programs, or `None` if nothing is installed on the

@@ -31,6 +31,16 @@ impl World {
         sched.arm(host.timer, host.armed);
     }
 
+    /// Makes the boot in progress stand for a host that has been running for a long time: its
+    /// services start with a random [`timer_phase`](super::HostContext::timer_phase). Does nothing
+    /// unless the host is booting.
+    pub fn randomize_timer_phases(&mut self, id: HostId) {
+        let host = &mut self.hosts[id.0 as usize];
+        if host.state == HostState::Booting {
+            host.random_phase_from = Some(0);
+        }
+    }
+
     /// Draws a boot time from `range`. For a given seed, the result depends only on the host's name
     /// and boot count.
     pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
@@ -67,6 +77,8 @@ impl World {
             self.hosts[h].started += 1;
             let supplies_address = self.call(h, slot, sched, |service, cx| {
                 service.boot(cx);
+                let first = &mut cx.world.hosts[h].random_phase_from;
+                *first = first.and_then(|first| Some(first.max(u8::try_from(slot + 1).ok()?)));
                 service.supplies_address()
             });
             if supplies_address == Some(true) && self.hosts[h].address.is_unspecified() {
@@ -144,6 +156,7 @@ impl World {
         let was_up = self.hosts[h].is_up();
         let host = &mut self.hosts[h];
         host.state = HostState::Off;
+        host.random_phase_from = None;
         host.armed = SimTime::MAX;
         sched.cancel(host.timer);
         self.net.set_interface_up(host.interface, false);

@@ -28,7 +28,10 @@ impl Failover {
             self.timers.clear(Timer::Poll(id));
             return;
         }
-        let next = |every: SimDuration| next_poll(resource.online_at, every, cx.now.time);
+        let next = |every: SimDuration| {
+            let first = resource.online_at + resource.poll_phase.first_wait(every);
+            if first > cx.now.time { first } else { next_poll(first, every, cx.now.time) }
+        };
         let mut at = next(resource.config.is_alive.unwrap_or(profile.is_alive));
         if !resource.looks_alive {
             at = at.min(next(resource.config.looks_alive.unwrap_or(profile.looks_alive)));

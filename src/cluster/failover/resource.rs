@@ -2,7 +2,7 @@
 
 use crate::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
 use std::collections::VecDeque;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, TimerPhase};
 
 /// The lifecycle phase of a resource on this node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -63,8 +63,11 @@ pub(super) struct Resource {
     pub looks_alive: bool,
     /// The result that the next IsAlive poll will return.
     pub is_alive: bool,
-    /// The time at which the resource went online. Poll times are counted from it.
+    /// The time at which the resource last went online on this node, or zero if it never has. Poll
+    /// times are counted from it.
     pub online_at: SimTime,
+    /// The phase with which the polls started at `online_at`.
+    pub poll_phase: TimerPhase,
 }
 
 impl Resource {
@@ -85,6 +88,7 @@ impl Resource {
             looks_alive: true,
             is_alive: true,
             online_at: SimTime::ZERO,
+            poll_phase: TimerPhase::ZERO,
         }
     }
 

@@ -10,7 +10,7 @@ use super::timers::Timer;
 use super::{Failover, Group};
 use crate::context::{Context, Notice};
 use crate::{ClusterEvent, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind};
-use winstorm_base::SortedSet;
+use winstorm_base::{SimTime, SortedSet, TimerPhase};
 
 impl Failover {
     /// Starts and stops the resources of a group so that they reach their desired states, as far as
@@ -172,6 +172,8 @@ impl Failover {
         self.timers.clear(Timer::Pending(id));
         let resource = self.resource_mut(id);
         resource.phase = Phase::Online;
+        let is_first = resource.online_at == SimTime::ZERO;
+        resource.poll_phase = if is_first { cx.timer_phase } else { TimerPhase::ZERO };
         resource.online_at = cx.now.time;
         if !resource.is_quorum {
             cx.notice(match cx.config.profile.injected_bugs.restore_after_online {

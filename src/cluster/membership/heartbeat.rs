@@ -123,8 +123,8 @@ impl Membership {
         self.heartbeat_due
     }
 
-    /// Schedules the next heartbeat at this node's own offset within the period, so that the nodes
-    /// do not all send at once.
+    /// Schedules the next heartbeat. Periods are counted from the start of the service. Each node
+    /// adds its own offset, so that nodes that start together do not all send at once.
     pub(super) fn schedule_heartbeat(&mut self, cx: &Context<'_>) {
         let alone = self.members.len() < 2;
         if alone || self.silenced || self.mode != Mode::Member {
@@ -133,7 +133,8 @@ impl Membership {
         }
         let period = cx.config.profile.heartbeat.nanos().max(1);
         let share = period / cx.config.nodes.len().max(1) as u64;
-        let phase = share * index(cx.me) as u64;
+        let first = cx.started + cx.timer_phase.first_wait(cx.config.profile.heartbeat);
+        let phase = (first.nanos() + share * index(cx.me) as u64) % period;
         let now = cx.now.time.nanos();
         let next = now - now % period + phase;
         self.heartbeat_due = Some(SimTime(if next > now { next } else { next + period }));

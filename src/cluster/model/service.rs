@@ -17,7 +17,9 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream};
+use winstorm_base::{
+    Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream, TimerPhase,
+};
 use winstorm_registry::{KeyPath, WatchId, names_equal};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
@@ -71,6 +73,8 @@ pub struct ClusterHost {
     resumed_at: Option<SimTime>,
     /// The time of the service's next start.
     start_at: Option<SimTime>,
+    /// The timer phase for the first start since the host booted.
+    timer_phase: TimerPhase,
     /// The switches for the next start, if they differ from those of the specification.
     switches: Option<StartSwitches>,
     /// The time at which a shutdown continues without waiting for the service.
@@ -93,6 +97,11 @@ pub struct ClusterHost {
     rng: SuspendedRngStream,
 }
 
+/// Returns the name of the random stream of `node`.
+fn stream_path(spec: &ClusterSpec, node: NodeId) -> String {
+    format!("cluster/{}/node/{}", spec.config.name, node.0)
+}
+
 /// Construction and accessors for observers.
 impl ClusterHost {
     pub(super) fn new(
@@ -112,6 +121,7 @@ impl ClusterHost {
             hung: false,
             resumed_at: None,
             start_at: None,
+            timer_phase: TimerPhase::ZERO,
             switches: None,
             stop_by: None,
 
@@ -123,7 +133,7 @@ impl ClusterHost {
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
             owns: vec![false; config.groups.len()],
-            rng: SuspendedRngStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
+            rng: SuspendedRngStream::new(&stream_path(&spec, node)),
             spec,
         }
     }
@@ -251,7 +261,9 @@ impl ClusterHost {
         }
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(cx).account, ..switches };
-        self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
+        let mut machine = Box::new(ClusterNode::new(self.spec.config.clone(), self.node));
+        machine.set_timer_phase(std::mem::take(&mut self.timer_phase));
+        self.machine = Some(machine);
         self.hung = false;
         cx.emit_event(ClusterProtocolEvent::Up);
         let system = cx.system().expect("a cluster node has a system");
@@ -412,6 +424,7 @@ impl Service for ClusterHost {
         let mut rng = cx.rng_factory().resume(self.rng);
         self.start_at = Some(cx.time() + rng.duration(low, high));
         self.rng = rng.suspend();
+        self.timer_phase = cx.timer_phase(&stream_path(&self.spec, self.node));
         self.switches = None;
     }
 

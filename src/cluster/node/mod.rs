@@ -30,7 +30,7 @@ use crate::{
 };
 use std::collections::VecDeque;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime};
+use winstorm_base::{Machine, Now, Outbox, SimTime, TimerPhase};
 
 /// The UDP port that the cluster network driver uses between nodes.
 pub const PORT: u16 = 3343;
@@ -58,6 +58,9 @@ pub struct ClusterNode {
     me: NodeId,
     /// Whether the service's threads are hung. Its drivers keep running.
     hung: bool,
+    /// The time at which the service last started.
+    started: SimTime,
+    timer_phase: TimerPhase,
     notices: VecDeque<Notice>,
     service: Service,
 }
@@ -103,9 +106,17 @@ impl ClusterNode {
             config,
             me,
             hung: false,
+            started: SimTime::ZERO,
+            timer_phase: TimerPhase::ZERO,
             notices: VecDeque::new(),
             service: Service::default(),
         }
+    }
+
+    /// Sets the phase of the heartbeats, and of the health polls of each resource when it first
+    /// comes online on this node. Call this before [`ClusterInput::Start`].
+    pub fn set_timer_phase(&mut self, phase: TimerPhase) {
+        self.timer_phase = phase;
     }
 
     /// Returns this node's ID.
@@ -173,8 +184,12 @@ impl Machine for ClusterNode {
     type Output = ClusterOutput;
 
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let ClusterNode { config, me, hung, notices, service } = self;
-        let cx = &mut Context { now, config, me: *me, out, notices };
+        if matches!(input, ClusterInput::Start { .. }) && !self.is_running() {
+            self.started = now.time;
+        }
+        let ClusterNode { config, me, hung, started, timer_phase, notices, service } = self;
+        let (me, started, timer_phase) = (*me, *started, *timer_phase);
+        let cx = &mut Context { now, config, me, started, timer_phase, out, notices };
         if let ClusterInput::Start { hive, switches } = input {
             service.start(hive, switches, cx);
         } else if *hung {
@@ -188,8 +203,9 @@ impl Machine for ClusterNode {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
-        let ClusterNode { config, me, hung, notices, service } = self;
-        let cx = &mut Context { now, config, me: *me, out, notices };
+        let ClusterNode { config, me, hung, started, timer_phase, notices, service } = self;
+        let (me, started, timer_phase) = (*me, *started, *timer_phase);
+        let cx = &mut Context { now, config, me, started, timer_phase, out, notices };
         match (service.phase, hung) {
             (Phase::Stopped, _) => {}
             (_, true) => service.driver_deadline(cx),

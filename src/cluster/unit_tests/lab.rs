@@ -13,7 +13,7 @@ use std::net::Ipv4Addr;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use winstorm_base::{
-    Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SortedMap, WallTime,
+    Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SortedMap, TimerPhase, WallTime,
 };
 
 /// The code under test on every node, together with the stubs around it.
@@ -71,8 +71,15 @@ impl<A: Harness> Lab<A> {
     ) -> (Outbox<ClusterOutput>, VecDeque<Notice>) {
         let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
         let now = Now { time: self.now, wall: WallTime(self.now.0) };
-        let mut cx =
-            Context { now, config: &self.config, me, out: &mut out, notices: &mut notices };
+        let mut cx = Context {
+            now,
+            config: &self.config,
+            me,
+            started: SimTime::ZERO,
+            timer_phase: TimerPhase::ZERO,
+            out: &mut out,
+            notices: &mut notices,
+        };
         act(&mut self.harness, &mut cx);
         if self.verbose {
             println!("{} {me:?}    -> {:?} {notices:?}", self.now, out.items);

@@ -15,7 +15,7 @@ use redb::StorageBackend;
 use std::any::Any;
 use std::collections::VecDeque;
 use std::io;
-use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
+use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox, TimerPhase};
 use winstorm_registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
 use winstorm_registry::{KeyPath, Value};
 use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
@@ -83,6 +83,8 @@ pub(super) fn install_server(
         let service = ServerService {
             config,
             is_clustered,
+            path: name,
+            timer_phase: TimerPhase::ZERO,
             place: None,
             server: None,
             writes,
@@ -107,6 +109,10 @@ impl ProtocolEvent for LeasesRead {}
 pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     pub(super) is_clustered: bool,
+    /// The prefix of the service's RNG stream names.
+    path: String,
+    /// The timer phase for the first start since the host booted.
+    timer_phase: TimerPhase,
     /// The address and shared disk that the cluster has assigned to a clustered server.
     place: Option<ServicePlacement>,
     server: Option<DhcpServer>,
@@ -180,9 +186,14 @@ impl ServerService {
         if self.server.is_some() || self.is_clustered && self.place.is_none() {
             return;
         }
+        let timer_phase = std::mem::take(&mut self.timer_phase);
         let Ok(bytes) = self.read(cx) else { return cx.emit_event(ServerStartFailed) };
         let server = DhcpServer::new(self.current_config(cx), LeaseFile::open(&bytes), cx.now());
         self.server = server.ok();
+        // A clustered server that finds leases has moved here, so its timers follow the failover.
+        if let Some(server) = self.server.as_mut().filter(|_| bytes.is_empty()) {
+            server.set_timer_phase(timer_phase);
+        }
         (self.broken, self.writes) = (false, VecDeque::new());
         self.listen(Subscription::Exclusive, cx);
         cx.emit_event(LeasesRead);
@@ -336,6 +347,7 @@ impl Service for ServerService {
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
+        self.timer_phase = cx.timer_phase(&self.path);
         self.start(cx);
     }
 

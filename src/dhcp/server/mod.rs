@@ -27,7 +27,7 @@ use dhcproto::v4::MessageType;
 use pool::Pool;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, SimDuration, SimTime};
+use winstorm_base::{Machine, Now, SimDuration, SimTime, TimerPhase};
 
 /// The maximum number of replies waiting for the disk. Beyond it the disk is considered hung, and
 /// clients have to retry.
@@ -59,6 +59,8 @@ pub struct DhcpServer {
     records: Option<usize>,
     last_ticket: u64,
     cleanup_at: SimTime,
+    /// The phase of the periodic cleanups. It applies once, after the cleanup at start-up.
+    timer_phase: TimerPhase,
     /// The length of an incomplete record that was found at the end of the lease file at start-up,
     /// in bytes. Reset to zero once the server has reported it.
     torn: u32,
@@ -117,11 +119,18 @@ impl DhcpServer {
             records: whole.then_some(file.records),
             last_ticket: 0,
             cleanup_at: now.time,
+            timer_phase: TimerPhase::ZERO,
             torn: u32::try_from(file.torn).unwrap_or(u32::MAX),
             config,
         };
         server.fill_pools(file.leases);
         Ok(server)
+    }
+
+    /// Sets the phase of the periodic cleanups of a new server. By default, the first one follows
+    /// the cleanup at start-up by a full period.
+    pub fn set_timer_phase(&mut self, phase: TimerPhase) {
+        self.timer_phase = phase;
     }
 
     /// Replaces the configuration, keeping the existing leases.
@@ -239,7 +248,8 @@ impl DhcpServer {
             let bytes = std::mem::take(&mut self.torn);
             out.push(ServerOutput::Observe(ServerEvent::TornFile { bytes }));
         }
-        self.cleanup_at = now.time + self.config.profile.cleanup;
+        let phase = std::mem::take(&mut self.timer_phase);
+        self.cleanup_at = now.time + phase.first_wait(self.config.profile.cleanup);
     }
 
     fn reclaim(&mut self, scope: usize, now: Now, out: &mut ServerOut) {

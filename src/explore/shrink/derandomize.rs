@@ -9,11 +9,11 @@ use super::layout::inline;
 use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
-use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
+use winstorm_scenario::{Boot, DrawnFault, Plan, Selection, WorkloadAction, WorkloadRef};
 
 /// The maximum number of fault occurrences that the shrinker writes out as individual entries. If a
 /// run has more, their total number matters rather than any single occurrence.
@@ -134,7 +134,11 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
 /// Hosts that share an entry cannot have individual `boot` times, so the candidate adds a step to
 /// boot each of them.
 pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
+    let is_fixed = |boot| match boot {
+        Boot::Unspecified => true,
+        Boot::Between { low, high } => low == high,
+        Boot::ByWorkload(_) | Boot::Off => false,
+    };
     let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
     let boots = boots.filter(|(host, _)| !is_fixed(host.boot));
     let boots = Vec::from_iter(boots.map(|(host, at)| (host.name.clone(), at)));
@@ -224,8 +228,8 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
 /// Returns a random variant of the counterexample `of`, as an attempt to make it fail with more
 /// seeds.
 ///
-/// The variant replaces ranges with fixed values and shifts times. `number` seeds the random
-/// choices.
+/// The variant replaces ranges and random timer phases with fixed values, and shifts times. `number`
+/// seeds the random choices.
 pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     Candidate::new(format!("reduce randomness, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");
@@ -239,9 +243,29 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
         }
         if stream.below(4) != 0 {
             fix_all(scenario, &mut stream);
+            if stream.below(4) != 0 {
+                fix_timer_phases(scenario, &of.plan, &mut stream);
+            }
         }
         (0..stream.below(4)).for_each(|_| shift(scenario, of.property, &mut stream));
     })
+}
+
+/// Gives a `boot` time to every server that has none, so that its timers follow the boot instead of
+/// having a random phase.
+///
+/// The time is 00:00, or else a random time before the first fault, which selects another phase.
+fn fix_timer_phases(scenario: &mut ScenarioNode, plan: &Plan, stream: &mut RngStream) {
+    let servers = plan.hosts.iter().filter(|host| host.has_random_timer_phase());
+    let servers = SortedSet::from_iter(servers.map(|host| host.name.clone()));
+    let first_fault = scenario.children_of("fault").iter().filter_map(|it| time_at(it, "at")).min();
+    let latest = first_fault.filter(|_| stream.below(2) == 0).unwrap_or_default();
+    for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+        if entry.get("boot").is_none() && hosts_of(entry).iter().any(|it| servers.contains(it)) {
+            let at = stream.between(0, latest) >> stream.below(4);
+            entry.set("boot", time_form(at - at % grain_within(at / 16))).kind = Kind::TimeRange;
+        }
+    }
 }
 
 /// Doubles the numeric parameters of all faults, such as the factor of `slow_disk`, to make the

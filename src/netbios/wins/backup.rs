@@ -6,7 +6,7 @@
 use super::core::{Core, Ctx};
 use super::events::WinsEvent;
 use super::io::{BackupReason, WinsOutput};
-use winstorm_base::{Now, SimTime};
+use winstorm_base::{Now, SimTime, TimerPhase};
 
 /// The backup schedule of a server.
 #[derive(Clone, Debug, Default)]
@@ -16,10 +16,10 @@ pub(super) struct Backups {
 }
 
 impl Backups {
-    /// Schedules the first backup one full period after the service starts.
+    /// Schedules the first backup, which follows a real start by one full period.
     pub(super) fn start(&mut self, core: &Core, now: Now) {
         *self = Backups::default();
-        self.schedule(core, now);
+        self.schedule(core.timer_phase, core, now);
     }
 
     /// Cancels the scheduled backups because the service is stopping. Requests a final backup if
@@ -34,9 +34,9 @@ impl Backups {
         }
     }
 
-    fn schedule(&mut self, core: &Core, now: Now) {
+    fn schedule(&mut self, phase: TimerPhase, core: &Core, now: Now) {
         let settings = core.profile.backup.filter(|backup| !backup.every.is_zero());
-        self.next = settings.map(|backup| now.time + backup.every);
+        self.next = settings.map(|backup| now.time + phase.first_wait(backup.every));
     }
 
     /// Begins a backup, unless one is already in progress. If the profile has no backup settings or
@@ -47,7 +47,7 @@ impl Backups {
         }
         if ctx.core.profile.backup.is_none() || !ctx.core.profile.logging {
             ctx.core.log(WinsEvent::BackupFailed, ctx.out);
-            return self.schedule(ctx.core, ctx.now);
+            return self.schedule(TimerPhase::ZERO, ctx.core, ctx.now);
         }
         self.under_way = true;
         self.next = None;
@@ -63,7 +63,7 @@ impl Backups {
         if !ok {
             ctx.core.log(WinsEvent::BackupFailed, ctx.out);
         }
-        self.schedule(ctx.core, ctx.now);
+        self.schedule(TimerPhase::ZERO, ctx.core, ctx.now);
     }
 
     /// Returns when the next backup is due.

@@ -14,7 +14,7 @@ use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId};
 use super::versions::VersionCounter;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet};
+use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet, TimerPhase};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// State shared by the parts of a WINS server.
@@ -28,6 +28,8 @@ pub struct Core {
     pub names: NameTable,
     /// When the service started.
     pub started: SimTime,
+    /// The phase with which the periodic timers started.
+    pub(super) timer_phase: TimerPhase,
     /// Whether the server is ignoring requests until its first pull from a partner
     /// (`InitTimePause`, Q193887). Replication clears the flag.
     pub paused: bool,
@@ -136,6 +138,7 @@ impl Core {
             profile,
             names: NameTable::default(),
             started: SimTime::ZERO,
+            timer_phase: TimerPhase::ZERO,
             paused: false,
             changes: OwnChanges::default(),
             challenges_wanted: Vec::new(),

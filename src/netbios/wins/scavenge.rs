@@ -79,11 +79,12 @@ enum Expiry {
 }
 
 impl Scavenger {
-    /// Schedules the first scavenging pass and the first removal of owners without records. The
-    /// first pass runs only after a full scavenging period of uptime (Q138272).
+    /// Schedules the first scavenging pass and the first removal of owners without records. After
+    /// a real start, the first pass runs only after a full scavenging period of uptime (Q138272).
     pub(super) fn start(&mut self, core: &Core, now: Now) {
-        let next_pass = Some(now.time + core.profile.scavenge_period());
-        let next_owner_cleanup = Some(now.time + core.profile.verification_interval);
+        let first = |period| Some(now.time + core.timer_phase.first_wait(period));
+        let next_pass = first(core.profile.scavenge_period());
+        let next_owner_cleanup = first(core.profile.verification_interval);
         *self = Scavenger { next_pass, next_owner_cleanup, ..Scavenger::default() };
     }
 

@@ -19,7 +19,7 @@ use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, earliest};
+use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, TimerPhase, earliest};
 use winstorm_wire::name_service::{NamePacket, Opcode};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
@@ -91,6 +91,12 @@ impl WinsServer {
     /// [`WinsServer::load`].
     pub fn share_records(&mut self, pool: &RecordPool) {
         self.core.names = std::mem::take(&mut self.core.names).sharing(pool);
+    }
+
+    /// Sets the phase of pulls, scavenging, backups and announcements for the next
+    /// [`WinsInput::Start`]. By default, each of these timers first waits for a full period.
+    pub fn set_timer_phase(&mut self, phase: TimerPhase) {
+        self.core.timer_phase = phase;
     }
 
     /// Makes the server emit [`WinsOutput::Undo`] for every subsequent change to a record.
@@ -206,6 +212,7 @@ impl WinsServer {
         self.challenges.clear();
         self.scavenger = Scavenger::default();
         self.statics.clear();
+        self.core.timer_phase = TimerPhase::ZERO;
         self.core.challenges_wanted.clear();
         self.core.demands_wanted.clear();
         self.core.verifications_wanted.clear();

@@ -55,6 +55,10 @@ pub fn changes(whose: &str, changed: &[ParameterOverride]) -> Option<String> {
 
 fn boot(plan: &Plan, host: &HostPlan) -> String {
     match host.boot {
+        Boot::Unspecified if host.has_random_timer_phase() => {
+            "powered on at 00:00, timers at a random phase".to_string()
+        }
+        Boot::Unspecified => "powered on at 00:00".to_string(),
         Boot::Between { low, high } if low == high => format!("powered on at {}", clock(low)),
         Boot::Between { low, high } => format!("powered on at {}..{}", clock(low), clock(high)),
         Boot::ByWorkload(w) => {

@@ -75,7 +75,8 @@ pub static HOST: Spec = spec(
             "boot",
             Either(&[TimeRange, Keyword(&["off"])]),
             "The time at which the host is powered on, a range to draw it from, or `off`. \
-             Default: `00:00`.",
+             Default: `00:00`, but with a random phase for periodic timers such as WINS pulls, as \
+             on a server that has been running for a long time.",
         ),
         key(
             "also_on",

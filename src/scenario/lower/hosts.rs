@@ -14,8 +14,8 @@ use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -159,7 +159,7 @@ impl PlanBuilder<'_> {
                 self.check_within_run(high, node.span);
                 Boot::Between { low, high }
             }
-            None => Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO },
+            None => Boot::Unspecified,
         };
         self.hosts_by_name.insert(made.name.clone(), host);
         self.hosts_by_computer.entry(computer.clone()).or_insert(host);

@@ -16,7 +16,7 @@ use crate::wins::{
 };
 use crate::wire::replication::PORT as REPLICATION_PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, TimerPhase};
 use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
@@ -48,6 +48,8 @@ pub(super) struct WinsPart {
     commit_at: SimTime,
     /// When a service with a start delay starts.
     start_at: SimTime,
+    /// The timer phase for the first start since the host booted.
+    timer_phase: TimerPhase,
     /// Maps the server's ID for each stream that it opened to the TCP stack's ID for that stream.
     /// Accepted streams need no entry, because both use the same ID for them.
     pub(super) outgoing: SortedMap<StreamId, TcpStreamId>,
@@ -74,6 +76,7 @@ impl WinsPart {
             written_at: SimTime::MAX,
             commit_at: SimTime::MAX,
             start_at: SimTime::MAX,
+            timer_phase: TimerPhase::ZERO,
             outgoing: SortedMap::new(),
             reply_adapters: SortedMap::new(),
             fingerprint: FingerprintTracker::default(),
@@ -283,11 +286,12 @@ impl NetbiosNameService {
 impl NetbiosNameService {
     /// Starts the service immediately or after its configured delay.
     pub(super) fn schedule_wins_start(&mut self, cx: &mut HostContext<'_>) {
-        match &mut self.wins {
-            Some(part) if !part.install.starts_after.is_zero() => {
-                part.start_at = cx.time() + part.install.starts_after;
-            }
-            _ => self.start_wins(cx),
+        let Some(part) = &mut self.wins else { return };
+        part.timer_phase = cx.timer_phase(&part.path);
+        if part.install.starts_after.is_zero() {
+            self.start_wins(cx);
+        } else {
+            part.start_at = cx.time() + part.install.starts_after;
         }
     }
 
@@ -304,6 +308,7 @@ impl NetbiosNameService {
             AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
         };
         part.has_failed = false;
+        let timer_phase = std::mem::take(&mut part.timer_phase);
         let Some(file) = part.drive(cx).map(Drive::open) else { return };
         let Ok(loaded) = part.store.open(file) else {
             part.has_failed = true;
@@ -319,6 +324,10 @@ impl NetbiosNameService {
         let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, rng);
         wins.code_page = part.install.code_page;
+        // A clustered server that finds records has moved here, so its timers follow the failover.
+        if is_new {
+            wins.set_timer_phase(timer_phase);
+        }
         // Sharing only pays off with partners: a record that only one server has is smaller without
         // the pointer.
         if has_partners {

@@ -10,7 +10,7 @@ use crate::wins::io::WinsOutput;
 use crate::wins::partners::Partner;
 use crate::wire::discovery::{Announcement, GROUP, PORT};
 use std::net::SocketAddrV4;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, TimerPhase};
 
 /// The maximum number of discovered partners.
 ///
@@ -23,15 +23,15 @@ const INTERVAL: SimDuration = SimDuration::from_mins(30);
 
 impl Replication {
     /// Announces that this server is up or going down, if multicast is enabled, and schedules the
-    /// next announcement.
-    pub(super) fn announce(&mut self, up: bool, ctx: &mut Ctx<'_>) {
+    /// next announcement according to `phase`.
+    pub(super) fn announce(&mut self, up: bool, phase: TimerPhase, ctx: &mut Ctx<'_>) {
         let Some(settings) = ctx.core.profile.multicast else { return };
         let announcement = Announcement { up, addresses: vec![ctx.core.own.address()] };
         let bytes = ctx.out.write(|buf| announcement.encode(buf));
         let to = SocketAddrV4::new(GROUP, PORT);
         ctx.out.push(WinsOutput::Multicast { to, ttl: settings.ttl, bytes });
         let every = settings.interval.max(SimDuration::from_secs(1));
-        self.next_announcement = up.then_some(ctx.now.time + every);
+        self.next_announcement = up.then_some(ctx.now.time + phase.first_wait(every));
     }
 
     /// Adds or removes partners in response to another server's announcement.
@@ -47,7 +47,8 @@ impl Replication {
                 (true, None) if self.discovered_partners.len() < DISCOVERED_PARTNERS_MAX => {
                     self.discovered_partners.insert(address);
                     self.partners.push(Partner::both_ways(address, INTERVAL));
-                    let next_pull = Some(ctx.now.time + INTERVAL);
+                    // Servers that have been running for a long time discovered each other long ago.
+                    let next_pull = Some(ctx.now.time + ctx.core.timer_phase.first_wait(INTERVAL));
                     self.states.push(PartnerState { next_pull, ..PartnerState::default() });
                     self.enqueue_standard(vec![address]);
                 }

@@ -55,7 +55,7 @@ use crate::wire::replication::{
 };
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, earliest};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, TimerPhase, earliest};
 
 /// The timeout for a connection attempt, a start request or any other request.
 ///
@@ -173,9 +173,9 @@ impl Replication {
     /// deadlines.
     pub(super) fn start(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_recovery(ctx);
-        self.announce(true, ctx);
+        self.announce(true, ctx.core.timer_phase, ctx);
         self.schedule_check(ctx);
-        self.schedule_pulls(ctx);
+        self.schedule_pulls(ctx.core.timer_phase, ctx);
         for index in 0..self.usable_partner_count(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
                 self.notify(index, PendingPush::local(false, ctx), ctx);
@@ -186,7 +186,7 @@ impl Replication {
 
     /// Stops replication. As in Windows, connections are closed without a stop message.
     pub(super) fn stop(&mut self, ctx: &mut Ctx<'_>) {
-        self.announce(false, ctx);
+        self.announce(false, TimerPhase::ZERO, ctx);
         for &stream in self.associations.keys() {
             ctx.out.push(WinsOutput::StreamClose { stream });
         }
@@ -282,7 +282,7 @@ impl Replication {
         for stream in strangers.collect::<Vec<_>>() {
             self.abort(stream, ctx);
         }
-        self.schedule_pulls(ctx);
+        self.schedule_pulls(TimerPhase::ZERO, ctx);
         self.advance(ctx);
     }
 
@@ -349,7 +349,7 @@ impl Replication {
         self.pulls_by_interval(ctx);
         self.check_by_schedule(ctx);
         if self.next_announcement.is_some_and(|at| at <= ctx.now.time) {
-            self.announce(true, ctx);
+            self.announce(true, TimerPhase::ZERO, ctx);
         }
         self.advance(ctx);
     }

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | later today | at the start time, then at every interval |
 //! | already past | 4.0 SP4 and later: the next start time + n intervals; earlier: one interval from now (Q171997) |
-//! | none | one interval from now |
+//! | none | one interval from now, less the timer phase |
 //!
 //! With a missing or zero interval, a partner is pulled only at start-up and on notification
 //! (Q147356). An interval is measured from the time at which the previous pull was due, except in
@@ -16,7 +16,7 @@ use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::partners::{PullPartner, ReplicationScope};
 use crate::wins::profile::WinsProfile;
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, TimerPhase};
 
 /// Returns the delay from `time_of_day` to the first scheduled pull, or `None` if no pull is
 /// scheduled.
@@ -24,6 +24,7 @@ fn first_pull(
     pull: &PullPartner,
     profile: &WinsProfile,
     time_of_day: SimDuration,
+    phase: TimerPhase,
 ) -> Option<SimDuration> {
     let every = pull.period();
     match pull.first_at {
@@ -32,13 +33,14 @@ fn first_pull(
             let every = every?;
             Some(every - SimDuration((time_of_day - at).0 % every.0))
         }
-        _ => every,
+        Some(_) => every,
+        None => every.map(|every| phase.first_wait(every)),
     }
 }
 
 impl Replication {
     /// Schedules the first periodic pull from each partner, and queues the start-up pulls.
-    pub(super) fn schedule_pulls(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn schedule_pulls(&mut self, phase: TimerPhase, ctx: &mut Ctx<'_>) {
         let mut at_start = Vec::new();
         let time_of_day = ctx.time_of_day();
         let used = self.usable_partner_count(ctx);
@@ -52,7 +54,7 @@ impl Replication {
             if pull.first_at.is_none() && ctx.core.profile.blank_start_time_is_error {
                 ctx.log_about(WinsEvent::BadStartTime, EventSubject::peer(partner.address));
             }
-            let wait = first_pull(pull, &ctx.core.profile, time_of_day);
+            let wait = first_pull(pull, &ctx.core.profile, time_of_day, phase);
             state.next_pull = wait.map(|wait| ctx.now.time + wait);
         }
         if partial {
@@ -129,7 +131,7 @@ mod tests {
             at_start: true,
             members_first: false,
         };
-        first_pull(&pull, &WinsProfile::new(WinsVersion::Nt40, sp), hours(now))
+        first_pull(&pull, &WinsProfile::new(WinsVersion::Nt40, sp), hours(now), TimerPhase::ZERO)
     }
 
     // rule: partner/start-time
