@@ -24,25 +24,25 @@ use super::time::SimDuration;
 /// ```
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct TimerPhase {
-    /// The time for which the timers have been running, in nanoseconds.
-    elapsed: u64,
+    /// The time for which the timers have been running.
+    pub elapsed: SimDuration,
 }
 
 impl TimerPhase {
     /// The phase of a service that has just started: each timer first waits for a full period.
-    pub const ZERO: TimerPhase = TimerPhase { elapsed: 0 };
+    pub const ZERO: TimerPhase = TimerPhase { elapsed: SimDuration::ZERO };
 
     /// Draws a phase that is uniformly distributed over every period.
     pub fn random(stream: &mut RngStream) -> TimerPhase {
         // The range is 584 years, so the remainder is uniform for any realistic period.
-        TimerPhase { elapsed: stream.next_u64() }
+        TimerPhase { elapsed: SimDuration(stream.next_u64()) }
     }
 
     /// Returns the time from the start of the service to the first tick of a timer with `period`.
     ///
     /// The result is at most `period`, and is zero only if `period` is zero.
     pub fn first_wait(self, period: SimDuration) -> SimDuration {
-        SimDuration(period.0 - self.elapsed.checked_rem(period.0).unwrap_or(0))
+        SimDuration(period.0 - self.elapsed.0.checked_rem(period.0).unwrap_or(0))
     }
 }
 

@@ -161,8 +161,8 @@ profile! {
     /// Whether a quorum owner with no working client network lets another node take the quorum disk
     /// (KB 286342).
     ///
-    /// The details are not published. In this model, the owner stops renewing its reservation for
-    /// the maximum arbitration time, and resumes if no node has taken the disk.
+    /// The details are not published. In this model, the owner releases its reservation for the
+    /// maximum arbitration time, and reserves the disk again if no node has taken it.
     ///
     /// The owner notices a takeover only when its next renewal is due. Until then, both nodes may
     /// run resources that need no disk. The overlap lasts at most one renewal interval minus the

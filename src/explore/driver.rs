@@ -119,8 +119,8 @@ impl Driver {
                     drawn.boots.push((host, now));
                 }
                 context.boot(host);
-                if self.plan.hosts[host.index()].boot == Boot::Unspecified {
-                    context.world.randomize_timer_phases(host.id());
+                if let Some(phase) = self.plan.timer_phase(host, context.world.rng_factory()) {
+                    context.world.set_timer_phase(host.id(), phase);
                 }
             }
             kind::BACK => context.boot(host),

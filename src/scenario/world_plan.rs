@@ -10,7 +10,7 @@ use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, SimTime};
+use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
@@ -181,6 +181,8 @@ pub struct GroupPlan {
     pub disk: DiskParams,
     /// The time from power-on to the first packet.
     pub boot_takes: DurationRange,
+    /// The phase of the periodic timers at the first boot, if the scenario specifies it.
+    pub timer_phase: Option<TimerPhase>,
     /// Whether the group consists of a single host with its own protocol configuration. If so, that
     /// protocol describes the host in the output of `explain`.
     pub is_individual: bool,
@@ -245,7 +247,7 @@ pub struct HostPlan {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Boot {
     /// The scenario does not say. The host comes up at 00:00, but stands for one that has been
-    /// running for a long time, so the periodic timers of its services have a random phase.
+    /// running for a long time. See [`WorldPlan::timer_phase`].
     Unspecified,
     /// At a time drawn from `low..=high`.
     Between {
@@ -325,6 +327,25 @@ impl WorldPlan {
     pub fn host_count(&self) -> usize {
         self.hosts.iter().filter(|host| !host.computer.is_empty()).count()
     }
+
+    /// Returns `true` if `host` is a server or cluster node with neither a boot time nor a timer
+    /// phase, so that each seed draws its phase.
+    pub fn has_random_timer_phase(&self, host: HostRef) -> bool {
+        let own = &self.hosts[host.index()];
+        own.boot == Boot::Unspecified
+            && own.has_timers()
+            && self.group_of(host).timer_phase.is_none()
+    }
+
+    /// Returns the phase of the periodic timers of `host` at its first boot, in the run with these
+    /// `streams`. Returns `None` if the timers follow the boot.
+    pub fn timer_phase(&self, host: HostRef, streams: &RngFactory) -> Option<TimerPhase> {
+        if !self.has_random_timer_phase(host) {
+            return self.group_of(host).timer_phase;
+        }
+        let path = format!("host/{}/timer-phase", self.hosts[host.index()].name);
+        Some(TimerPhase::random(&mut streams.stream(&path)))
+    }
 }
 
 impl HostPlan {
@@ -344,10 +365,9 @@ impl HostPlan {
         }
     }
 
-    /// Returns `true` if the host is a server or cluster node whose periodic timers start with a
-    /// random phase.
-    pub fn has_random_timer_phase(&self) -> bool {
-        self.boot == Boot::Unspecified && (self.has_server || self.needs_registry)
+    /// Returns `true` if the host is a server or a cluster node, whose timers can have a phase.
+    pub(crate) fn has_timers(&self) -> bool {
+        self.has_server || self.needs_registry
     }
 
     /// Returns the subnet and address of each adapter, starting with the primary one.

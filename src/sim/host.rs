@@ -40,9 +40,6 @@ pub struct Host {
     /// The timer's deadline, or `SimTime::MAX` if it is not armed.
     pub(super) armed: SimTime,
     pub(super) boots: u32,
-    /// The index of the first service that will start with a random timer phase, or `None` if all
-    /// timers follow the boot. Services before this index have already started once.
-    pub(super) random_phase_from: Option<u8>,
     /// The installed services, in start order.
     pub(super) services: Vec<ServiceSlot>,
     /// The number of services started since the last boot.
@@ -67,7 +64,6 @@ impl Host {
             timer,
             armed: SimTime::MAX,
             boots: 0,
-            random_phase_from: None,
             services: Vec::new(),
             started: 0,
             to_stop: 0,

@@ -66,15 +66,12 @@ impl HostContext<'_> {
     /// Returns the phase with which the service's periodic timers start. Call this in
     /// [`Service::boot`](super::Service::boot).
     ///
-    /// If the scenario does not say when the host boots, the host stands for one that has been
-    /// running for a long time. The service's first start then gets a random phase from the stream
-    /// `{path}/timer-phase`, where `path` identifies the service, as in `host/wins-2/wins`. In every
-    /// other case, including a reboot, the result is [`TimerPhase::ZERO`].
-    pub fn timer_phase(&self, path: &str) -> TimerPhase {
-        match self.world.hosts[self.h].random_phase_from {
-            Some(first) if usize::from(first) <= self.slot => {
-                TimerPhase::random(&mut self.rng_factory().stream(&format!("{path}/timer-phase")))
-            }
+    /// If the scenario does not say when a server boots, the server stands for one that has been
+    /// running for a long time, and the first start of its services gets a random phase. A scenario
+    /// can also specify that phase. Every later start, such as a reboot, gets [`TimerPhase::ZERO`].
+    pub fn timer_phase(&self) -> TimerPhase {
+        match self.world.timer_phases.get(&self.h) {
+            Some(&(phase, unstarted)) if unstarted <= self.slot => phase,
             _ => TimerPhase::ZERO,
         }
     }

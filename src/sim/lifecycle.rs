@@ -14,7 +14,7 @@ use super::shared::SharedBus;
 use super::world::World;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime};
+use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, TimerPhase};
 
 /// Host lifecycle.
 impl World {
@@ -31,13 +31,12 @@ impl World {
         sched.arm(host.timer, host.armed);
     }
 
-    /// Makes the boot in progress stand for a host that has been running for a long time: its
-    /// services start with a random [`timer_phase`](super::HostContext::timer_phase). Does nothing
-    /// unless the host is booting.
-    pub fn randomize_timer_phases(&mut self, id: HostId) {
-        let host = &mut self.hosts[id.0 as usize];
-        if host.state == HostState::Booting {
-            host.random_phase_from = Some(0);
+    /// Makes the boot in progress stand for a host that is already running: its services start with
+    /// the [`timer_phase`](super::HostContext::timer_phase) `phase`. Does nothing unless the host is
+    /// booting.
+    pub fn set_timer_phase(&mut self, id: HostId, phase: TimerPhase) {
+        if self.hosts[id.0 as usize].state == HostState::Booting {
+            self.timer_phases.insert(id.0 as usize, (phase, 0));
         }
     }
 
@@ -77,8 +76,9 @@ impl World {
             self.hosts[h].started += 1;
             let supplies_address = self.call(h, slot, sched, |service, cx| {
                 service.boot(cx);
-                let first = &mut cx.world.hosts[h].random_phase_from;
-                *first = first.and_then(|first| Some(first.max(u8::try_from(slot + 1).ok()?)));
+                if let Some((_, unstarted)) = cx.world.timer_phases.get_mut(&h) {
+                    *unstarted = (slot + 1).max(*unstarted);
+                }
                 service.supplies_address()
             });
             if supplies_address == Some(true) && self.hosts[h].address.is_unspecified() {
@@ -154,9 +154,9 @@ impl World {
 
     pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let was_up = self.hosts[h].is_up();
+        self.timer_phases.remove(&h);
         let host = &mut self.hosts[h];
         host.state = HostState::Off;
-        host.random_phase_from = None;
         host.armed = SimTime::MAX;
         sched.cancel(host.timer);
         self.net.set_interface_up(host.interface, false);

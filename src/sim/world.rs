@@ -25,7 +25,8 @@ use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, RngFactory, Scheduler, SimTime, SpareOutbox, prefetch, reserve_in_large_pages,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SpareOutbox, TimerPhase, prefetch,
+    reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a
@@ -82,6 +83,9 @@ pub struct World {
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<AttachedBus>,
     pub(super) rng_factory: RngFactory,
+    /// The timer phase of each host that has one, until the host first goes down, with the index of
+    /// its first service that has never started.
+    pub(super) timer_phases: SortedMap<usize, (TimerPhase, usize)>,
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
     is_delivering: bool,
@@ -104,6 +108,7 @@ impl World {
             hosts: Vec::new(),
             buses: Vec::new(),
             rng_factory: streams,
+            timer_phases: SortedMap::new(),
             ports: Ports::default(),
             pending: VecDeque::new(),
             is_delivering: false,

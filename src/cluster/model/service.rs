@@ -97,11 +97,6 @@ pub struct ClusterHost {
     rng: SuspendedRngStream,
 }
 
-/// Returns the name of the random stream of `node`.
-fn stream_path(spec: &ClusterSpec, node: NodeId) -> String {
-    format!("cluster/{}/node/{}", spec.config.name, node.0)
-}
-
 /// Construction and accessors for observers.
 impl ClusterHost {
     pub(super) fn new(
@@ -133,7 +128,7 @@ impl ClusterHost {
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
             owns: vec![false; config.groups.len()],
-            rng: SuspendedRngStream::new(&stream_path(&spec, node)),
+            rng: SuspendedRngStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
             spec,
         }
     }
@@ -424,7 +419,7 @@ impl Service for ClusterHost {
         let mut rng = cx.rng_factory().resume(self.rng);
         self.start_at = Some(cx.time() + rng.duration(low, high));
         self.rng = rng.suspend();
-        self.timer_phase = cx.timer_phase(&stream_path(&self.spec, self.node));
+        self.timer_phase = cx.timer_phase();
         self.switches = None;
     }
 

@@ -108,6 +108,9 @@ impl Arbitration {
             Strategy::Yield => {
                 disks.yield_to_others(disk, cx);
                 self.phase = Phase::Yielding { until: self.latest };
+                // A challenger that detected the failure first has already reset the bus, and a
+                // renewal may have reserved the disk again since.
+                self.send(disk, ScsiCommand::Release, cx);
             }
             Strategy::Challenge { wait } => {
                 self.phase = Phase::Resetting { wait };

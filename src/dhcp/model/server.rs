@@ -83,7 +83,6 @@ pub(super) fn install_server(
         let service = ServerService {
             config,
             is_clustered,
-            path: name,
             timer_phase: TimerPhase::ZERO,
             place: None,
             server: None,
@@ -109,8 +108,6 @@ impl ProtocolEvent for LeasesRead {}
 pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     pub(super) is_clustered: bool,
-    /// The prefix of the service's RNG stream names.
-    path: String,
     /// The timer phase for the first start since the host booted.
     timer_phase: TimerPhase,
     /// The address and shared disk that the cluster has assigned to a clustered server.
@@ -347,7 +344,7 @@ impl Service for ServerService {
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
-        self.timer_phase = cx.timer_phase(&self.path);
+        self.timer_phase = cx.timer_phase();
         self.start(cx);
     }
 

@@ -1,7 +1,7 @@
 //! Replaces randomness with what actually happened.
 //!
-//! Faults, workloads and boots are written out as they were drawn. A range or probability that is
-//! drawn repeatedly is replaced by one value that preserves the failure.
+//! Faults, workloads, boots and timer phases are written out as they were drawn. A range or
+//! probability that is drawn repeatedly is replaced by one value that preserves the failure.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::cuts::hosts_of;
@@ -9,11 +9,11 @@ use super::layout::inline;
 use super::node::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use std::sync::Arc;
-use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::document::override_value;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{Boot, DrawnFault, Plan, Selection, WorkloadAction, WorkloadRef};
+use winstorm_scenario::{Boot, DrawnFault, Selection, WorkloadAction, WorkloadRef};
 
 /// The maximum number of fault occurrences that the shrinker writes out as individual entries. If a
 /// run has more, their total number matters rather than any single occurrence.
@@ -33,6 +33,13 @@ const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
 /// The number of variants that the shrinker tries with conservative changes only. Later variants
 /// may also make the scenario file longer or the faults more severe.
 const PLAIN_VARIANTS: u64 = 24;
+/// The cycles by which the shrinker reduces a timer phase. A timer whose period divides the cycle
+/// keeps its schedule.
+const PHASE_CYCLES: [SimDuration; 3] =
+    [SimDuration::from_hours(1), SimDuration::from_days(1), SimDuration::from_days(7 * 24)];
+/// The units to which the shrinker rounds a timer phase.
+const PHASE_GRAINS: [SimDuration; 3] =
+    [SimDuration::from_mins(1), SimDuration::from_secs(1), SimDuration::from_millis(1)];
 const CERTAIN: &str = "100%";
 
 /// Returns candidates that replace the scenario's faults with those that actually occurred in the
@@ -168,6 +175,31 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
     })]
 }
 
+/// Returns candidates that replace random timer phases with those of the failing run, from the
+/// roundest to the most exact. Hosts that share an entry all get the phase of the first one.
+pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
+    let (plan, streams) = (&best.plan, RngFactory::new(best.seed));
+    let drawn = plan.host_refs().filter(|&host| plan.has_random_timer_phase(host));
+    let drawn = drawn.filter_map(|host| {
+        Some((plan.name_of(host).to_string(), plan.timer_phase(host, &streams)?.elapsed.0))
+    });
+    let drawn = Vec::from_iter(drawn);
+    let ways = PHASE_CYCLES.into_iter().flat_map(|cycle| PHASE_GRAINS.map(|grain| (cycle, grain)));
+    let candidate = |(cycle, grain): (SimDuration, SimDuration)| {
+        let description = format!("fix the timer phases, modulo {cycle} and rounded to {grain}");
+        let drawn = drawn.clone();
+        Candidate::new(description, move |scenario| {
+            for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+                let names = hosts_of(entry);
+                if let Some((_, phase)) = drawn.iter().find(|(name, _)| names.contains(name)) {
+                    entry.set("timer_phase", time_form(phase % cycle.0 - phase % grain.0));
+                }
+            }
+        })
+    };
+    ways.filter(|_| !drawn.is_empty()).map(candidate).collect()
+}
+
 /// Returns candidate scenarios in which the random packet loss of one link or subnet is replaced by
 /// a fault. The fault drops every packet, starting shortly before the failure.
 pub(super) fn losses_as_faults(best: &Counterexample) -> Vec<Candidate> {
@@ -228,8 +260,8 @@ pub(super) fn fixed_ranges(best: &Counterexample) -> Vec<Candidate> {
 /// Returns a random variant of the counterexample `of`, as an attempt to make it fail with more
 /// seeds.
 ///
-/// The variant replaces ranges and random timer phases with fixed values, and shifts times. `number`
-/// seeds the random choices.
+/// The variant replaces ranges with fixed values and shifts times. `number` seeds the random
+/// choices.
 pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
     Candidate::new(format!("reduce randomness, variant {number}"), move |scenario| {
         let mut stream = RngFactory::new(number).stream("shrink/variant");
@@ -237,35 +269,20 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
         if number > PLAIN_VARIANTS && stream.below(2) == 0 {
             boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
         }
+        if number > PLAIN_VARIANTS {
+            let phases = timer_phases_as_drawn(&of);
+            let chosen = phases.get(stream.below(2 * phases.len() as u64) as usize);
+            chosen.iter().for_each(|phases| (phases.change)(scenario));
+        }
         if number > PLAIN_VARIANTS && of.property == PropertyKind::Invariant && stream.below(4) == 0
         {
             double_faults(scenario);
         }
         if stream.below(4) != 0 {
             fix_all(scenario, &mut stream);
-            if stream.below(4) != 0 {
-                fix_timer_phases(scenario, &of.plan, &mut stream);
-            }
         }
         (0..stream.below(4)).for_each(|_| shift(scenario, of.property, &mut stream));
     })
-}
-
-/// Gives a `boot` time to every server that has none, so that its timers follow the boot instead of
-/// having a random phase.
-///
-/// The time is 00:00, or else a random time before the first fault, which selects another phase.
-fn fix_timer_phases(scenario: &mut ScenarioNode, plan: &Plan, stream: &mut RngStream) {
-    let servers = plan.hosts.iter().filter(|host| host.has_random_timer_phase());
-    let servers = SortedSet::from_iter(servers.map(|host| host.name.clone()));
-    let first_fault = scenario.children_of("fault").iter().filter_map(|it| time_at(it, "at")).min();
-    let latest = first_fault.filter(|_| stream.below(2) == 0).unwrap_or_default();
-    for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
-        if entry.get("boot").is_none() && hosts_of(entry).iter().any(|it| servers.contains(it)) {
-            let at = stream.between(0, latest) >> stream.below(4);
-            entry.set("boot", time_form(at - at % grain_within(at / 16))).kind = Kind::TimeRange;
-        }
-    }
 }
 
 /// Doubles the numeric parameters of all faults, such as the factor of `slow_disk`, to make the

@@ -4,7 +4,7 @@
 //! of threads, unless the budget runs out.
 
 use super::candidate::{Candidate, Counterexample};
-use super::derandomize::variant;
+use super::derandomize::{timer_phases_as_drawn, variant};
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
 use super::trial::{Rejection, Trial};
@@ -84,9 +84,12 @@ impl Shrinker<'_> {
 
     /// Changes the scenario so that it fails with more of the seeds `1..=PANEL`.
     ///
-    /// Tries up to `variants` variations of the scenario's values and times, and keeps each one
-    /// that makes more seeds fail. Stops once all of the seeds fail.
+    /// Tries fixed timer phases, and then up to `variants` variations of the scenario's values and
+    /// times. Keeps each change that makes more seeds fail, and stops once all of the seeds fail.
     pub(crate) fn improve_reproducibility(&mut self, variants: u64) {
+        if self.best.failing_seeds < PANEL {
+            self.keep_first(&timer_phases_as_drawn(&self.best), 0, 1, self.best.failing_seeds + 1);
+        }
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
         // vary.

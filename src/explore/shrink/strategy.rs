@@ -253,10 +253,10 @@ fn warnings(
     }
     let ranges = random_values(&best.scenario).into_iter().map(|it| best.scenario.name_of(&it));
     let workloads = best.plan.workloads.iter().map(|it| format!("workload.{}", it.name));
-    let servers = best.plan.hosts.iter().filter(|it| it.has_random_timer_phase());
+    let servers = best.plan.host_refs().filter(|&it| best.plan.has_random_timer_phase(it));
     let phases = servers
         .filter(|_| (1..PANEL).contains(&best.failing_seeds))
-        .map(|it| format!("the timer phase of {}", it.name));
+        .map(|it| format!("host.{}.timer_phase", best.plan.name_of(it)));
     let drawn = Vec::from_iter(workloads.chain(ranges).chain(phases));
     if !drawn.is_empty() {
         all.push(format!("still random: {}", drawn.join(", ")));

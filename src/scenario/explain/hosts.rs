@@ -15,6 +15,11 @@ use winstorm_sim::disk::DiskParams;
 pub fn host_row(plan: &Plan, host: HostRef, text: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile, boot(plan, own))];
+    if plan.has_random_timer_phase(host) {
+        lines.push("periodic timers start at a random phase".to_string());
+    } else if let Some(phase) = group.timer_phase {
+        lines.push(format!("periodic timers have already run for {}", time(phase.elapsed)));
+    }
     lines.extend(text.into_iter().chain(adapters(plan, own)).chain(registry(group)));
     push_hardware_lines(group, &mut lines);
     let subnet = plan.subnets[own.subnet.index()].name.clone();
@@ -55,9 +60,6 @@ pub fn changes(whose: &str, changed: &[ParameterOverride]) -> Option<String> {
 
 fn boot(plan: &Plan, host: &HostPlan) -> String {
     match host.boot {
-        Boot::Unspecified if host.has_random_timer_phase() => {
-            "powered on at 00:00, timers at a random phase".to_string()
-        }
         Boot::Unspecified => "powered on at 00:00".to_string(),
         Boot::Between { low, high } if low == high => format!("powered on at {}", clock(low)),
         Boot::Between { low, high } => format!("powered on at {}..{}", clock(low), clock(high)),

@@ -75,8 +75,7 @@ pub static HOST: Spec = spec(
             "boot",
             Either(&[TimeRange, Keyword(&["off"])]),
             "The time at which the host is powered on, a range to draw it from, or `off`. \
-             Default: `00:00`, but with a random phase for periodic timers such as WINS pulls, as \
-             on a server that has been running for a long time.",
+             Default: `00:00`, with a random `timer_phase`.",
         ),
         key(
             "also_on",
@@ -109,6 +108,13 @@ pub static HOST: Spec = spec(
             "boot_takes",
             Range,
             "The time from power-on to the host's first packet. Default: `30s`.",
+        ),
+        key(
+            "timer_phase",
+            Duration,
+            "How long the periodic timers of a server or cluster node, such as WINS pulls and \
+             heartbeats, have already been running when it first starts. Default: `0s` if the \
+             scenario says when the host boots, and otherwise random.",
         ),
         key(
             "clock",

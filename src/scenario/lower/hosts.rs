@@ -14,8 +14,8 @@ use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
+use winstorm_base::{SortedMap, TimerPhase};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -390,6 +390,9 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
         disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
         boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
+        timer_phase: table
+            .parse("timer_phase", values::duration)
+            .map(|elapsed| TimerPhase { elapsed }),
         is_individual: plugins.setups().any(|setup| setup.configures_individually(table)),
         are_clients: false,
         registry: Vec::new(),

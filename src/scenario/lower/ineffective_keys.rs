@@ -7,7 +7,7 @@ use crate::document::{Item, Table};
 use crate::expand::overlaps;
 use crate::paths::split_path;
 use crate::types::HostRef;
-use crate::world_plan::HostPlan;
+use crate::world_plan::{Boot, HostPlan};
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn warn_ineffective_keys(&mut self) {
@@ -34,6 +34,14 @@ impl<'a> PlanBuilder<'a> {
             if !has_server {
                 let why = format!("`{name}` runs no server, and only servers use processor time");
                 self.warn_no_effect(table, "cpu", &why);
+            }
+            let own = &self.plan.hosts[host.index()];
+            if !own.has_timers() {
+                let why = format!("`{name}` is neither a server nor a cluster node");
+                self.warn_no_effect(table, "timer_phase", &why);
+            } else if own.boot == Boot::Off {
+                let why = "the timers of a host that a step boots follow that boot";
+                self.warn_no_effect(table, "timer_phase", why);
             }
         }
     }

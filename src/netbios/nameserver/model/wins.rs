@@ -287,7 +287,7 @@ impl NetbiosNameService {
     /// Starts the service immediately or after its configured delay.
     pub(super) fn schedule_wins_start(&mut self, cx: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
-        part.timer_phase = cx.timer_phase(&part.path);
+        part.timer_phase = cx.timer_phase();
         if part.install.starts_after.is_zero() {
             self.start_wins(cx);
         } else {
