@@ -342,7 +342,7 @@ fn import_lmhosts_makes_static_records() {
 
 /// Two servers that replicate every ten hours only, and a host that comes between two pulls.
 fn lazy_partners() -> String {
-    let sites = SITES.replace("pull_interval = \"10min\"", "pull_interval = '10h'");
+    let sites = SITES.replace("\"10min\" }", "'10h' }\nboot = '00:00'");
     format!(
         "{sites}\n[host.late]\non = 'north'\nboot = '30min'\nnbt = {{ servers = ['wins-a'] }}\n"
     )

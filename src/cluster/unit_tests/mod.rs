@@ -173,7 +173,10 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
     lab.cut.clear();
     (0..nodes).for_each(|node| lab.resume(node));
     (0..nodes).for_each(|node| lab.boot(node));
-    lab.run(secs(600));
+    lab.run(secs(60));
+    // A service that was still stopping has ignored its start.
+    (0..nodes).for_each(|node| lab.start_service(node));
+    lab.run(secs(540));
     if let Some(violation) = lab.violations.first() {
         return Err(violation.clone());
     }
