@@ -10,7 +10,7 @@ use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
 use std::any::Any;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, SimTime};
+use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
@@ -181,6 +181,8 @@ pub struct GroupPlan {
     pub disk: DiskParams,
     /// The time from power-on to the first packet.
     pub boot_takes: DurationRange,
+    /// The phase of the periodic timers at the first boot, if the scenario specifies it.
+    pub timer_phase: Option<TimerPhase>,
     /// Whether the group consists of a single host with its own protocol configuration. If so, that
     /// protocol describes the host in the output of `explain`.
     pub is_individual: bool,
@@ -244,6 +246,9 @@ pub struct HostPlan {
 /// When a host is first powered on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Boot {
+    /// The scenario does not say. The host comes up at 00:00, but stands for one that has been
+    /// running for a long time. See [`WorldPlan::timer_phase`].
+    Unspecified,
     /// At a time drawn from `low..=high`.
     Between {
         /// The earliest boot time.
@@ -322,13 +327,31 @@ impl WorldPlan {
     pub fn host_count(&self) -> usize {
         self.hosts.iter().filter(|host| !host.computer.is_empty()).count()
     }
+
+    /// Returns `true` if `host` is a server or cluster node with neither a boot time nor a timer
+    /// phase, so that each seed draws its phase.
+    pub fn has_random_timer_phase(&self, host: HostRef) -> bool {
+        let own = &self.hosts[host.index()];
+        own.boot == Boot::Unspecified
+            && own.has_timers()
+            && self.group_of(host).timer_phase.is_none()
+    }
+
+    /// Returns the phase of the periodic timers of `host` at its first boot, in the run with these
+    /// `streams`. Returns `None` if the timers follow the boot.
+    pub fn timer_phase(&self, host: HostRef, streams: &RngFactory) -> Option<TimerPhase> {
+        if !self.has_random_timer_phase(host) {
+            return self.group_of(host).timer_phase;
+        }
+        let path = format!("host/{}/timer-phase", self.hosts[host.index()].name);
+        Some(TimerPhase::random(&mut streams.stream(&path)))
+    }
 }
 
 impl HostPlan {
     /// Creates a host that boots at the start of the run, and has no computer name or services.
     pub(crate) fn new(name: String, group: GroupRef, subnet: SubnetId, address: Ipv4Addr) -> Self {
         let (computer, interfaces, has_server, needs_registry) = Default::default();
-        let boot = Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO };
         HostPlan {
             name,
             computer,
@@ -336,10 +359,15 @@ impl HostPlan {
             subnet,
             address,
             interfaces,
-            boot,
+            boot: Boot::Unspecified,
             has_server,
             needs_registry,
         }
+    }
+
+    /// Returns `true` if the host is a server or a cluster node, whose timers can have a phase.
+    pub(crate) fn has_timers(&self) -> bool {
+        self.has_server || self.needs_registry
     }
 
     /// Returns the subnet and address of each adapter, starting with the primary one.

@@ -13,7 +13,7 @@ use super::world::{PendingNotification, World};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Prefix, RngFactory, Scheduler, SimTime};
+use winstorm_base::{Now, Prefix, RngFactory, Scheduler, SimTime, TimerPhase};
 use winstorm_registry::Registry;
 
 /// A host's attachment to the network: interface, subnet and address.
@@ -61,6 +61,19 @@ impl HostContext<'_> {
     /// Returns the run's factory of random number streams.
     pub fn rng_factory(&self) -> &RngFactory {
         &self.world.rng_factory
+    }
+
+    /// Returns the phase with which the service's periodic timers start. Call this in
+    /// [`Service::boot`](super::Service::boot).
+    ///
+    /// If the scenario does not say when a server boots, the server stands for one that has been
+    /// running for a long time, and the first start of its services gets a random phase. A scenario
+    /// can also specify that phase. Every later start, such as a reboot, gets [`TimerPhase::ZERO`].
+    pub fn timer_phase(&self) -> TimerPhase {
+        match self.world.timer_phases.get(&self.h) {
+            Some(&(phase, unstarted)) if unstarted <= self.slot => phase,
+            _ => TimerPhase::ZERO,
+        }
     }
 
     /// Returns the host's registry, disk and programs, or `None` if nothing is installed on the

@@ -14,7 +14,7 @@ use super::shared::SharedBus;
 use super::world::World;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime};
+use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, TimerPhase};
 
 /// Host lifecycle.
 impl World {
@@ -29,6 +29,15 @@ impl World {
         host.boots += 1;
         host.armed = sched.now() + takes;
         sched.arm(host.timer, host.armed);
+    }
+
+    /// Makes the boot in progress stand for a host that is already running: its services start with
+    /// the [`timer_phase`](super::HostContext::timer_phase) `phase`. Does nothing unless the host is
+    /// booting.
+    pub fn set_timer_phase(&mut self, id: HostId, phase: TimerPhase) {
+        if self.hosts[id.0 as usize].state == HostState::Booting {
+            self.timer_phases.insert(id.0 as usize, (phase, 0));
+        }
     }
 
     /// Draws a boot time from `range`. For a given seed, the result depends only on the host's name
@@ -67,6 +76,9 @@ impl World {
             self.hosts[h].started += 1;
             let supplies_address = self.call(h, slot, sched, |service, cx| {
                 service.boot(cx);
+                if let Some((_, unstarted)) = cx.world.timer_phases.get_mut(&h) {
+                    *unstarted = (slot + 1).max(*unstarted);
+                }
                 service.supplies_address()
             });
             if supplies_address == Some(true) && self.hosts[h].address.is_unspecified() {
@@ -143,6 +155,7 @@ impl World {
     pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let was_up = self.hosts[h].is_up();
         self.deferred_controls.retain(|control| control.0.0 as usize != h);
+        self.timer_phases.remove(&h);
         let host = &mut self.hosts[h];
         host.state = HostState::Off;
         host.armed = SimTime::MAX;

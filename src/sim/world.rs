@@ -25,7 +25,7 @@ use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, RngFactory, Scheduler, SimTime, SortedSet, SpareOutbox, prefetch,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase, prefetch,
     reserve_in_large_pages,
 };
 
@@ -83,6 +83,9 @@ pub struct World {
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<AttachedBus>,
     pub(super) rng_factory: RngFactory,
+    /// The timer phase of each host that has one, until the host first goes down, with the index of
+    /// its first service that has never started.
+    pub(super) timer_phases: SortedMap<usize, (TimerPhase, usize)>,
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNotification)>,
     /// The service crashes and restarts that wait for a paused host to resume, each with the name
@@ -108,6 +111,7 @@ impl World {
             hosts: Vec::new(),
             buses: Vec::new(),
             rng_factory: streams,
+            timer_phases: SortedMap::new(),
             ports: Ports::default(),
             pending: VecDeque::new(),
             deferred_controls: Vec::new(),

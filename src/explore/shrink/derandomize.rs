@@ -1,7 +1,7 @@
 //! Replaces randomness with what actually happened.
 //!
-//! Faults, workloads and boots are written out as they were drawn. A range or probability that is
-//! drawn repeatedly is replaced by one value that preserves the failure.
+//! Faults, workloads, boots and timer phases are written out as they were drawn. A range or
+//! probability that is drawn repeatedly is replaced by one value that preserves the failure.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::cuts::hosts_of;
@@ -33,6 +33,13 @@ const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
 /// The number of variants that the shrinker tries with conservative changes only. Later variants
 /// may also make the scenario file longer or the faults more severe.
 const PLAIN_VARIANTS: u64 = 24;
+/// The cycles by which the shrinker reduces a timer phase. A timer whose period divides the cycle
+/// keeps its schedule.
+const PHASE_CYCLES: [SimDuration; 3] =
+    [SimDuration::from_hours(1), SimDuration::from_days(1), SimDuration::from_days(7 * 24)];
+/// The units to which the shrinker rounds a timer phase.
+const PHASE_GRAINS: [SimDuration; 3] =
+    [SimDuration::from_mins(1), SimDuration::from_secs(1), SimDuration::from_millis(1)];
 const CERTAIN: &str = "100%";
 
 /// Returns candidates that replace the scenario's faults with those that actually occurred in the
@@ -134,7 +141,11 @@ fn add_actions(scenario: &mut ScenarioNode, actions: &[WorkloadAction]) {
 /// Hosts that share an entry cannot have individual `boot` times, so the candidate adds a step to
 /// boot each of them.
 pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
-    let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
+    let is_fixed = |boot| match boot {
+        Boot::Unspecified => true,
+        Boot::Between { low, high } => low == high,
+        Boot::ByWorkload(_) | Boot::Off => false,
+    };
     let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
     let boots = boots.filter(|(host, _)| !is_fixed(host.boot));
     let boots = Vec::from_iter(boots.map(|(host, at)| (host.name.clone(), at)));
@@ -162,6 +173,31 @@ pub(super) fn boots_as_drawn(best: &Counterexample) -> Vec<Candidate> {
         scenario.cut(&storms);
         add_actions(scenario, &steps);
     })]
+}
+
+/// Returns candidates that replace random timer phases with those of the failing run, from the
+/// roundest to the most exact. Hosts that share an entry all get the phase of the first one.
+pub(super) fn timer_phases_as_drawn(best: &Counterexample) -> Vec<Candidate> {
+    let (plan, streams) = (&best.plan, RngFactory::new(best.seed));
+    let drawn = plan.host_refs().filter(|&host| plan.has_random_timer_phase(host));
+    let drawn = drawn.filter_map(|host| {
+        Some((plan.name_of(host).to_string(), plan.timer_phase(host, &streams)?.elapsed.0))
+    });
+    let drawn = Vec::from_iter(drawn);
+    let ways = PHASE_CYCLES.into_iter().flat_map(|cycle| PHASE_GRAINS.map(|grain| (cycle, grain)));
+    let candidate = |(cycle, grain): (SimDuration, SimDuration)| {
+        let description = format!("fix the timer phases, modulo {cycle} and rounded to {grain}");
+        let drawn = drawn.clone();
+        Candidate::new(description, move |scenario| {
+            for entry in scenario.get_mut("host").into_iter().flat_map(|all| &mut all.children) {
+                let names = hosts_of(entry);
+                if let Some((_, phase)) = drawn.iter().find(|(name, _)| names.contains(name)) {
+                    entry.set("timer_phase", time_form(phase % cycle.0 - phase % grain.0));
+                }
+            }
+        })
+    };
+    ways.filter(|_| !drawn.is_empty()).map(candidate).collect()
 }
 
 /// Returns candidate scenarios in which the random packet loss of one link or subnet is replaced by
@@ -232,6 +268,11 @@ pub(super) fn variant(of: Arc<Counterexample>, number: u64) -> Candidate {
         scenario.clone_from(&of.scenario);
         if number > PLAIN_VARIANTS && stream.below(2) == 0 {
             boots_as_drawn(&of).iter().for_each(|boots| (boots.change)(scenario));
+        }
+        if number > PLAIN_VARIANTS {
+            let phases = timer_phases_as_drawn(&of);
+            let chosen = phases.get(stream.below(2 * phases.len() as u64) as usize);
+            chosen.iter().for_each(|phases| (phases.change)(scenario));
         }
         if number > PLAIN_VARIANTS && of.property == PropertyKind::Invariant && stream.below(4) == 0
         {

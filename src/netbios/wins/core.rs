@@ -16,7 +16,7 @@ use super::reply::NameRequest;
 use super::versions::VersionCounter;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet};
+use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet, TimerPhase};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// State shared by the parts of a WINS server.
@@ -30,6 +30,8 @@ pub struct Core {
     pub names: NameTable,
     /// When the service started.
     pub started: SimTime,
+    /// The phase with which the periodic timers started.
+    pub(super) timer_phase: TimerPhase,
     /// Whether the server is ignoring requests until its first pull from a partner
     /// (`InitTimePause`, Q193887). Replication clears the flag.
     pub paused: bool,
@@ -140,6 +142,7 @@ impl Core {
             profile,
             names: NameTable::default(),
             started: SimTime::ZERO,
+            timer_phase: TimerPhase::ZERO,
             paused: false,
             changes: OwnChanges::default(),
             challenges_wanted: Vec::new(),

@@ -15,7 +15,7 @@ use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SortedMap, TimerPhase};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -159,7 +159,7 @@ impl PlanBuilder<'_> {
                 self.check_within_run(high, node.span);
                 Boot::Between { low, high }
             }
-            None => Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO },
+            None => Boot::Unspecified,
         };
         self.hosts_by_name.insert(made.name.clone(), host);
         self.hosts_by_computer.entry(computer.clone()).or_insert(host);
@@ -390,6 +390,9 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
         disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
         boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
+        timer_phase: table
+            .parse("timer_phase", values::duration)
+            .map(|elapsed| TimerPhase { elapsed }),
         is_individual: plugins.setups().any(|setup| setup.configures_individually(table)),
         are_clients: false,
         registry: Vec::new(),

@@ -16,7 +16,7 @@ use crate::wins::{
 };
 use crate::wire::replication::PORT as REPLICATION_PORT;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, TimerPhase};
 use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
@@ -56,6 +56,8 @@ pub(super) struct WinsPart {
     commit_at: SimTime,
     /// When a service with a start delay starts.
     start_at: SimTime,
+    /// The timer phase for the first start since the host booted.
+    timer_phase: TimerPhase,
     /// Maps the server's ID for each stream that it opened to the TCP stack's ID for that stream.
     /// Accepted streams need no entry, because both use the same ID for them.
     pub(super) outgoing: SortedMap<StreamId, TcpStreamId>,
@@ -82,6 +84,7 @@ impl WinsPart {
             written_at: SimTime::MAX,
             commit_at: SimTime::MAX,
             start_at: SimTime::MAX,
+            timer_phase: TimerPhase::ZERO,
             outgoing: SortedMap::new(),
             reply_adapters: SortedMap::new(),
             fingerprint: FingerprintTracker::default(),
@@ -291,11 +294,12 @@ impl NetbiosNameService {
 impl NetbiosNameService {
     /// Starts the service immediately or after its configured delay.
     pub(super) fn schedule_wins_start(&mut self, cx: &mut HostContext<'_>) {
-        match &mut self.wins {
-            Some(part) if !part.install.starts_after.is_zero() => {
-                part.start_at = cx.time() + part.install.starts_after;
-            }
-            _ => self.start_wins(cx),
+        let Some(part) = &mut self.wins else { return };
+        part.timer_phase = cx.timer_phase();
+        if part.install.starts_after.is_zero() {
+            self.start_wins(cx);
+        } else {
+            part.start_at = cx.time() + part.install.starts_after;
         }
     }
 
@@ -312,6 +316,7 @@ impl NetbiosNameService {
             AddressSlot::Extra(place) => cx.adapter_of(self.extra_addresses[place].interface).2,
         };
         part.failure = None;
+        let timer_phase = std::mem::take(&mut part.timer_phase);
         let Some(file) = part.drive(cx).map(Drive::open) else { return };
         let Ok(loaded) = part.store.open(file) else {
             part.failure = Some(WinsFailure::Database);
@@ -327,6 +332,10 @@ impl NetbiosNameService {
         let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, rng);
         wins.code_page = part.install.code_page;
+        // A clustered server that finds records has moved here, so its timers follow the failover.
+        if is_new {
+            wins.set_timer_phase(timer_phase);
+        }
         // Sharing only pays off with partners: a record that only one server has is smaller without
         // the pointer.
         if has_partners {
