@@ -89,7 +89,7 @@ pub(super) struct Panel {
     pub(super) subtitle: String,
     pub(super) unit: String,
     /// The data to plot, with one series for each setting of the sweep. Each point represents one
-    /// run: its first coordinate is the metric's value, and its second is unused.
+    /// run: its coordinates are those of a strip, but the points are in seed order.
     pub(super) lines: Vec<ChartLine>,
 }
 
@@ -102,11 +102,16 @@ pub(super) struct ChartLine {
     pub(super) steps: bool,
     /// The data points, whose meaning depends on the kind of chart. A time chart has (time, value)
     /// pairs, and a distribution has (value, cumulative count) pairs. A strip has its values in the
-    /// first coordinate, in ascending order, and does not use the second.
+    /// first coordinate, in ascending order. The second is 0 for an exact value, 1 for a lower
+    /// bound and -1 for an upper bound.
     pub(super) points: Vec<(f64, f64)>,
     /// The band in which most values lie, as (start time, low, high).
     pub(super) band: Vec<(f64, f64, f64)>,
-    /// The text to the right of a strip.
+    /// The position of the median of a strip or a bar, if it is known.
+    pub(super) median: Option<f64>,
+    /// The ends of the median's confidence interval. Either may be infinite.
+    pub(super) interval: Option<(f64, f64)>,
+    /// The lines of text to the right of a strip, most important first, or the label of a bar.
     pub(super) note: String,
     /// The number of values measured for a distribution. A point may represent many values.
     pub(super) count: u64,
@@ -115,7 +120,16 @@ pub(super) struct ChartLine {
 impl ChartLine {
     pub(super) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> ChartLine {
         let count = points.len() as u64;
-        ChartLine { name, steps, points, band: Vec::new(), note: String::new(), count }
+        ChartLine {
+            name,
+            steps,
+            points,
+            band: Vec::new(),
+            median: None,
+            interval: None,
+            note: String::new(),
+            count,
+        }
     }
 
     /// Returns the finite values that a time series has between `from` and `until`.
@@ -127,9 +141,12 @@ impl ChartLine {
         self.points.iter().take(last).skip(first).map(|p| p.1).filter(|v| v.is_finite())
     }
 
-    /// Creates the series of a strip or a bar, which has values but no times.
-    pub(super) fn of_values(name: String, values: &[f64]) -> ChartLine {
-        ChartLine::new(name, true, values.iter().map(|&value| (value, 0.0)).collect())
+    /// Creates the series of a strip or a bar from exact values.
+    #[cfg(test)]
+    pub(super) fn of_values(name: &str, values: &[f64]) -> ChartLine {
+        let median = Some(super::format::quantile(values, 500)).filter(|it| it.is_finite());
+        let points = values.iter().map(|&value| (value, 0.0)).collect();
+        ChartLine { median, ..ChartLine::new(name.into(), true, points) }
     }
 }
 
@@ -224,9 +241,10 @@ impl Chart {
         [(name("svg"), self.svg().into_bytes()), (name("png"), self.png())]
     }
 
-    /// Adds a strip of `values` to a strip chart, with `note` to its right.
-    pub(super) fn add_strip(&mut self, name: String, values: &[f64], note: String) {
-        self.lines.push(ChartLine { note, ..ChartLine::of_values(name, values) });
+    /// Adds a strip to a strip chart.
+    pub(super) fn add_strip(&mut self, mut line: ChartLine) {
+        line.points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        self.lines.push(line);
     }
 
     /// Returns a close-up around the most damaging fault, or `None` if there is no fault, the fault

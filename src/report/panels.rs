@@ -2,14 +2,15 @@
 //! setting.
 //!
 //! A bar shows the median of the runs, which is also printed above it. Each dot is one run, from
-//! top to bottom in seed order. A setting has the same colour in all panels.
+//! top to bottom in seed order. A whisker shows the confidence interval of the median. A setting
+//! has the same colour in all panels.
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, Panel, SIZE};
 use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
 };
-use super::format::{ascending, quantile, value};
+use super::strips::{marker, whisker};
 use super::ticks;
 
 /// The maximum number of bars in a panel.
@@ -59,21 +60,29 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, (left, right): (f64, f64), slo
     for (index, line) in panel.lines.iter().take(BARS_MAX).enumerate() {
         let (ink, middle) = (colour(index), TOP + slot * (index as f64 + 0.5) + 9.0);
         let (from, to) = (middle - half, middle + half);
-        let all: Vec<f64> = line.points.iter().map(|p| p.0).collect();
-        if all.is_empty() {
+        let Some(median) = line.median else {
             text(out, (left + 6.0, middle), "not measured", TEXT, Anchor::Start, SOFT);
             continue;
-        }
-        let median = quantile(&ascending(all.clone()), 500);
+        };
         out.push(Shape::Rect { from: (left, from), to: (x(median), to), colour: ink, alpha: 0.55 });
         stroke(out, (x(median), from), (x(median), to), 3.0, ink);
-        let step = all.len().div_ceil(DOTS_MAX).max(1);
-        let shown: Vec<f64> = all.into_iter().step_by(step).collect();
-        for (i, v) in shown.iter().enumerate() {
+        let step = line.points.len().div_ceil(DOTS_MAX).max(1);
+        let shown = Vec::from_iter(line.points.iter().step_by(step));
+        for (i, &&(v, side)) in shown.iter().enumerate() {
             let y = from + (to - from) * (i as f64 + 0.5) / shown.len() as f64;
-            out.push(Shape::Dot { at: (x(*v), y), radius: 3.0, colour: INK, alpha: 0.45 });
+            out.push(marker((x(v), y), side, 3.0, INK, 0.45));
         }
-        text(out, (left + 6.0, from - 11.0), &value(median, &panel.unit), TEXT, Anchor::Start, INK);
+        if let Some(interval) = line.interval {
+            whisker(out, interval, x, to);
+        }
+        text(
+            out,
+            (left + 6.0, from - 11.0),
+            &shorten(&line.note, TEXT, room),
+            TEXT,
+            Anchor::Start,
+            INK,
+        );
     }
 }
 
@@ -84,7 +93,10 @@ mod tests {
 
     #[test]
     fn every_setting_has_a_bar_of_its_median_and_everything_stays_inside() {
-        let line = |name: &str, values: &[f64]| ChartLine::of_values(name.into(), values);
+        let line = |name: &str, values: &[f64]| ChartLine {
+            note: format!("median of {name}"),
+            ..ChartLine::of_values(name, values)
+        };
         let panel = |unit: &str, scale: f64| Panel {
             title: "Stale answers".into(),
             subtitle: "answers in a run".into(),
@@ -123,6 +135,6 @@ mod tests {
             }
         }
         assert_eq!((bars, dots), (6, 18), "a setting without values has none");
-        assert!(texts.contains(&"1 h 7 min") && texts.contains(&"10"), "{texts:?}");
+        assert!(texts.contains(&"median of pair") && texts.contains(&"not measured"), "{texts:?}");
     }
 }

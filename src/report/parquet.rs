@@ -25,6 +25,7 @@ pub(super) enum Cell<'a> {
     Text(&'a str),
     /// A 64-bit integer, stored unchanged. The schema determines whether it is signed.
     Integer(u64),
+    Boolean(bool),
     Double(f64),
     Float(f32),
     /// Histogram bins (low, high, count), for an optional list of groups with these three fields.
@@ -45,6 +46,7 @@ pub(super) struct ParquetTable {
 struct Column {
     texts: Vec<ByteArray>,
     integers: Vec<i64>,
+    booleans: Vec<bool>,
     doubles: Vec<f64>,
     floats: Vec<f32>,
     /// The definition level of a non-null value.
@@ -116,6 +118,7 @@ impl ParquetTable {
             match writer.untyped() {
                 ByteArrayColumnWriter(w) => w.write_batch(&it.texts, defined, repeated),
                 Int64ColumnWriter(w) => w.write_batch(&it.integers, defined, repeated),
+                BoolColumnWriter(w) => w.write_batch(&it.booleans, defined, repeated),
                 DoubleColumnWriter(w) => w.write_batch(&it.doubles, defined, repeated),
                 FloatColumnWriter(w) => w.write_batch(&it.floats, defined, repeated),
                 _ => unreachable!("no cell has another type"),
@@ -139,6 +142,7 @@ impl Column {
                 self.texts.push(before.cloned().unwrap_or_else(|| text.into()));
             }
             Cell::Integer(value) => self.integers.push(value.cast_signed()),
+            Cell::Boolean(value) => self.booleans.push(value),
             Cell::Double(value) if value.is_finite() => self.doubles.push(value),
             Cell::Float(value) if value.is_finite() => self.floats.push(value),
             _ => level = 0,

@@ -1,10 +1,12 @@
 //! Draws a strip chart. For each setting, the values of its runs are dots along one axis, with a
 //! line for the median, a bar from the 10th to the 90th percentile, and the numbers alongside.
+//! A whisker shows the confidence interval of the median. A value that is only a bound is a
+//! triangle that points toward the true value.
 //!
 //! Up to a hundred values get a dot each. More are shown as a hundred dots, one per percentile,
 //! plus the extremes. Dots at the same position are stacked, so that clusters are visible.
 
-use super::canvas::{Anchor, Shape, text_width};
+use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartLine, SIZE};
 use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
@@ -19,6 +21,8 @@ pub(super) const STRIPS_MAX: usize = 14;
 /// The ratio of the largest to the smallest value at which the axis becomes logarithmic.
 const LOG_FROM: f64 = 100.0;
 const RADIUS: f64 = 5.0;
+/// The distance between the lines of a note, in pixels.
+const NOTE_LINE: f64 = 18.0;
 const HEIGHT_MAX: f64 = 96.0;
 /// The height reserved for the title above the strips, in pixels.
 const TOP: f64 = 76.0;
@@ -42,7 +46,8 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, top) = (f64::from(SIZE.0), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
     let widest = |text: fn(&ChartLine) -> &String| {
-        lines.iter().map(|line| text_width(text(line), TEXT)).fold(0.0, f64::max)
+        let all = lines.iter().flat_map(|line| text(line).lines());
+        all.map(|text| text_width(text, TEXT)).fold(0.0, f64::max)
     };
     let (names, notes) = (widest(|l| &l.name).min(380.0), widest(|l| &l.note).min(380.0));
     let axis = StripAxis::new(chart, MARGIN + names + 18.0, width - MARGIN - notes - 22.0);
@@ -66,8 +71,12 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     for (index, (line, name)) in lines.iter().zip(short).enumerate() {
         let middle = top + strip * (index as f64 + 0.5);
         text(out, (MARGIN, middle), &name, TEXT, Anchor::Start, INK);
-        let note = shorten(&line.note, TEXT, notes + 1.0);
-        text(out, (axis.right + 22.0, middle), &note, TEXT, Anchor::Start, SOFT);
+        let note = Vec::from_iter(line.note.lines().take((strip / NOTE_LINE) as usize));
+        for (n, part) in note.iter().enumerate() {
+            let y = middle + (n as f64 - (note.len() - 1) as f64 / 2.0) * NOTE_LINE;
+            let part = shorten(part, TEXT, notes + 1.0);
+            text(out, (axis.right + 22.0, y), &part, TEXT, Anchor::Start, SOFT);
+        }
         if index > 0 {
             let y = top + strip * index as f64;
             stroke(out, (MARGIN, y), (width - MARGIN, y), 1.0, GRID);
@@ -128,25 +137,53 @@ fn dots(
     let corners = ((low - 1.0, middle - room * 0.9), (high + 1.0, middle + room * 0.9));
     out.push(Shape::Rect { from: corners.0, to: corners.1, colour: ink, alpha: 0.14 });
     stroke(out, (axis.x(first), middle), (axis.x(last), middle), 1.0, ink);
-    let shown: Vec<f64> = match values.len() {
-        n if n <= DOTS_MAX => values.clone(),
+    let points = &line.points;
+    let shown: Vec<(f64, f64)> = match points.len() {
+        n if n <= DOTS_MAX => points.clone(),
         n => {
-            let one = |i: usize| values[(n * (2 * i + 1)) / (2 * DOTS_MAX)];
-            [first].into_iter().chain((0..DOTS_MAX).map(one)).chain([last]).collect()
+            let one = |i: usize| points[(n * (2 * i + 1)) / (2 * DOTS_MAX)];
+            [points[0]].into_iter().chain((0..DOTS_MAX).map(one)).chain([points[n - 1]]).collect()
         }
     };
     // Stack overlapping dots around the centre line, and compress a stack that is too tall.
     let column = |v: f64| (axis.x(v) / (2.0 * RADIUS)).round();
-    for stack in shown.chunk_by(|a, b| column(*a) == column(*b)) {
+    for stack in shown.chunk_by(|a, b| column(a.0) == column(b.0)) {
         let step = (2.0 * RADIUS).min(2.0 * room / stack.len() as f64);
-        let x = stack.iter().map(|v| axis.x(*v)).sum::<f64>() / stack.len() as f64;
-        for i in 0..stack.len() {
+        let x = stack.iter().map(|v| axis.x(v.0)).sum::<f64>() / stack.len() as f64;
+        for (i, &(_, side)) in stack.iter().enumerate() {
             let y = middle + (i as f64 - (stack.len() - 1) as f64 / 2.0) * step;
-            out.push(Shape::Dot { at: (x, y), radius: RADIUS, colour: ink, alpha: 0.55 });
+            out.push(marker((x, y), side, RADIUS, ink, 0.55));
         }
     }
-    let x = axis.x(at(500));
-    stroke(out, (x, middle - room), (x, middle + room), 3.0, INK);
+    if let Some(x) = line.median.map(|median| axis.x(median)) {
+        stroke(out, (x, middle - room), (x, middle + room), 3.0, INK);
+    }
+    if let Some(interval) = line.interval {
+        whisker(out, interval, |v| axis.x(v), middle + room);
+    }
+}
+
+/// Returns the marker of one run: a dot if `side` is 0, and otherwise a triangle that points to the
+/// right (1) or to the left (-1).
+pub(super) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, alpha: f64) -> Shape {
+    if side == 0.0 {
+        return Shape::Dot { at: (x, y), radius, colour: ink, alpha };
+    }
+    let points = vec![(x, y - radius), (x + side * 2.5 * radius, y), (x, y + radius)];
+    Shape::Polygon { points, colour: ink }
+}
+
+/// Draws a confidence interval at the height `y`. An infinite end has no cap.
+pub(super) fn whisker(
+    out: &mut Vec<Shape>,
+    (low, high): (f64, f64),
+    x: impl Fn(f64) -> f64,
+    y: f64,
+) {
+    stroke(out, (x(low), y), (x(high), y), 2.0, INK);
+    for end in [low, high].into_iter().filter(|end| end.is_finite()) {
+        stroke(out, (x(end), y - 4.0), (x(end), y + 4.0), 2.0, INK);
+    }
 }
 
 #[cfg(test)]
@@ -155,7 +192,7 @@ mod tests {
 
     fn chart(strips: &[Vec<f64>]) -> Chart {
         let mut chart = Chart::strips("x", "X".into(), "x".into(), "s");
-        strips.iter().for_each(|values| chart.add_strip("one".into(), values, String::new()));
+        strips.iter().for_each(|values| chart.add_strip(ChartLine::of_values("one", values)));
         chart
     }
 

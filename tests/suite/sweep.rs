@@ -207,7 +207,8 @@ fn the_folder_holds_tables_a_page_and_charts() {
                 let svg = std::str::from_utf8(bytes).expect("text");
                 assert!(svg.starts_with("<svg ") && svg.trim_end().ends_with("</svg>"), "{name}");
                 // A setting without values, or a server it does not have, is not drawn.
-                let drawn = ["\none\n", "\ntwo\n"].iter().filter(|name| svg.contains(**name));
+                let drawn = ["\none\n", "\ntwo\n", "\nevery setting\n"];
+                let drawn = drawn.iter().filter(|name| svg.contains(**name));
                 assert!(drawn.count() > 0, "{name}: no setting is named");
             }
             "html" => {

@@ -18,7 +18,7 @@ use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, 
 
 const DURATION: SimDuration = SimDuration::from_secs(240);
 
-type Files = Vec<(String, Vec<u8>)>;
+pub(crate) type Files = Vec<(String, Vec<u8>)>;
 
 /// Returns a run whose lookups took `times` milliseconds. The run fails if it has only one lookup.
 fn result(seed: u64, times: &[u64]) -> RunResult {
@@ -46,7 +46,7 @@ fn finished(result: RunResult) -> FinishedRun {
 }
 
 /// Returns an empty sweep over the given values of `x`.
-fn over(values: &[&str]) -> Sweep {
+pub(crate) fn over(values: &[&str]) -> Sweep {
     let combination = |value: &&str| Combination {
         scenario: "a.toml".into(),
         plan: Some(1),
@@ -82,11 +82,11 @@ fn three_runs() -> (Sweep, String) {
     (sweep, rows)
 }
 
-fn bytes<'a>(files: &'a Files, name: &str) -> &'a [u8] {
+pub(crate) fn bytes<'a>(files: &'a Files, name: &str) -> &'a [u8] {
     &files.iter().find(|(own, _)| own == name).expect(name).1
 }
 
-fn table(files: &Files, name: &str) -> Vec<Row> {
+pub(crate) fn table(files: &Files, name: &str) -> Vec<Row> {
     let mut file = tempfile::tempfile().expect("a file");
     file.write_all(bytes(files, name)).expect("written");
     let reader = SerializedFileReader::new(file).expect("a Parquet file");
@@ -98,7 +98,7 @@ fn cell<'a>(row: &'a Row, column: &str) -> &'a Field {
 }
 
 /// Formats the given columns of each row as text.
-fn shown(rows: &[Row], columns: &[&str]) -> Vec<String> {
+pub(crate) fn shown(rows: &[Row], columns: &[&str]) -> Vec<String> {
     let text = |field: &Field| match field {
         Field::Str(text) => text.clone(),
         Field::Double(number) => format!("{number:?}"),

@@ -3,12 +3,13 @@
 
 use super::contrasts::difference_charts;
 use super::losses;
-use super::stats::{ComparedMetric, compared_metrics, is_detail};
+use super::marks;
+use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
 use crate::Chart;
 use crate::chart::{ChartLine, finish, with_unique_names};
 use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
-    unique_in_order, value,
+    unique_in_order,
 };
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
@@ -50,15 +51,17 @@ fn subtitle(sweep: &Sweep) -> String {
 fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let wanted = |s: &&ComparedMetric| {
         if chosen.is_empty() {
-            // Losses have a chart of their own.
-            let beside = sweep.combinations.len() > 1 && losses::is_loss(&s.key);
+            // Losses that differ between settings have a chart of their own.
+            let beside = losses::is_loss(&s.key) && s.depends_on_setting(sweep);
             return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant(sweep) && !beside;
         }
         chosen.iter().any(|wanted| is_selected(sweep, s, wanted))
     };
     let all = compared_metrics(sweep);
     let most = if chosen.is_empty() { METRICS_MAX } else { usize::MAX };
-    all.iter().filter(wanted).take(most).map(|s| strip(sweep, s)).collect()
+    // Metrics that differ only in whether they were measured make the least informative charts.
+    let all = sorted_by_key(all.iter().filter(wanted), |s| !s.has_different_values(sweep));
+    all.into_iter().take(most).map(|s| strip(sweep, s)).collect()
 }
 
 /// Returns whether any run has data for the `--metric` argument `wanted`.
@@ -94,22 +97,25 @@ fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     let mut chart = Chart::strips(&metric.name, title, what, &metric.unit);
     let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
     chart.subtitle = subtitle(sweep) + dots;
-    for (c, combination) in sweep.combinations.iter().enumerate() {
-        let name = match sweep.axes.is_empty() {
-            true => pluralize(sweep.rows_of(c).len() as u64, "run"),
-            false => combination.label(&sweep.axes),
-        };
-        let note = match metric.spread(sweep, c) {
-            None => "not measured".to_string(),
-            Some(s) => {
-                let end = if metric.better == Better::More { "lowest" } else { "highest" };
-                let worst = s.worst.map(|v| format!(", {end} {}", value(v, &metric.unit)));
-                let runs = metric.partial_coverage(sweep, c).map(|runs| format!("{runs}: "));
-                let (runs, worst) = (runs.unwrap_or_default(), worst.unwrap_or_default());
-                format!("{runs}median {}{worst}", value(s.median, &metric.unit))
-            }
-        };
-        chart.add_strip(name, &metric.values(sweep, c), note);
+    for (c, label) in metric.distinct_settings(sweep) {
+        let runs = pluralize(sweep.rows_of(c).len() as u64, "run");
+        let name = if sweep.axes.is_empty() { runs } else { label };
+        let spread = metric.spread(sweep, c);
+        let note = spread.map_or("not measured".to_string(), |s| {
+            let end = if metric.better == Better::More { "lowest" } else { "highest" };
+            // A median that is a bound is long, and already tells the worst.
+            let worst = s.worst.filter(|_| s.median.is_exact());
+            let worst = worst.map(|v| format!(", {end} {}", metric.describe_briefly(v)));
+            let lines = [
+                Some(format!("median {}{}", metric.describe(s.median), worst.unwrap_or_default())),
+                metric.partial_coverage(sweep, c).map(|runs| format!("measured in {runs}")),
+                s.describe_unfinished().map(|text| format!("▶ {text}")),
+                Some(format!("95 % CI: {}", metric.describe_interval(&s))),
+            ];
+            Vec::from_iter(lines.into_iter().flatten()).join("\n")
+        });
+        let estimate = spread.map(|s| (s.median, s.interval));
+        chart.add_strip(marks::series(name, &metric.values(sweep, c), estimate, note));
     }
     chart
 }
@@ -175,6 +181,13 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     all = sorted_by_key(all, |(id, made)| (*id != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {
+        if compared && are_all_equal(&chart.lines) && are_all_equal(&chart.close_up_lines) {
+            chart.has_rows = false;
+            for lines in [&mut chart.lines, &mut chart.close_up_lines] {
+                lines.truncate(1);
+                lines[0].name = EVERY_SETTING.to_string();
+            }
+        }
         if chart.lines.len() > OVERLAID_MAX && !chart.has_rows {
             let lines = chart.lines.iter_mut().chain(&mut chart.close_up_lines);
             lines.for_each(|line| line.band.clear());
@@ -186,6 +199,16 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
         }
     }
     finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
+}
+
+/// Returns whether all `lines` have the same points and bands, including their gaps.
+fn are_all_equal(lines: &[ChartLine]) -> bool {
+    let numbers = |line: &ChartLine| {
+        let points = line.points.iter().flat_map(|it| [it.0, it.1]);
+        let band = line.band.iter().flat_map(|it| [it.1, it.2]);
+        Vec::from_iter(points.chain(band).map(f64::to_bits))
+    };
+    lines.windows(2).all(|pair| numbers(&pair[0]) == numbers(&pair[1]))
 }
 
 /// Titles the chart of a boolean series such as `files: (none)`, whose axis is `group: owner`, as

@@ -1,13 +1,13 @@
 //! Highlights of a sweep: per-seed differences between settings, outliers, and heat maps over two
 //! axes.
 
-use super::json::tally;
-use super::stats::{ComparedMetric, informative_metrics};
+use super::intervals::{Bounds, Sample};
+use super::marks;
+use super::stats::{ComparedMetric, informative_metrics, tally};
 use crate::Chart;
-use crate::format::{
-    ascending, capitalize, escape, quantile, sorted_by_key, unique_in_order, value,
-};
+use crate::format::{capitalize, escape, sorted_by_key, unique_in_order, value};
 use crate::html::{Html, Markup, td};
+use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
@@ -29,22 +29,10 @@ fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
         let medians =
             (0..sweep.combinations.len()).filter_map(|c| Some(metric.spread(sweep, c)?.median));
         let (low, high) =
-            medians.fold((f64::MAX, 0.0), |(low, high), it| (it.min(low), it.max(high)));
+            medians.fold((f64::MAX, 0.0), |(low, high), it| (it.low.min(low), it.high.max(high)));
         let tenths = if high > 0.0 { (low / high * 10.0) as u8 } else { 10 };
         (metric.better == Better::Neither, tenths)
     })
-}
-
-/// Formats a difference with its sign, such as `+3 s` or `-12 %`. Zero has no sign.
-pub(super) fn signed(difference: f64, unit: &str) -> String {
-    let sign = if difference < 0.0 {
-        "-"
-    } else if difference > 0.0 {
-        "+"
-    } else {
-        ""
-    };
-    format!("{sign}{}", value(difference.abs(), unit))
 }
 
 /// Returns charts that compare each setting with the first setting, for the metrics that depend
@@ -62,14 +50,16 @@ pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
             sweep.title
         );
         for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
-            let differences = metric.differences(sweep, c);
-            let note = match differences.is_empty() {
-                true => "no seed has a value under both settings".into(),
-                false => format!("median {}", signed(quantile(&differences, 500), &metric.unit)),
+            let difference = metric.difference(sweep, c);
+            let note = match difference.map(|it| metric.describe_difference(&it)) {
+                None => "no seed has a value under both settings".into(),
+                Some([median, interval]) => format!("median {median}\n95 % CI: {interval}"),
             };
-            chart.add_strip(combination.label(&sweep.axes), &differences, note);
+            let (name, values) = (combination.label(&sweep.axes), metric.differences(sweep, c));
+            let estimate = difference.map(|it| (it.median, it.interval));
+            chart.add_strip(marks::series(name, &values, estimate, note));
         }
-        let differs = chart.lines.iter().flat_map(|line| &line.points).any(|point| point.0 != 0.0);
+        let differs = chart.lines.iter().flat_map(|line| &line.points).any(|&it| it != (0.0, 0.0));
         differs.then_some(chart)
     };
     most_sensitive(sweep).iter().filter_map(chart).take(METRICS_MAX).collect()
@@ -80,21 +70,22 @@ pub(crate) struct Outlier {
     pub metric: ComparedMetric,
     pub combination: usize,
     pub seed: u64,
-    pub figure: f64,
-    pub median: f64,
+    pub figure: Bounds,
+    pub median: Bounds,
 }
 
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
 pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let farthest = |metric: &ComparedMetric, combination| {
-        let values = metric.values(sweep, combination);
-        let [low, median, high] =
-            (values.len() >= RUNS_MIN).then(|| [250, 500, 750].map(|q| quantile(&values, q)))?;
+        let sample =
+            Sample::new(metric.values(sweep, combination)).filter(|it| it.len() >= RUNS_MIN)?;
+        let [low, median, high] = [250, 500, 750].map(|q| sample.quantile(q));
+        let (low, high) = (low.low, high.high);
         // Enforce a minimum distance: if most runs are identical, not every other run is an
         // outlier.
-        let reach = (3.0 * (high - low)).max(median.abs() / 100.0);
-        let beyond = |figure: f64| (low - figure).max(figure - high) - reach;
+        let reach = (3.0 * (high - low)).max(median.low.abs() / 100.0);
+        let beyond = |figure: Bounds| (low - figure.high).max(figure.low - high) - reach;
         let runs = metric.by_seed(sweep, combination).into_iter().rev();
         let (seed, figure) = runs.max_by(|a, b| beyond(a.1).total_cmp(&beyond(b.1)))?;
         let metric = (beyond(figure) > 0.0).then(|| metric.clone())?;
@@ -123,16 +114,18 @@ pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
             ""
         };
         page.paragraph("soft", &format!("A stronger color means a higher value.{others}"));
-        heat_map(page, sweep, pair, ("Failed runs", "%"), |cell| {
+        heat_map(page, sweep, pair, "Failed runs", |cell| {
             let failed: u64 = cell.iter().map(|&c| tally(sweep, c)[1]).sum();
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
-            (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
+            let share = (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)?;
+            Some((share, value(share, "%")))
         });
         for metric in most_sensitive(sweep).iter().take(METRICS_MAX) {
             let title = format!("{}: median over the runs", capitalize(&metric.name));
-            heat_map(page, sweep, pair, (&title, &metric.unit), |cell| {
-                let values = ascending(cell.iter().flat_map(|&c| metric.values(sweep, c)));
-                (!values.is_empty()).then(|| quantile(&values, 500))
+            heat_map(page, sweep, pair, &title, |cell| {
+                let values = cell.iter().flat_map(|&c| metric.values(sweep, c));
+                let median = Sample::new(values)?.quantile(500);
+                Some((median.low, metric.describe(median)))
             });
         }
     }
@@ -143,13 +136,13 @@ fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
 }
 
 /// Appends one heat map, as a table that includes the values, so that it is readable without
-/// color.
+/// color. `figure` returns the value and the text of the cell for some combinations.
 fn heat_map(
     page: &mut Html,
     sweep: &Sweep,
     [down, across]: [usize; 2],
-    (title, unit): (&str, &str),
-    figure: impl Fn(&[usize]) -> Option<f64>,
+    title: &str,
+    figure: impl Fn(&[usize]) -> Option<(f64, String)>,
 ) {
     let (rows, columns) = (values_on(sweep, down), values_on(sweep, across));
     let at = |row: &str, column: &str| {
@@ -160,22 +153,21 @@ fn heat_map(
     };
     let figures: Vec<Vec<_>> =
         rows.iter().map(|row| columns.iter().map(|column| at(row, column)).collect()).collect();
-    let all = || figures.iter().flatten().flatten().copied();
+    let all = || figures.iter().flatten().flatten().map(|it| it.0);
     let (low, high) =
         (all().fold(f64::INFINITY, f64::min), all().fold(f64::NEG_INFINITY, f64::max));
-    let cell = |figure: &Option<f64>| match *figure {
+    let cell = |figure: &Option<(f64, String)>| match figure {
         None => td("n soft", "not measured"),
-        Some(figure) => {
+        Some((figure, text)) => {
             let heat = if high > low { 0.6 * (figure - low) / (high - low) } else { 0.0 };
-            let text = escape(&value(figure, unit));
+            let text = escape(text);
             Markup(format!(
                 "<td class=\"n\" style=\"background:rgba(230,110,30,{heat:.2})\">{text}</td>"
             ))
         }
     };
     page.markup(&format!("<h3>{}</h3>", escape(title)));
-    let [down, across] =
-        [down, across].map(|axis| sweep.axes[axis].rsplit('.').next().unwrap_or_default());
+    let [down, across] = [down, across].map(|axis| axis_label(&sweep.axes[axis], &sweep.axes));
     let mut head = vec![format!("{down} ↓  {across} →")];
     head.extend(columns.iter().map(|it| format!("#{it}")));
     let rows = rows.iter().zip(&figures);

@@ -4,8 +4,14 @@
 //! nanoseconds, which every parser preserves.
 
 use super::advice::replay_command;
+use super::intervals::{Bounds, Interval, NoInterval, Rate};
+use super::key_metrics::key_metrics;
+use super::notes::notes;
 use super::reach::{CoverageItem, reached};
-use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
+use super::stats::{
+    ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
+    failure_rate_difference, has_identical_runs, rate, tally,
+};
 use crate::impact::{self, ImpactLine};
 use crate::json::{OrderedObject, compact, indented};
 use serde::{Deserialize, Serialize};
@@ -22,6 +28,8 @@ struct SweepSummary<'a> {
     runs: u64,
     planned: u64,
     events: u64,
+    /// Notes on seeds or settings that made no difference, and on missing confidence intervals.
+    notes: Vec<String>,
     results: Vec<TallyJson>,
     failures: Vec<FailureJson>,
     /// The expectations that were inconclusive in every run of a setting.
@@ -101,6 +109,11 @@ struct TallyJson {
     passed: u64,
     failed: u64,
     inconclusive: u64,
+    /// Whether there were several seeds, all of which gave the same run.
+    identical_runs: bool,
+    failure_rate: Option<RateJson>,
+    /// The failure rate minus that of the first setting, in percentage points.
+    failure_rate_difference: Option<RateJson>,
 }
 
 #[derive(Serialize)]
@@ -113,6 +126,7 @@ struct FailureJson {
     of: u64,
     first_seed: u64,
     share_percent: f64,
+    share_ci95: Option<Bounds>,
     rerun: String,
 }
 
@@ -128,7 +142,63 @@ struct InconclusiveJson<'a> {
 struct MetricJson {
     unit: String,
     better: Better,
-    combinations: Vec<Option<Spread>>,
+    combinations: Vec<Option<SpreadJson>>,
+}
+
+/// The statistics of a metric under one setting.
+#[derive(Serialize)]
+struct SpreadJson {
+    n: u64,
+    /// The number of runs whose value is a lower bound.
+    unfinished: u64,
+    median: f64,
+    p10: f64,
+    p90: f64,
+    worst: Option<f64>,
+    /// The names of the four fields above that are only lower bounds.
+    lower_bounds: Vec<&'static str>,
+    /// The median as reports print it.
+    text: String,
+    #[serde(flatten)]
+    interval: IntervalJson,
+    /// The median difference from the first setting on the same seeds.
+    difference: Option<DifferenceJson>,
+}
+
+#[derive(Serialize)]
+struct DifferenceJson {
+    n: u64,
+    /// The range in which the median lies. Its ends are equal unless some run is unfinished.
+    median: Bounds,
+    #[serde(flatten)]
+    interval: IntervalJson,
+}
+
+#[derive(Serialize)]
+struct RateJson {
+    percent: f64,
+    #[serde(flatten)]
+    interval: IntervalJson,
+}
+
+/// A 95 % confidence interval, or the reason why there is none.
+#[derive(Serialize)]
+struct IntervalJson {
+    ci95: Option<Bounds>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    no_interval: Option<NoInterval>,
+}
+
+impl IntervalJson {
+    fn of(interval: Interval) -> IntervalJson {
+        IntervalJson { ci95: interval.ok(), no_interval: interval.err() }
+    }
+}
+
+impl RateJson {
+    fn of(rate: Rate) -> RateJson {
+        RateJson { percent: rate.percent, interval: IntervalJson::of(rate.interval) }
+    }
 }
 
 fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
@@ -137,15 +207,30 @@ fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
         Statistic::Median => ".median",
         Statistic::Worst => ".worst",
     };
-    let combinations = (0..sweep.combinations.len()).map(|c| metric.spread(sweep, c)).collect();
+    let spread = |c| {
+        let Spread { n, unfinished, median, interval, p10, p90, worst } =
+            metric.spread(sweep, c)?;
+        let named =
+            [("median", Some(median)), ("p10", Some(p10)), ("p90", Some(p90)), ("worst", worst)];
+        let inexact = named.iter().filter(|it| it.1.is_some_and(|figure| !figure.is_exact()));
+        let difference = metric.difference(sweep, c).map(|Difference { n, median, interval }| {
+            DifferenceJson { n, median, interval: IntervalJson::of(interval) }
+        });
+        Some(SpreadJson {
+            n,
+            unfinished,
+            median: median.low,
+            p10: p10.low,
+            p90: p90.low,
+            worst: worst.map(|it| it.low),
+            lower_bounds: inexact.map(|it| it.0).collect(),
+            text: metric.describe(median),
+            interval: IntervalJson::of(interval),
+            difference,
+        })
+    };
+    let combinations = (0..sweep.combinations.len()).map(spread).collect();
     (metric.key + which, MetricJson { unit: metric.unit, better: metric.better, combinations })
-}
-
-/// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
-pub(super) fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
-    let rows = sweep.rows_of(combination);
-    let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
-    [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count)
 }
 
 /// Returns the summary as one line of JSON. `wall_s` is the wall time of the sweep in seconds.
@@ -163,10 +248,21 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
     let outcome = |c: usize| {
         let [passed, failed, inconclusive] = tally(sweep, c);
         let runs = passed + failed + inconclusive;
-        TallyJson { combination: label(c), runs, passed, failed, inconclusive }
+        TallyJson {
+            combination: label(c),
+            runs,
+            passed,
+            failed,
+            inconclusive,
+            identical_runs: has_identical_runs(sweep, c),
+            failure_rate: failure_rate(sweep, c).map(RateJson::of),
+            failure_rate_difference: failure_rate_difference(sweep, c).map(RateJson::of),
+        }
     };
     let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
         share_percent: g.share(),
+        share_ci95: rate(sweep, g.combination as usize, g.count, g.runs)
+            .and_then(|it| it.interval.ok()),
         combination: label(g.combination as usize),
         rerun: replay_command(sweep, g.combination as usize, g.first_seed),
         expectation: g.expectation,
@@ -189,6 +285,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),
+        notes: notes(sweep, &key_metrics(sweep)),
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         always_inconclusive: open.collect(),

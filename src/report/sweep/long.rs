@@ -5,7 +5,7 @@
 //! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
 use super::tables::{describe_failures, verdict_of};
-use crate::parquet::Cell::{Bins, Double, Float, Integer, Null, Text};
+use crate::parquet::Cell::{Bins, Boolean, Double, Float, Integer, Null, Text};
 use crate::parquet::{Cell, ParquetTable};
 use crate::summary::verdict_name;
 use winstorm_scenario::metrics::Verdict;
@@ -48,6 +48,7 @@ const TABLES: [LongTable; 5] = [
             optional double p90;
             optional double p99;
             optional double max;
+            required boolean is_lower_bound;
             optional group histogram (LIST) {
                 repeated group list {
                     required group element {
@@ -133,7 +134,8 @@ fn metrics(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         let bins = Vec::from_iter(f.dispersion.iter().flat_map(|it| &it.bins).map(bin));
         let [min, p50, p90, p99, max] = [f.min, f.p50, f.p90, f.p99, f.max].map(Double);
         let (name, unit, n) = (Text(name), Text(unit), Integer(f.n));
-        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, Bins(&bins)]);
+        let bound = Boolean(f.is_lower_bound);
+        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, Bins(&bins)]);
     }
 }
 

@@ -2,11 +2,13 @@
 //! three loss metrics (see [`winstorm_scenario::metrics::losses`]). Both are produced for every
 //! sweep that compares settings and recorded these metrics.
 
-use super::stats::{ComparedMetric, Statistic};
+use super::marks;
+use super::stats::{ComparedMetric, EVERY_SETTING, Statistic, label};
 use crate::Chart;
-use crate::chart::{ChartLine, Panel};
-use crate::format::{metric_label, value};
+use crate::chart::Panel;
+use crate::format::metric_label;
 use crate::panels::BARS_MAX;
+use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
@@ -50,35 +52,41 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
         return None;
     }
     let first = match sweep.axes.as_slice() {
-        [axis] => axis.rsplit('.').next().unwrap_or(axis).to_string(),
+        [axis] => axis_label(axis, &sweep.axes).to_string(),
         _ => "setting".to_string(),
     };
     let head = [first].into_iter().chain(metrics.iter().map(|(s, _)| s.name.clone()));
+    let is_alike = !metrics.iter().any(|(metric, _)| metric.depends_on_setting(sweep));
     let row = |c: usize| {
         let cells = metrics.iter().map(|(metric, _)| match metric.spread(sweep, c) {
             None => "-".to_string(),
             Some(s) => {
-                let [low, middle, high] = [s.p10, s.median, s.p90].map(|v| value(v, &metric.unit));
+                let [low, middle, high] =
+                    [s.p10, s.median, s.p90].map(|v| metric.describe_briefly(v));
                 format!("{middle} ({low} to {high})")
             }
         });
-        [super::stats::label(sweep, c)].into_iter().chain(cells).collect()
+        let name = if is_alike { EVERY_SETTING.to_string() } else { label(sweep, c) };
+        [name].into_iter().chain(cells).collect()
     };
-    Some((head.collect(), (0..sweep.combinations.len()).map(row).collect()))
+    let count = if is_alike { 1 } else { sweep.combinations.len() };
+    Some((head.collect(), (0..count).map(row).collect()))
 }
 
 /// Returns the chart that compares losses between settings, with a panel per loss metric. Returns
-/// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw.
+/// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw,
+/// or if the losses are the same under all settings.
 pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let metrics = loss_metrics(sweep);
     let count = sweep.combinations.len();
-    if metrics.is_empty() || count > BARS_MAX {
+    if count > BARS_MAX || !metrics.iter().any(|(metric, _)| metric.depends_on_setting(sweep)) {
         return None;
     }
     let panel = |(metric, what): (ComparedMetric, &str)| {
         let line = |c: usize| {
-            let values = Vec::from_iter(metric.by_seed(sweep, c).into_iter().map(|(_, v)| v));
-            ChartLine::of_values(super::stats::label(sweep, c), &values)
+            let estimate = metric.spread(sweep, c).map(|it| (it.median, it.interval));
+            let note = estimate.map(|(median, _)| metric.describe(median)).unwrap_or_default();
+            marks::series(label(sweep, c), &metric.values(sweep, c), estimate, note)
         };
         Panel {
             title: metric.name.clone(),
@@ -89,6 +97,6 @@ pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     };
     let panels = metrics.into_iter().map(panel).collect();
     let mut chart = Chart::panels("losses", "Impact on clients".into(), panels);
-    chart.subtitle = subtitle + " · bars and labels show the median; each dot is one run";
+    chart.subtitle = subtitle + " · bars: median; whiskers: its 95 % CI; dots: runs";
     Some(chart)
 }

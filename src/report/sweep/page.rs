@@ -3,14 +3,18 @@
 
 use super::advice::{missing, replay_command, why_command};
 use super::charts::run_length;
-use super::contrasts::{heat_maps, outliers, signed};
-use super::json::tally;
+use super::contrasts::{heat_maps, outliers};
+use super::intervals::Rate;
+use super::key_metrics::key_metrics;
 use super::losses;
+use super::notes::notes;
 use super::reach::reached;
-use super::stats::{ComparedMetric, compared_metrics};
+use super::stats::{
+    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, rate, tally,
+};
 use super::tables::describe_failures;
 use crate::chart::{Chart, Placement};
-use crate::format::{escape, grouped, pluralize, quantile, unique_in_order, value};
+use crate::format::{escape, grouped, pluralize, unique_in_order, value};
 use crate::html::{Html, Markup, td};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
@@ -18,6 +22,8 @@ use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;
+/// The number of columns in the comparison table that precede the differences between settings.
+const SPREAD_COLUMNS: usize = 8;
 
 /// Renders the report page with `charts` embedded. `resume_commands` would execute the missing
 /// runs.
@@ -26,6 +32,9 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) 
     let mut page = Html::begin(verdict, &sweep.title, &facts(sweep), missing(sweep));
     if sweep.missing() > 0 && !resume_commands.is_empty() {
         page.lines(&resume_commands.join("\n"));
+    }
+    for note in notes(sweep, &key_metrics(sweep)) {
+        page.paragraph("inconclusive", &note);
     }
     crate::impact::section(&mut page, &sweep.impacts());
     settings(&mut page, sweep);
@@ -110,14 +119,25 @@ fn verdicts([passed, failed, open]: [u64; 3]) -> Markup {
     td("n", grouped(passed)) + failed + td("n", grouped(open))
 }
 
+/// Returns the table cell with the confidence interval of a rate.
+fn rate_interval(rate: Option<Rate>) -> Markup {
+    td("n soft", rate.map(Rate::describe_interval).unwrap_or_default())
+}
+
 fn settings(page: &mut Html, sweep: &Sweep) {
     page.heading("Settings");
+    let rate_columns =
+        if sweep.expectations.is_empty() { 0 } else { sweep.combinations.len().min(2) };
     let rows = sweep.combinations.iter().enumerate().map(|(c, combination)| {
         let runs = td("n", grouped(sweep.rows_of(c).len() as u64));
         let overrides = td("soft", describe_overrides(combination));
-        setting(sweep, c) + runs + verdicts(tally(sweep, c)) + overrides
+        let rates = [failure_rate(sweep, c), failure_rate_difference(sweep, c)];
+        let rates = Markup::from_iter(rates.into_iter().take(rate_columns).map(rate_interval));
+        setting(sweep, c) + runs + verdicts(tally(sweep, c)) + rates + overrides
     });
-    page.table(&["setting", "#runs", "#passed", "#failed", "#inconclusive", "overrides"], rows);
+    let counts = ["setting", "#runs", "#passed", "#failed", "#inconclusive"];
+    let rates = ["#failure rate, 95 % CI", "#minus the first, 95 % CI"];
+    page.table(&[&counts, &rates[..rate_columns], &["overrides"]].concat(), rows);
     if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.inconclusive).next() {
         let name = &sweep.expectations[*id as usize];
         page.paragraph("inconclusive", &format!("First inconclusive expectation: {name}: {why}"));
@@ -151,13 +171,15 @@ fn failures(page: &mut Html, sweep: &Sweep) {
         "#runs",
         "#of",
         "#share",
+        "#95 % CI",
         "#first seed",
         "commands",
     ];
     let rows = groups.iter().map(|g| {
         let (c, seed) = (g.combination as usize, g.first_seed);
-        let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
+        let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%")];
         let figures = Markup::from_iter(figures.map(|figure| td("n", figure)));
+        let figures = figures + rate_interval(rate(sweep, c, g.count, g.runs)) + td("n", seed);
         let [again, why] =
             [replay_command(sweep, c, seed), why_command(sweep, g)].map(|command| escape(&command));
         let commands = Markup(format!("<td><code>{again}</code><code>{why}</code></td>"));
@@ -184,9 +206,15 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
              direction, which <code>winstorm metrics</code> lists.</p>",
         );
     }
-    let mut columns = vec!["metric", "setting", "#runs", "#median", "#p10", "#p90", "#worst"];
+    page.paragraph(
+        "soft",
+        "CI is the 95 % confidence interval of the median. A run is unfinished if it ended before \
+         the measured period did, so that its value is only a lower bound.",
+    );
+    let mut columns =
+        vec!["metric", "setting", "#runs", "#median", "#95 % CI", "#p10", "#p90", "#worst"];
     if compared {
-        columns.extend(["compared with the first", "#median difference"]);
+        columns.extend(["compared with the first", "#median difference", "#95 % CI"]);
     } else {
         columns.remove(1);
     }
@@ -194,58 +222,78 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
         compared_metrics(sweep).into_iter().partition(|s| s.is_constant(sweep));
     let is_sensitive = |s: &&ComparedMetric| !compared || s.depends_on_setting(sweep);
     let (sensitive, insensitive): (Vec<_>, Vec<_>) = differing.iter().partition(is_sensitive);
-    let rows = |s| (0..sweep.combinations.len()).map(move |c| metric_row(sweep, s, c));
+    let rows = |s| metric_rows(sweep, s);
     if !sensitive.is_empty() {
         page.table(&columns, sensitive.into_iter().flat_map(rows));
     }
     if !insensitive.is_empty() {
         page.markup("<details><summary>Metrics that depend only on the seed</summary>");
-        page.table(&columns, insensitive.into_iter().flat_map(rows));
+        page.table(&columns[..SPREAD_COLUMNS], insensitive.into_iter().flat_map(rows));
         page.markup("</details>");
     }
     let figure = |s: &ComparedMetric| {
         let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(sweep, c))?;
-        Some(format!("{} {}", s.name, value(spread.median, &s.unit)))
+        Some(format!("{} {}", s.name, s.describe(spread.median)))
     };
     let same: Vec<String> = constant.iter().filter_map(figure).collect();
     if !same.is_empty() {
-        page.paragraph(
-            "soft",
-            &format!("Identical in all runs that measured them: {}", same.join(" · ")),
-        );
+        page.paragraph("soft", &format!("Identical in all runs: {}", same.join(" · ")));
     }
 }
 
-fn metric_row(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> Markup {
-    let count = sweep.combinations.len();
-    let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&metric.name)));
-    let mut row = Vec::from_iter((c == 0).then(name));
-    row.extend((count > 1).then(|| setting(sweep, c)));
-    let figure = |v: Option<f64>| td("n", v.map_or(String::new(), |v| value(v, &metric.unit)));
-    match metric.spread(sweep, c) {
-        None => row.extend([td("n", 0), (0..4).map(|_| td("", "")).collect()]),
-        Some(s) => {
-            row.push(td("n", grouped(s.n)));
-            row.extend([Some(s.median), Some(s.p10), Some(s.p90), s.worst].map(figure));
+fn metric_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
+    let settings = metric.distinct_settings(sweep);
+    let count = settings.len();
+    let row = |(c, label): (usize, String)| {
+        let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&metric.name)));
+        let mut row = Vec::from_iter((c == 0).then(name));
+        row.extend((sweep.combinations.len() > 1).then(|| td("", label)));
+        match metric.spread(sweep, c) {
+            None => row.extend([
+                td("n", 0),
+                td("n soft", "not measured"),
+                (0..4).map(|_| td("", "")).collect(),
+            ]),
+            Some(s) => {
+                let unfinished =
+                    (s.unfinished > 0).then(|| format!(" ({} unfinished)", grouped(s.unfinished)));
+                row.push(td("n", grouped(s.n) + &unfinished.unwrap_or_default()));
+                row.extend([
+                    td("n", metric.describe(s.median)),
+                    td("n soft", metric.describe_interval(&s)),
+                ]);
+                let figures = [Some(s.p10), Some(s.p90), s.worst]
+                    .map(|v| v.map(|v| metric.describe_briefly(v)));
+                row.extend(figures.map(|text| td("n", text.unwrap_or_default())));
+            }
         }
+        row.extend((count > 1).then(|| difference_cells(sweep, metric, c)));
+        row.into_iter().collect()
+    };
+    settings.into_iter().map(row).collect()
+}
+
+/// Returns the three cells that compare the setting `c` with the first setting.
+fn difference_cells(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> Markup {
+    let Some(difference) = metric.difference(sweep, c) else {
+        return (0..3).map(|_| td("", "")).collect();
+    };
+    let by = metric.differences(sweep, c);
+    let less = by.iter().filter(|by| by.high < 0.0).count();
+    let more = by.iter().filter(|by| by.low > 0.0).count();
+    let (equal, both) = (by.iter().filter(|by| by.is_exact() && by.low == 0.0).count(), by.len());
+    if equal == both {
+        return td("", format!("equal on {both} of {both} seeds")) + td("", "") + td("", "");
     }
-    if count > 1 {
-        let by = metric.differences(sweep, c);
-        let (less, more) =
-            (by.partition_point(|by| *by < 0.0), by.iter().filter(|by| **by > 0.0).count());
-        let text = match (c, (less, more, by.len())) {
-            (0, _) | (_, (_, _, 0)) => String::new(),
-            (_, (0, 0, both)) => format!("equal on {both} of {both} seeds"),
-            (_, (less, more, both)) => match metric.better {
-                Better::Less => format!("better on {less}, worse on {more} of {both} seeds"),
-                Better::More => format!("better on {more}, worse on {less} of {both} seeds"),
-                Better::Neither => format!("lower on {less}, higher on {more} of {both} seeds"),
-            },
-        };
-        let median = (less + more > 0).then(|| signed(quantile(&by, 500), &metric.unit));
-        row.extend([td("", text), td("n", median.unwrap_or_default())]);
-    }
-    row.into_iter().collect()
+    let mut text = match metric.better {
+        Better::Less => format!("better on {less}, worse on {more}"),
+        Better::More => format!("better on {more}, worse on {less}"),
+        Better::Neither => format!("lower on {less}, higher on {more}"),
+    };
+    let unknown = both - less - more - equal;
+    text.extend((unknown > 0).then(|| format!(", unknown on {unknown}")));
+    let [median, interval] = metric.describe_difference(&difference);
+    td("", format!("{text} of {both} seeds")) + td("n", median) + td("n soft", interval)
 }
 
 fn expectations(page: &mut Html, sweep: &Sweep) {
@@ -304,7 +352,7 @@ fn outliers_section(page: &mut Html, sweep: &Sweep) {
          ranges outside the quartiles.",
     );
     let rows = all.iter().map(|it| {
-        let figures = [it.figure, it.median].map(|figure| td("n", value(figure, &it.metric.unit)));
+        let figures = [it.figure, it.median].map(|figure| td("n", it.metric.describe(figure)));
         let (name, c) = (td("", &it.metric.name), it.combination);
         name + setting(sweep, c) + Markup::from_iter(figures) + command(sweep, c, it.seed)
     });

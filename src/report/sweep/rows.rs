@@ -57,6 +57,9 @@ struct RowJson {
     /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
     distributions: Vec<StoredDistribution>,
+    /// The indexes of the metrics whose values are lower bounds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    lower_bounds: Vec<u32>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<StoredFault>,
     /// The time series of the run. Each tuple holds the chart name, the line name, the unit, the
@@ -186,7 +189,7 @@ pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
 fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
     let (mut numbers, mut distributions) = (Vec::new(), Vec::new());
     for (id, f) in &row.figures {
-        if *f == MetricValues::single(f.max) {
+        if f.is_single() && f.dispersion.is_none() {
             numbers.push((*id, f.max));
         } else {
             let figures = [f.min, f.p50, f.p90, f.p99, f.max];
@@ -209,6 +212,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         impact: row.impact.clone(),
         numbers,
         distributions,
+        lower_bounds: row.figures.iter().filter(|it| it.1.is_lower_bound).map(|it| it.0).collect(),
         faults: faults.iter().map(StoredFault::of).collect(),
         series: row.lines.iter().map(series).collect(),
     };
@@ -237,9 +241,13 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     }
     let numbers = line.numbers.into_iter().map(|(id, value)| (id, MetricValues::single(value)));
     let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): StoredDistribution| {
-        (id, MetricValues { n, min, p50, p90, p99, max, dispersion })
+        (id, MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound: false })
     };
-    let figures = Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
+    let mut figures =
+        Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
+    for id in &line.lower_bounds {
+        figures.iter_mut().find(|it| it.0 == *id)?.1.is_lower_bound = true;
+    }
     let is_sound = |(id, figures): &(u32, MetricValues)| {
         let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
         (*id as usize) < named + line.metrics.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)

@@ -1,11 +1,14 @@
 //! Statistics across the seeds of each combination of a sweep.
 
-use crate::format::{ascending, grouped, metric_label, pluralize, quantile, sorted_by_key};
-use serde::Serialize;
+use super::intervals::{Bounds, Interval, NoInterval, Rate, Sample, describe_interval};
+use crate::format::{grouped, metric_label, pluralize, sorted_by_key, value};
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::{MetricValues, Sweep};
-use winstorm_scenario::metrics::{Catalogue, Rank};
+use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
+use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
+
+/// The label of a row or line that stands for all settings, because their values are equal.
+pub(super) const EVERY_SETTING: &str = "every setting";
 
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
@@ -39,15 +42,28 @@ pub(super) enum Statistic {
 }
 
 /// Summary of a statistic across the seeds of one combination.
-#[derive(Copy, Clone, PartialEq, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Debug)]
 pub(super) struct Spread {
     /// Number of runs that recorded the metric.
     pub n: u64,
-    pub median: f64,
-    pub p10: f64,
-    pub p90: f64,
+    /// The number of those runs whose value is only a lower bound.
+    pub unfinished: u64,
+    pub median: Bounds,
+    /// The confidence interval of the median.
+    pub interval: Interval,
+    pub p10: Bounds,
+    pub p90: Bounds,
     /// The worst value, or `None` if neither direction is better.
-    pub worst: Option<f64>,
+    pub worst: Option<Bounds>,
+}
+
+/// The median, over the seeds, of how much a statistic exceeds that of the first combination.
+#[derive(Copy, Clone, PartialEq, Debug)]
+pub(super) struct Difference {
+    /// The number of seeds that have a value under both combinations.
+    pub n: u64,
+    pub median: Bounds,
+    pub interval: Interval,
 }
 
 /// Returns every statistic by which settings can be compared, most important first.
@@ -123,61 +139,108 @@ fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
 
 impl ComparedMetric {
     /// Returns whether the setting affects this metric, that is, whether any combination has a
-    /// different value than the first combination for the same seed.
+    /// different value than the first combination for the same seed. A difference of less than
+    /// a thousandth counts only if it shows in the printed values.
     pub(crate) fn depends_on_setting(&self, sweep: &Sweep) -> bool {
-        (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
+        let is_same = |(&(seed, a), &(other, b)): (&(u64, Bounds), &(u64, Bounds))| {
+            let is_close = (a.low - b.low).abs() < a.low.abs() / 1000.0;
+            seed == other && (a == b || is_close && self.describe(a) == self.describe(b))
+        };
+        let first = self.by_seed(sweep, 0);
+        let mut others = (1..sweep.combinations.len()).map(|c| self.by_seed(sweep, c));
+        others.any(|own| own.len() != first.len() || !own.iter().zip(&first).all(is_same))
     }
 
-    /// Returns the value of this statistic for one run: the median, minimum or maximum of
-    /// `figures`.
-    pub(super) fn value(&self, figures: &MetricValues) -> f64 {
-        match (self.statistic, self.better) {
-            (Statistic::Value | Statistic::Median, _) => figures.p50,
-            (Statistic::Worst, Better::More) => figures.min,
-            (Statistic::Worst, Better::Less | Better::Neither) => figures.max,
+    /// Returns the combinations that need a row or a strip, with their labels. If the setting does
+    /// not affect this metric, the first combination stands for all.
+    pub(super) fn distinct_settings(&self, sweep: &Sweep) -> Vec<(usize, String)> {
+        match sweep.combinations.len() {
+            2.. if !self.depends_on_setting(sweep) => vec![(0, EVERY_SETTING.to_string())],
+            count => (0..count).map(|c| (c, label(sweep, c))).collect(),
         }
     }
 
-    /// Returns `(seed, value)` for each run of a combination, in seed order.
-    pub(crate) fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, f64)> {
-        let rows = sweep.rows_of(combination).iter();
-        rows.filter_map(|row| {
-            let figure = |id: &u32| {
-                let i = row.figures.binary_search_by_key(id, |(id, _)| *id).ok()?;
-                Some(self.value(&row.figures[i].1)).filter(|value| value.is_finite())
-            };
-            let values = ascending(self.metrics.iter().filter_map(figure));
-            let value = match (self.statistic, self.better) {
-                (Statistic::Worst, Better::More) => values.first().copied(),
-                (Statistic::Worst, _) => values.last().copied(),
-                (Statistic::Value | Statistic::Median, _) => Some(quantile(&values, 500)),
-            };
-            value.filter(|value| value.is_finite()).map(|value| (row.seed, value))
-        })
-        .collect()
+    /// Returns the value of this statistic in one run, if the run recorded the metric.
+    fn of_run(&self, row: &Row) -> Option<Bounds> {
+        let per_mille = match (self.statistic, self.better) {
+            (Statistic::Value | Statistic::Median, _) => 500,
+            (Statistic::Worst, Better::More) => 0,
+            (Statistic::Worst, Better::Less | Better::Neither) => 1000,
+        };
+        let figure = |id: &u32| {
+            let i = row.figures.binary_search_by_key(id, |(id, _)| *id).ok()?;
+            let MetricValues { min, p50, max, is_lower_bound, .. } = row.figures[i].1;
+            let low = [min, p50, max][per_mille / 500];
+            let high = if is_lower_bound { f64::INFINITY } else { low };
+            low.is_finite().then_some(Bounds { low, high })
+        };
+        match &self.metrics[..] {
+            [only] => figure(only),
+            all => Some(Sample::new(all.iter().filter_map(figure))?.quantile(per_mille)),
+        }
     }
 
-    /// Returns the values of a combination's runs in ascending order.
-    pub(super) fn values(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
-        ascending(self.by_seed(sweep, combination).into_iter().map(|(_, value)| value))
+    /// Returns `(seed, value)` for each run of a combination that has a value, in seed order.
+    pub(super) fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, Bounds)> {
+        let rows = sweep.rows_of(combination).iter();
+        rows.filter_map(|row| Some((row.seed, self.of_run(row)?))).collect()
+    }
+
+    /// Returns the values of a combination's runs in seed order.
+    pub(super) fn values(&self, sweep: &Sweep, combination: usize) -> Vec<Bounds> {
+        sweep.rows_of(combination).iter().filter_map(|row| self.of_run(row)).collect()
     }
 
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
     /// metric.
     pub(super) fn spread(&self, sweep: &Sweep, combination: usize) -> Option<Spread> {
         let values = self.values(sweep, combination);
-        let (first, last) = (*values.first()?, *values.last()?);
+        let unfinished = values.iter().filter(|it| !it.is_exact()).count() as u64;
+        let sample = Sample::new(values)?;
         Some(Spread {
-            n: values.len() as u64,
-            median: quantile(&values, 500),
-            p10: quantile(&values, 100),
-            p90: quantile(&values, 900),
+            n: sample.len() as u64,
+            unfinished,
+            median: sample.quantile(500),
+            interval: unless_identical(sweep, &[combination], sample.median_interval()),
+            p10: sample.quantile(100),
+            p90: sample.quantile(900),
             worst: match self.better {
-                Better::Less => Some(last),
-                Better::More => Some(first),
+                Better::Less => Some(sample.quantile(1000)),
+                Better::More => Some(sample.quantile(0)),
                 Better::Neither => None,
             },
         })
+    }
+
+    /// Returns whether the metric is the time until an event, which a run may end without reaching.
+    pub(super) fn is_time_until_event(&self) -> bool {
+        let all = [&faults::CONVERGENCE_TIME, &faults::RECOVERY_TIME, &faults::DETECTION_TIME];
+        all.iter().any(|definition| definition.parts(&self.key).is_some())
+    }
+
+    /// Formats a value of this metric, as in `30 s`, `at least 1 h` or `not within the run (over
+    /// 1 h)`.
+    pub(super) fn describe(&self, figure: Bounds) -> String {
+        match figure.high.is_infinite() && self.is_time_until_event() {
+            true => format!("not within the run (over {})", value(figure.low, &self.unit)),
+            false => self.describe_briefly(figure),
+        }
+    }
+
+    /// Formats a value that stands beside the median, and so needs no explanation of its own.
+    pub(super) fn describe_briefly(&self, figure: Bounds) -> String {
+        figure.describe(|v| value(v, &self.unit))
+    }
+
+    /// Formats the confidence interval of a median, or the reason why there is none.
+    pub(super) fn describe_interval(&self, spread: &Spread) -> String {
+        describe_interval(spread.interval, |v| value(v, &self.unit))
+    }
+
+    /// Formats a difference and its interval, as in `+3 s` and `+1 s to +4 s`.
+    pub(super) fn describe_difference(&self, difference: &Difference) -> [String; 2] {
+        let number = |v| signed(v, &self.unit);
+        [difference.median.describe(number), describe_interval(difference.interval, number)]
     }
 
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
@@ -190,20 +253,104 @@ impl ComparedMetric {
     }
 
     /// Returns how much the value under `combination` exceeds the value under the first
-    /// combination, for each seed that has a value under both. The differences are in ascending
-    /// order.
-    pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
+    /// combination, for each seed that has a value under both.
+    pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<Bounds> {
         let first = SortedMap::from_iter(self.by_seed(sweep, 0));
         let own = self.by_seed(sweep, combination);
-        ascending(own.iter().filter_map(|(seed, new)| Some(new - first.get(seed)?)))
+        own.iter().filter_map(|(seed, new)| Some(new.minus(*first.get(seed)?))).collect()
     }
 
-    /// Returns whether all runs have the same value.
-    pub(crate) fn is_constant(&self, sweep: &Sweep) -> bool {
-        let mut all = (0..sweep.combinations.len()).flat_map(|c| self.by_seed(sweep, c));
-        let first = all.next().map(|(_, value)| value);
-        all.all(|(_, value)| Some(value) == first)
+    /// Summarizes [`ComparedMetric::differences`]. Returns `None` if there are none, or if
+    /// `combination` is the first.
+    pub(super) fn difference(&self, sweep: &Sweep, combination: usize) -> Option<Difference> {
+        let sample =
+            Sample::new(self.differences(sweep, combination)).filter(|_| combination > 0)?;
+        let interval = unless_identical(sweep, &[0, combination], sample.median_interval());
+        Some(Difference { n: sample.len() as u64, median: sample.quantile(500), interval })
     }
+
+    /// Returns whether all runs have the same value. A value that some run lacks is a difference,
+    /// unless that run panicked.
+    pub(crate) fn is_constant(&self, sweep: &Sweep) -> bool {
+        let mut all = sweep.rows.iter().filter(|row| !row.panicked()).map(|row| self.of_run(row));
+        let first = all.next();
+        all.all(|figure| Some(figure) == first)
+    }
+
+    /// Returns whether any two runs that recorded the metric have different values.
+    pub(super) fn has_different_values(&self, sweep: &Sweep) -> bool {
+        let mut all = sweep.rows.iter().filter_map(|row| self.of_run(row));
+        let first = all.next();
+        all.any(|figure| Some(figure) != first)
+    }
+
+    /// Returns the value that means that nothing was lost.
+    pub(super) fn flawless(&self) -> Bounds {
+        Bounds::exact(if self.better == Better::More { 100.0 } else { 0.0 })
+    }
+}
+
+impl Spread {
+    /// Returns text such as `unfinished in 2 of 10 runs` if some values are lower bounds, unless
+    /// all are, which the median already shows.
+    pub(super) fn describe_unfinished(&self) -> Option<String> {
+        (0 < self.unfinished && self.unfinished < self.n).then(|| {
+            format!("unfinished in {} of {}", grouped(self.unfinished), pluralize(self.n, "run"))
+        })
+    }
+}
+
+/// Formats a difference with its sign, such as `+3 s` or `-12 %`. Zero has no sign.
+fn signed(difference: f64, unit: &str) -> String {
+    let sign = if difference < 0.0 {
+        "-"
+    } else if difference > 0.0 {
+        "+"
+    } else {
+        ""
+    };
+    format!("{sign}{}", value(difference.abs(), unit))
+}
+
+/// Returns whether a combination ran with several seeds, all of which gave the same digest.
+pub(super) fn has_identical_runs(sweep: &Sweep, combination: usize) -> bool {
+    let rows = sweep.rows_of(combination);
+    rows.len() > 1 && rows.iter().all(|row| row.digest == rows[0].digest && !row.panicked())
+}
+
+/// Returns `interval`, unless the seeds made no difference to any of `combinations`.
+fn unless_identical(sweep: &Sweep, combinations: &[usize], interval: Interval) -> Interval {
+    match combinations.iter().all(|&c| has_identical_runs(sweep, c)) {
+        true => Err(NoInterval::IdenticalRuns),
+        false => interval,
+    }
+}
+
+/// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
+pub(super) fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
+    let rows = sweep.rows_of(combination);
+    let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
+    [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count)
+}
+
+/// Returns the rate of `count` in `of` runs of a combination, or `None` if `of` is zero.
+pub(super) fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Option<Rate> {
+    let mut rate = Rate::new(count, of)?;
+    rate.interval = unless_identical(sweep, &[combination], rate.interval);
+    Some(rate)
+}
+
+/// Returns the share of a combination's conclusive runs that failed. Returns `None` if there are no
+/// such runs, or if the scenario has no expectation that could fail.
+pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
+    let [passed, failed, _] = tally(sweep, combination);
+    rate(sweep, combination, failed, passed + failed).filter(|_| !sweep.expectations.is_empty())
+}
+
+/// Returns how much the failure rate of a later combination exceeds that of the first.
+pub(super) fn failure_rate_difference(sweep: &Sweep, combination: usize) -> Option<Rate> {
+    let first = failure_rate(sweep, 0).filter(|_| combination > 0)?;
+    Some(failure_rate(sweep, combination)?.minus(first))
 }
 
 /// Returns the name of the combination at `index`.
@@ -214,8 +361,9 @@ pub(super) fn label(sweep: &Sweep, index: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::quantile;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::{RunResult, faults};
+    use winstorm_scenario::metrics::RunResult;
 
     #[test]
     fn quantiles_are_values_that_occurred() {
@@ -237,11 +385,11 @@ mod tests {
             |time: &str, value| faults::CONVERGENCE_TIME.count(&[&format!("outage.{time}")], value);
         let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
-        // In the second run, the fault never recovered.
+        // In the second run, the fault did not occur.
         let sweep = crate::sweep::sweep_of(vec![run, RunResult::default()], SimDuration::ZERO);
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
-            all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1)).collect();
+            all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1.low)).collect();
         let (median, worst) = (
             "Convergence time (outage), median per run",
             "Convergence time (outage), worst per run",

@@ -2,8 +2,8 @@
 //!
 //! `runs.csv` has a row for each run: combination, varied values, seed, verdict, digest, events,
 //! failures, the verdict of each expectation, and each metric (one column for a scalar, six for a
-//! distribution). Numbers are written so that they round-trip exactly. `failures.csv` has a row for
-//! each expectation that failed in a run.
+//! distribution, and one more if some value is a lower bound). Numbers are written so that they
+//! round-trip exactly. `failures.csv` has a row for each expectation that failed in a run.
 
 use super::advice::replay_command;
 use crate::summary::verdict_name;
@@ -15,35 +15,52 @@ use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
 /// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
 
-/// Returns, for each metric, whether it is a scalar in every run.
-fn scalar_flags(sweep: &Sweep) -> Vec<bool> {
-    let mut single = vec![true; sweep.metrics.len()];
+/// The columns that one metric has in `runs.csv`.
+#[derive(Copy, Clone)]
+struct MetricColumns {
+    /// Whether the metric is a scalar in every run.
+    is_single: bool,
+    /// Whether the metric is a lower bound in any run.
+    has_lower_bound: bool,
+}
+
+fn metric_columns(sweep: &Sweep) -> Vec<MetricColumns> {
+    let mut all =
+        vec![MetricColumns { is_single: true, has_lower_bound: false }; sweep.metrics.len()];
     for (id, figures) in sweep.rows.iter().flat_map(|row| &row.figures) {
-        single[*id as usize] &= figures.is_single();
+        all[*id as usize].is_single &= figures.is_single();
+        all[*id as usize].has_lower_bound |= figures.is_lower_bound;
     }
-    single
+    all
 }
 
-/// Returns the headings of the metric columns.
-fn metric_columns(sweep: &Sweep) -> Vec<String> {
-    let columns = |((name, _), single): (&(String, String), bool)| match single {
-        true => vec![name.clone()],
-        false => FIGURES.iter().map(|figure| format!("{name}.{figure}")).collect(),
-    };
-    sweep.metrics.iter().zip(scalar_flags(sweep)).flat_map(columns).collect()
+fn metric_headings(sweep: &Sweep, columns: &[MetricColumns]) -> Vec<String> {
+    let mut headings = Vec::new();
+    for ((name, _), columns) in sweep.metrics.iter().zip(columns) {
+        match columns.is_single {
+            true => headings.push(name.clone()),
+            false => headings.extend(FIGURES.map(|figure| format!("{name}.{figure}"))),
+        }
+        headings.extend(columns.has_lower_bound.then(|| format!("{name}.is_lower_bound")));
+    }
+    headings
 }
 
-/// Returns a row's cells for the metric columns, with `None` where the run did not record the
+/// Returns a row's cells for the metric columns, which are empty if the run did not record the
 /// metric.
-fn metric_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
-    let all = |f: &MetricValues| [f.n as f64, f.min, f.p50, f.p90, f.p99, f.max].map(Some);
+fn metric_cells(row: &Row, columns: &[MetricColumns]) -> Vec<String> {
+    let all =
+        |f: &MetricValues| [f.n as f64, f.min, f.p50, f.p90, f.p99, f.max].map(|v| v.to_string());
     let mut cells = Vec::new();
-    for (id, single) in singles.iter().enumerate() {
-        let found = row.figures.binary_search_by_key(&(id as u32), |(id, _)| *id);
+    for (id, columns) in (0u32..).zip(columns) {
+        let found = row.figures.binary_search_by_key(&id, |(id, _)| *id);
         let figures = found.ok().map(|i| &row.figures[i].1);
-        match single {
-            true => cells.push(figures.map(|f| f.max)),
-            false => cells.extend(figures.map_or([None; 6], all)),
+        match columns.is_single {
+            true => cells.push(figures.map(|f| f.max.to_string()).unwrap_or_default()),
+            false => cells.extend(figures.map(all).unwrap_or_default()),
+        }
+        if columns.has_lower_bound {
+            cells.push(figures.map(|f| f.is_lower_bound.to_string()).unwrap_or_default());
         }
     }
     cells
@@ -69,9 +86,10 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
     let axes = sweep.axes.iter().map(|axis| format!("vary.{axis}"));
     let run = ["seed", "verdict", "digest", "events", "failed"].map(String::from);
     let expectations = sweep.expectations.iter().map(|name| format!("expect.{name}"));
-    let head = fixed.chain(axes).chain(run).chain(expectations).chain(metric_columns(sweep));
+    let columns = metric_columns(sweep);
+    let head =
+        fixed.chain(axes).chain(run).chain(expectations).chain(metric_headings(sweep, &columns));
     csv_row(&mut out, head);
-    let singles = scalar_flags(sweep);
     for row in &sweep.rows {
         let combination = &sweep.combinations[row.combination as usize];
         let mut cells = vec![(row.combination + 1).to_string()];
@@ -88,8 +106,7 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
             verdicts[*id as usize] = verdict_name(*verdict).to_string();
         }
         cells.extend(verdicts);
-        let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
-        cells.extend(metric_cells(row, &singles).into_iter().map(figure));
+        cells.extend(metric_cells(row, &columns));
         csv_row(&mut out, cells);
     }
     out

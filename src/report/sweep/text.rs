@@ -2,10 +2,15 @@
 //! to reproduce them, the metrics that differ, and the output files.
 
 use super::advice::{missing, replay_command, why_command};
-use super::json::tally;
+use super::intervals::Rate;
+use super::key_metrics::key_metrics;
+use super::metric_tables::{
+    all_metrics, intervals, loss_comparison, metric_table, setting_label, table,
+};
+use super::notes::{are_settings_alike, notes};
 use super::page::facts;
-use super::stats::{ComparedMetric, Statistic, compared_metrics, is_detail, without_occurrence};
-use super::{losses, reach};
+use super::reach;
+use super::stats::{ComparedMetric, failure_rate, failure_rate_difference, tally};
 use crate::format::{duration, grouped, pluralize, sorted_by_key, value};
 use crate::impact::table as wrapped_table;
 use crate::limits::{Limits, fit, select};
@@ -13,30 +18,23 @@ use crate::summary::{
     DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, labelled, more, table_line,
     verdict_paint, verdict_word,
 };
-use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
-use winstorm_scenario::metrics::definition::{Better, Prominence};
+use winstorm_base::text::{column_widths, hanging, one_line, wrap};
+use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
 /// Maximum number of entries printed in each of the two coverage lists.
 const REACHED_MAX: usize = 16;
-/// The maximum number of lines of metrics to print. The limit is exceeded if necessary to show at
-/// least `METRICS_MIN` metrics.
-const LINES_MAX: usize = 42;
-const METRICS_MIN: usize = 4;
 /// The maximum number of metrics by which the short summary compares settings.
 const COMPARED_MAX: usize = 4;
-/// Minimum width of the name column, in terminal columns.
-const NAME_COLUMN_MIN: usize = 16;
-/// Width at which the name of a setting is truncated, in terminal columns.
-const NAME_MAX: usize = 40;
 
 /// Renders the terminal summary of a sweep. The text ends with a newline.
 pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    let key = if extras.verbose { Vec::new() } else { key_metrics(sweep) };
-    fit(extras.verbose, |limits| render(sweep, extras, &key, limits, style))
+    let key = key_metrics(sweep);
+    let notes = notes(sweep, &key);
+    fit(extras.verbose, |limits| render(sweep, extras, &key, &notes, limits, style))
 }
 
 /// Renders the summary within `limits`. `key` holds the metrics of the short summary.
@@ -44,6 +42,7 @@ fn render(
     sweep: &Sweep,
     extras: &SummaryExtras,
     key: &[ComparedMetric],
+    notes: &[String],
     limits: Limits,
     style: Style,
 ) -> String {
@@ -64,16 +63,12 @@ fn render(
     for line in &extras.resume_commands {
         out.push_str(&format!("      {line}\n"));
     }
-    if has_identical_runs(sweep) {
-        let text = "Every seed gave the same run. To vary it, use a range for `boot`, or `between` in a fault.";
-        out.push_str(&format!(
-            "      {}\n",
-            style.paint(Paint::Open, &hanging(text, 6, style.width))
-        ));
+    for note in notes {
+        out += &format!("      {}\n", style.paint(Paint::Open, &hanging(note, 6, style.width)));
     }
     let impacts = sweep.impacts();
-    let ranks = setting_ranks(sweep, key.first());
-    let is_compared = sweep.combinations.len() > 1;
+    let ranks = setting_ranks(sweep, key.first().filter(|_| !limits.verbose));
+    let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
     if !sweep.is_impact_only() {
         match (limits.verbose, is_compared) {
             (true, _) => settings(&mut out, sweep, limits, style),
@@ -85,10 +80,22 @@ fn render(
                     "{} passed, {failed} failed, {inconclusive} inconclusive",
                     pluralize(passed, "run")
                 );
-                if sweep.combinations.iter().any(|it| it.values.len() + it.overrides.len() > 0) {
+                if sweep.combinations.len() > 1 {
+                    counts += " with each setting";
+                } else if sweep
+                    .combinations
+                    .iter()
+                    .any(|it| it.values.len() + it.overrides.len() > 0)
+                {
                     counts += &format!(" with {}", one_line(&super::stats::label(sweep, 0)));
                 }
                 out.push_str(&format!("      {}\n", hanging(&counts, 6, style.width)));
+                if let Some(rate) = failure_rate(sweep, 0).filter(|it| it.interval.is_ok()) {
+                    let (percent, interval) = (value(rate.percent, "%"), rate.describe_interval());
+                    let text =
+                        format!("failure rate {percent}, 95 % confidence interval (CI) {interval}");
+                    out.push_str(&format!("      {}\n", hanging(&text, 6, style.width)));
+                }
             }
         }
         if sweep.expectations.is_empty() && !sweep.rows.is_empty() {
@@ -107,7 +114,7 @@ fn render(
         }
     } else {
         if !is_compared {
-            metric_table(&mut out, sweep, key, limits.metrics, "", style);
+            metric_table(&mut out, sweep, key, limits.metrics, false, style);
         }
         let unused = reach::families_never_injected(sweep);
         if !unused.is_empty() {
@@ -126,18 +133,11 @@ fn render(
     out
 }
 
-/// Returns whether each setting ran with several seeds, all of which gave the same digest.
-fn has_identical_runs(sweep: &Sweep) -> bool {
-    (0..sweep.combinations.len()).map(|c| sweep.rows_of(c)).all(|rows| {
-        rows.len() > 1 && rows.iter().all(|row| row.digest == rows[0].digest && !row.panicked())
-    })
-}
-
 /// Returns the median of `metric` under the setting `c`, negated if necessary so that higher is
-/// worse.
+/// worse. A median that has no upper bound is the worst.
 fn badness(sweep: &Sweep, metric: Option<&ComparedMetric>, c: usize) -> Option<f64> {
     let median = metric?.spread(sweep, c)?.median;
-    Some(if metric?.better == Better::More { -median } else { median })
+    Some(if metric?.better == Better::More { -median.low } else { median.high })
 }
 
 /// Returns the rank of each setting. Settings with more failed or inconclusive runs come first, and
@@ -147,50 +147,6 @@ fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
     let mut all = Vec::from_iter((0..sweep.combinations.len()).map(key));
     all.sort_by(|a, b| b.1[1..].cmp(&a.1[1..]).then(b.2.total_cmp(&a.2)));
     sorted_by_key(0..all.len(), |&rank| all[rank].0)
-}
-
-/// Returns the metrics of the short summary, most important first. A distribution is represented by
-/// its worst value in each run.
-fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
-    if sweep.rows.iter().any(|row| row.impact.is_some()) {
-        return Vec::new();
-    }
-    let settings = || 0..sweep.combinations.len();
-    let is_expected = |metric: &ComparedMetric| {
-        sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
-    };
-    let is_nonzero = |metric: &ComparedMetric| {
-        settings().flat_map(|c| metric.values(sweep, c)).any(|v| v != 0.0)
-    };
-    let mut all = compared_metrics(sweep);
-    all.retain(|metric| {
-        metric.statistic != Statistic::Median
-            && match sweep.catalogue.prominence(&metric.key) {
-                Prominence::Headline => true,
-                Prominence::Cost if is_nonzero(metric) => true,
-                _ => is_expected(metric),
-            }
-    });
-    let mut all = sorted_by_key(all, |metric| {
-        // Settings are best compared by metrics whose medians differ by more than a tenth.
-        let medians = || settings().filter_map(|c| Some(metric.spread(sweep, c)?.median));
-        let differs = medians().fold(f64::INFINITY, f64::min) < 0.9 * medians().fold(0.0, f64::max);
-        // The metrics of the whole run include what its faults cost.
-        (!differs, !is_expected(metric), metric.key.starts_with("fault."))
-    });
-    if sweep.combinations.len() > 1 {
-        // Omit a column that would repeat an earlier one. Two zeros are separate findings.
-        let mut seen = Vec::new();
-        all.retain(|metric| {
-            let values =
-                Vec::from_iter(settings().map(|c| Vec::from_iter(metric.values(sweep, c))));
-            let column = (metric.unit.clone(), values);
-            let is_new = !seen.contains(&column) || !is_nonzero(metric);
-            seen.push(column);
-            is_new
-        });
-    }
-    all
 }
 
 /// Appends the table of the short summary that compares settings by their verdicts and by the
@@ -213,17 +169,25 @@ fn comparison(
     let shown = select(&all, limits.settings, |c| (c > 0 && !extremes.contains(&c), ranks[c]));
     let has_inconclusive = all.iter().any(|&c| tally(sweep, c)[2] > 0);
     let verdicts = &["passed", "failed", "inconclusive"][..2 + usize::from(has_inconclusive)];
+    let has_rates = has_rate_intervals(sweep);
     let titles = Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str()));
     let row = |&c: &usize| {
-        let counts = tally(sweep, c).into_iter().take(verdicts.len()).map(grouped);
+        let mut counts =
+            Vec::from_iter(tally(sweep, c).into_iter().take(verdicts.len()).map(grouped));
+        if has_rates {
+            counts.insert(2, describe_rate(failure_rate(sweep, c)));
+        }
         let medians = metrics.iter().map(|metric| {
-            let Some(spread) = metric.spread(sweep, c) else { return "-".to_string() };
+            let Some(spread) = metric.spread(sweep, c) else { return "not measured".to_string() };
             // A flawless median would hide a loss in fewer than half of the runs.
-            let flawless = if metric.better == Better::More { 100.0 } else { 0.0 };
+            let flawless = metric.flawless();
             let worst = spread.worst.filter(|&it| spread.median == flawless && it != flawless);
-            let worst = worst.map(|it| format!("worst {}", value(it, &metric.unit)));
-            let notes = Vec::from_iter(worst.into_iter().chain(metric.partial_coverage(sweep, c)));
-            match value(spread.median, &metric.unit) {
+            let worst = worst.map(|it| format!("worst {}", metric.describe_briefly(it)));
+            let unfinished = (spread.unfinished > 0 && spread.median.high.is_finite())
+                .then(|| format!("{} unfinished", grouped(spread.unfinished)));
+            let notes = [worst, metric.partial_coverage(sweep, c), unfinished];
+            let notes = Vec::from_iter(notes.into_iter().flatten());
+            match metric.describe(spread.median) {
                 median if notes.is_empty() => median,
                 median => format!("{median} ({})", notes.join(", ")),
             }
@@ -233,11 +197,33 @@ fn comparison(
     let title =
         if metrics.is_empty() { "runs by setting" } else { "runs and median metrics by setting" };
     heading(out, title, style);
-    let head = [&["setting"], verdicts, &titles].concat().into_iter().map(String::from).collect();
+    let mut head =
+        Vec::from_iter([&["setting"], verdicts, &titles].concat().into_iter().map(String::from));
+    if has_rates {
+        head.insert(3, "95 % CI".into());
+    }
     let rows = [head].into_iter().chain(shown.iter().map(row)).collect();
-    numbered_table(out, rows, 1 + verdicts.len(), style);
+    numbered_table(out, rows, 1 + verdicts.len() + usize::from(has_rates), style);
     let failing = all.iter().filter(|&c| tally(sweep, *c)[1] > 0 && !shown.contains(c)).count();
     more(out, all.len(), shown.len(), &format!(", of which {failing} had failures"));
+    // Failover and convergence times are what settings are usually compared by.
+    if let Some(metric) = metrics.iter().find(|it| it.is_time_until_event()).or(metrics.first()) {
+        let settings = select(&shown, limits.settings / 3, |c| (c > 0, ranks[c]));
+        // The first setting alone would compare nothing.
+        if settings.len() > 1 {
+            intervals(out, sweep, metric, &settings, style);
+        }
+    }
+}
+
+/// Returns whether the failure rate of any setting has a confidence interval.
+fn has_rate_intervals(sweep: &Sweep) -> bool {
+    let mut rates = (0..sweep.combinations.len()).filter_map(|c| failure_rate(sweep, c));
+    rates.any(|rate| rate.interval.is_ok())
+}
+
+fn describe_rate(rate: Option<Rate>) -> String {
+    rate.map_or("-".into(), Rate::describe_interval)
 }
 
 /// Appends a table whose headings, the first of `rows`, stay on one line. If the table is too wide,
@@ -268,45 +254,6 @@ fn numbered_table(out: &mut String, mut rows: Vec<Vec<String>>, fixed: usize, st
     }
 }
 
-fn setting_label(sweep: &Sweep, combination: usize) -> String {
-    let name = one_line(&super::stats::label(sweep, combination));
-    match columns(&name) > NAME_MAX {
-        true => name.chars().take(NAME_MAX - 1).chain(['…']).collect(),
-        false => name,
-    }
-}
-
-/// Returns whether a table fits the terminal when its name column has the minimum width. The first
-/// of `rows` is the heading.
-fn has_room(rows: &[Vec<String>], style: Style) -> bool {
-    let figures: usize = column_widths(rows)[1..].iter().map(|width| width + 2).sum();
-    columns(&rows[0][0]).max(NAME_COLUMN_MIN) + 2 + figures <= style.width
-}
-
-/// Appends a table with the first column left-aligned and the others right-aligned. The first of
-/// `rows` is the heading. A name that is too long gets a line of its own.
-fn table(out: &mut String, rows: Vec<Vec<String>>, style: Style) {
-    let widths = column_widths(&rows);
-    let figures: usize = widths[1..].iter().map(|width| width + 2).sum();
-    let least = columns(&rows[0][0]).max(NAME_COLUMN_MIN);
-    let names = widths[0].min(style.width.saturating_sub(figures + 2)).max(least);
-    let mut layout = Vec::from_iter(widths.into_iter().map(Column::Right));
-    layout[0] = Column::Left(names + 2);
-    out.push('\n');
-    for (n, mut row) in rows.into_iter().enumerate() {
-        if n > 0 {
-            row[0].insert_str(0, "  ");
-        }
-        if columns(&row[0]) > names + 2 {
-            *out += &(std::mem::take(&mut row[0]) + "\n");
-            if row.iter().all(String::is_empty) {
-                continue;
-            }
-        }
-        table_line(out, &table_row(&layout, &row), n == 0, style);
-    }
-}
-
 fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     let head = ["setting", "runs", "passed", "failed", "inconclusive"];
     let mut rows = vec![head.map(String::from).to_vec()];
@@ -317,6 +264,18 @@ fn settings(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
     }
     table(out, rows, style);
     more(out, sweep.combinations.len(), limits.settings, "");
+    if has_rate_intervals(sweep) {
+        heading(out, "95 % confidence intervals (CI)", style);
+        let width = if sweep.combinations.len() > 1 { 3 } else { 2 };
+        let row = |c| {
+            let [own, difference] =
+                [failure_rate(sweep, c), failure_rate_difference(sweep, c)].map(describe_rate);
+            [setting_label(sweep, c), own, difference][..width].to_vec()
+        };
+        let rows = (0..sweep.combinations.len().min(limits.settings)).map(row).collect();
+        let head = ["setting", "failure rate", "difference from the first"];
+        wrapped_table(out, &head[..width], rows, style);
+    }
 }
 
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
@@ -394,81 +353,4 @@ fn coverage(out: &mut String, sweep: &Sweep, style: Style) {
             more(out, all.len(), REACHED_MAX, " in the output files");
         }
     }
-}
-
-/// Appends a table that compares the losses under each setting.
-fn loss_comparison(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let Some((head, mut rows)) = losses::table(sweep) else { return };
-    if rows.len() > limits.settings {
-        return;
-    }
-    let mut title = "losses: median over the runs (10th to 90th percentile)";
-    let figures: usize = column_widths(&rows)[1..].iter().map(|width| width + 2).sum();
-    if NAME_COLUMN_MIN + figures > style.width {
-        let cells = rows.iter_mut().flat_map(|row| &mut row[1..]);
-        cells.for_each(|cell| cell.truncate(cell.find(" (").unwrap_or(cell.len())));
-        title = "losses: median over the runs";
-    }
-    heading(out, title, style);
-    wrapped_table(out, &Vec::from_iter(head.iter().map(String::as_str)), rows, style);
-}
-
-/// Appends the metrics of the full summary.
-fn all_metrics(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let compared = sweep.combinations.len() > 1;
-    let shown_above = |s: &ComparedMetric| compared && losses::is_loss(&s.key);
-    let matters = |s: &ComparedMetric| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
-    let (constant, differing): (Vec<ComparedMetric>, Vec<ComparedMetric>) =
-        compared_metrics(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
-    // If no metric differs between runs, show the constant ones instead.
-    let all = if differing.is_empty() { constant } else { differing };
-    let each = if compared { sweep.combinations.len() + 1 } else { 1 };
-    if sweep.combinations.len() <= limits.settings {
-        let most = (LINES_MAX / each).max(METRICS_MIN);
-        metric_table(out, sweep, &all, most, " in the output files", style);
-    }
-}
-
-/// Appends the spread over the seeds of the first `most` of `all` metrics. `rest` says where the
-/// other metrics are.
-fn metric_table(
-    out: &mut String,
-    sweep: &Sweep,
-    all: &[ComparedMetric],
-    most: usize,
-    rest: &str,
-    style: Style,
-) {
-    if all.is_empty() {
-        return;
-    }
-    let compared = sweep.combinations.len() > 1;
-    let head = ["metrics over all seeds", "median", "p10", "p90", "worst"];
-    let mut rows = vec![head.map(String::from).to_vec()];
-    for metric in all.iter().take(most) {
-        if compared {
-            rows.push([metric.name.as_str(), "", "", "", ""].map(String::from).to_vec());
-        }
-        for c in 0..sweep.combinations.len() {
-            let figures = match metric.spread(sweep, c) {
-                None => ["-"; 4].map(String::from),
-                Some(s) => [Some(s.median), Some(s.p10), Some(s.p90), s.worst]
-                    .map(|v| value(v.unwrap_or(f64::NAN), &metric.unit)),
-            };
-            let mut label = match compared {
-                true => format!("  {}", setting_label(sweep, c)),
-                false => metric.name.clone(),
-            };
-            label.extend(metric.partial_coverage(sweep, c).map(|runs| format!(", {runs}")));
-            rows.push([label].into_iter().chain(figures).collect());
-        }
-    }
-    if (0..sweep.combinations.len()).all(|c| sweep.rows_of(c).len() <= 1) {
-        rows.iter_mut().for_each(|row| row.truncate(2));
-        rows[0] = vec!["metrics".into(), "value".into()];
-    } else if !has_room(&rows, style) {
-        rows.iter_mut().for_each(|row| drop(row.drain(2..4)));
-    }
-    table(out, rows, style);
-    more(out, all.len(), most, rest);
 }

@@ -24,6 +24,7 @@ pub mod renamed;
 pub mod requirements;
 mod result;
 pub mod sampled;
+mod setting_labels;
 mod state;
 pub mod sweep;
 pub mod values;
@@ -42,5 +43,8 @@ pub use picture::{
     Activity, Excerpt, LaneMarker, LaneTone, MessageDelivery, Tally, TimeLane, Topology,
 };
 pub use result::RunResult;
-pub use state::{StateTable, StateTableHeader, StateTables};
+pub use setting_labels::axis_label;
+pub use state::{
+    NameChange, NameChangeKind, NameEntries, NameEntry, StateTable, StateTableHeader, StateTables,
+};
 pub use values::{Dispersion, Histogram, Metric, Series};

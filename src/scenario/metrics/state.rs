@@ -1,4 +1,6 @@
-//! Snapshots of host state, as tables of text.
+//! Snapshots of host state as text: tables of all state, and the entries for a single name.
+
+use winstorm_base::SimTime;
 
 /// A table's title and its column headings, excluding the first column, which is always the host.
 pub type StateTableHeader = (&'static str, &'static [&'static str]);
@@ -36,4 +38,70 @@ impl StateTables {
             None => self.tables.push(StateTable { head, rows: vec![row] }),
         }
     }
+}
+
+/// The entry for a name in one table or cache of a host.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NameEntry {
+    /// The table or cache, such as `DNS cache`.
+    pub place: &'static str,
+    /// The name as that table spells it. Together with `place`, it identifies the entry on its
+    /// host.
+    pub name: String,
+    /// The content of the entry. Every change of this text is a line of the name's history, so the
+    /// text must not depend on the current time.
+    pub state: String,
+    /// The time at which the entry lapses without any event, as a cached answer does.
+    pub expires: Option<SimTime>,
+}
+
+/// The entries that a host has for one name.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct NameEntries {
+    /// The entries. Those that have expired are ignored.
+    pub entries: Vec<NameEntry>,
+    /// The places that cannot be read because their service is not running. An entry that vanishes
+    /// from such a place is reported as unavailable, and not as removed.
+    pub stopped: Vec<&'static str>,
+}
+
+impl NameEntries {
+    /// Adds an entry; see [`NameEntry`] for the meaning of the arguments.
+    pub fn add(
+        &mut self,
+        place: &'static str,
+        name: impl ToString,
+        state: String,
+        expires: Option<SimTime>,
+    ) {
+        self.entries.push(NameEntry { place, name: name.to_string(), state, expires });
+    }
+}
+
+/// A change to an entry, which is a line in the history of a name.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NameChange {
+    /// The time of the change.
+    pub at: SimTime,
+    /// The name of the host on which the entry changed.
+    pub host: String,
+    /// The kind of change.
+    pub kind: NameChangeKind,
+    /// The entry after the change or, if the entry has ended, before it.
+    pub entry: NameEntry,
+}
+
+/// The way in which an entry for a name changed.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum NameChangeKind {
+    /// The entry appeared, or its content changed.
+    Set,
+    /// The entry was deleted.
+    Removed,
+    /// The entry reached its expiry time.
+    Expired,
+    /// The host stopped.
+    HostDown,
+    /// The service that keeps the entry stopped.
+    ServiceStopped,
 }

@@ -144,13 +144,15 @@ pub struct MetricValues {
     pub max: f64,
     /// The mean, deviation and bins of a distribution; `None` for a single number.
     pub dispersion: Option<Box<Dispersion>>,
+    /// See [`Metric::is_lower_bound`].
+    pub is_lower_bound: bool,
 }
 
 impl MetricValues {
     /// Creates the values of a metric that is a single number.
     pub fn single(value: f64) -> MetricValues {
         let [min, p50, p90, p99, max] = [value; 5];
-        MetricValues { n: 1, min, p50, p90, p99, max, dispersion: None }
+        MetricValues { n: 1, min, p50, p90, p99, max, dispersion: None, is_lower_bound: false }
     }
 
     /// Returns `true` if the metric has exactly one value.
@@ -232,9 +234,10 @@ impl Sweep {
                 self.record_verdicts(&result, &mut row);
                 row.figures.reserve_exact(result.metrics.len());
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
-                    let Metric { name, unit, n, min, p50, p90, p99, max, dispersion, .. } = m;
-                    let figures = MetricValues { n, min, p50, p90, p99, max, dispersion };
-                    row.figures.push((self.metric_id(&name, &unit), figures));
+                    let Metric { n, min, p50, p90, p99, max, dispersion, is_lower_bound, .. } = m;
+                    let figures =
+                        MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound };
+                    row.figures.push((self.metric_id(&m.name, &m.unit), figures));
                 }
             }
         }
@@ -421,31 +424,6 @@ impl Sweep {
             Verdict::Pass if self.missing() > 0 => Verdict::Inconclusive,
             verdict => verdict,
         }
-    }
-}
-
-impl Combination {
-    /// Returns a label for this combination in reports.
-    ///
-    /// The label lists the value of each varied setting. A value that is a number or a boolean is
-    /// preceded by the last part of the setting's name, as in `migrate_on = false`. If nothing is
-    /// varied, the label lists the overrides instead.
-    pub fn label(&self, axes: &[String]) -> String {
-        if self.values.is_empty() {
-            return match self.overrides.is_empty() {
-                true => "no overrides".to_string(),
-                false => self.overrides.join(", "),
-            };
-        }
-        let one = |(axis, value): (&String, &String)| {
-            if value.starts_with(char::is_alphabetic) && value != "true" && value != "false" {
-                return value.clone();
-            }
-            let last = axis.rsplit('.').next().unwrap_or(axis);
-            format!("{last} = {value}")
-        };
-        let present = axes.iter().zip(&self.values).filter(|(_, value)| !value.is_empty());
-        present.map(one).collect::<Vec<_>>().join(", ")
     }
 }
 
