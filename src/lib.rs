@@ -120,9 +120,10 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
         Caption, Collector, Counts, Heading, Histogram, IncidentKind, LaneMarker, LaneTone, Metric,
-        PacketDescription, Rank, Readings, Series, StateTableHeader, StateTables,
+        NameEntries, NameEntry, PacketDescription, Rank, Readings, Series, StateTableHeader,
+        StateTables,
     };
-    pub use winstorm_scenario::{Annotation, EventFormatter};
+    pub use winstorm_scenario::{Annotation, EventFormatter, NameReader};
 }
 
 /// Returns the plugins that the `winstorm` program is built with.

@@ -110,7 +110,8 @@ enum Command {
     Diff(diff::DiffArguments),
     /// Find when a failure became inevitable.
     When(when::WhenArguments),
-    /// Show the state of hosts at a given time: records, names, groups, leases and queues.
+    /// Show the state of hosts at a given time: records, names, groups, leases and queues; or the
+    /// history of one name.
     Show(show::ShowArguments),
     /// Reduce a failing run to a small scenario that reproduces the failure.
     Shrink(shrink::ShrinkArguments),

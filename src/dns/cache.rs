@@ -35,6 +35,12 @@ impl AnswerCache {
         }
     }
 
+    /// Returns all answers by name, including expired ones, each with its expiry time.
+    #[cfg(feature = "model")]
+    pub(crate) fn entries(&self) -> &SortedMap<DnsName, (SimTime, DnsAnswer)> {
+        &self.0
+    }
+
     /// Returns all unexpired answers, each with its name and expiry time.
     pub(crate) fn iter(
         &self,

@@ -5,6 +5,7 @@ use super::driver::Driver;
 use super::faults::occurrences;
 use super::formatting::formatters;
 use super::lanes::LaneRecorder;
+use super::name_history::NameHistory;
 use super::observers::RunObservers;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuildError, BuiltWorld, build};
@@ -47,6 +48,8 @@ pub struct RunOptions<'a> {
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
     /// If set, the run records here the faults, boots and workload actions that it chose at random.
     pub drawn: Option<&'a mut DrawnActions>,
+    /// If set, the run records the history of a name here. Such a run must have no tracers.
+    pub name_history: Option<&'a mut NameHistory>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
     /// If set, the plugins' investigators observe the run, and are passed to this function at its
@@ -165,6 +168,7 @@ fn run_observed<O: Observer>(
     mut options: RunOptions<'_>,
     observer: &mut O,
 ) -> Result<(RunResult, World), BuildError> {
+    assert!(options.name_history.is_none() || options.tracers.is_empty());
     let seed = options.seed.unwrap_or(plan.seed);
     let fork = options.fork;
     let streams = &RngFactory::with_fork(seed, fork);
@@ -202,7 +206,10 @@ fn run_observed<O: Observer>(
     while at < end {
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
-        if options.tracers.is_empty() {
+        if let Some(history) = &mut options.name_history {
+            state.world.called_hosts.get_or_insert_default();
+            kernel.run_until(at, &mut RunWithHistory { state: &mut state, history });
+        } else if options.tracers.is_empty() {
             kernel.run_observed(at, &mut state, observer);
         } else {
             let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
@@ -322,6 +329,19 @@ fn remove_zero_milliseconds(text: &mut String) {
     };
     for at in Vec::from_iter(text.rmatch_indices(".000").filter(is_whole_second).map(|it| it.0)) {
         text.replace_range(at..at + 4, "");
+    }
+}
+
+/// A run that records the history of a name.
+struct RunWithHistory<'a> {
+    state: &'a mut RunState,
+    history: &'a mut NameHistory,
+}
+
+impl kernel::Actors for RunWithHistory<'_> {
+    fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+        self.state.dispatch(event, kernel);
+        self.history.after_event(event.time, &mut self.state.world);
     }
 }
 

@@ -50,7 +50,7 @@ pub use page::page;
 pub use perfetto::PerfettoWriter;
 pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
 pub use shell::unescape_arguments;
-pub use state::{state_json, state_text};
+pub use state::{history_json, history_text, state_json, state_text};
 pub use summary::{Style, SummaryExtras, text};
 pub use sweep::{
     ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, resume_rows,

@@ -3,9 +3,14 @@
 use super::oracle::host_name_at;
 use super::plan::Plan;
 use super::types::HostRef;
+use crate::metrics::NameEntries;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_sim::{Host, World};
+
+/// A function that adds a host's current entries for one name. It is called after every event in
+/// which a service of the host ran, so it should look the name up and not scan whole tables.
+pub type NameReader = Box<dyn Fn(&HostView<'_>, &mut NameEntries)>;
 
 /// A host at one instant, with access to the plan and the world.
 #[derive(Copy, Clone)]

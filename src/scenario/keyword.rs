@@ -7,7 +7,7 @@ use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
 use super::grammar::{Key, Synonyms};
-use super::host_view::HostView;
+use super::host_view::{HostView, NameReader};
 use super::installed::InstalledService;
 use super::invariant::InvariantSet;
 use super::investigator::Investigator;
@@ -154,6 +154,9 @@ pub struct Reporting {
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
     /// Adds a host's current protocol state to the state tables.
     pub state: fn(&HostView<'_>, &mut StateTables),
+    /// Creates the reader for the history of a name, which is given as the user wrote it. Returns
+    /// `None` if the text is not a name in this protocol.
+    pub name_reader: fn(&Plan, &str) -> Option<NameReader>,
     /// Updates the timeline lanes of a report page for a host event.
     pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
     /// Returns the roles and replication partners to show in the network diagrams.
@@ -171,6 +174,7 @@ impl Reporting {
         investigator: |_| None,
         packet: |_, _, _| None,
         state: |_, _| (),
+        name_reader: |_, _| None,
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
     };

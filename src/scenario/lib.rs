@@ -101,7 +101,7 @@ pub use facts::{
 };
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
-pub use host_view::HostView;
+pub use host_view::{HostView, NameReader};
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 pub use investigator::{

@@ -79,6 +79,8 @@ pub struct World {
     pub net: Network,
     /// The events emitted since the buffer was last cleared, in order.
     pub events: HostEvents,
+    /// If set, receives a host each time one of its services runs, and so may change its state.
+    pub called_hosts: Option<Vec<HostId>>,
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<AttachedBus>,
     pub(super) rng_factory: RngFactory,
@@ -101,6 +103,7 @@ impl World {
         World {
             net,
             events: HostEvents::default(),
+            called_hosts: None,
             hosts: Vec::new(),
             buses: Vec::new(),
             rng_factory: streams,
@@ -249,6 +252,9 @@ impl World {
         act: impl FnOnce(&mut dyn Service, &mut HostContext<'_>) -> R,
     ) -> Option<R> {
         let mut service = self.hosts[h].services[slot].service.take()?;
+        if let Some(called) = &mut self.called_hosts {
+            called.push(HostId(h as u32));
+        }
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
         self.hosts[h].services[slot] = ServiceSlot { service: Some(service), next };

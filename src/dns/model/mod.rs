@@ -40,6 +40,7 @@ pub static DNS: Plugin = Plugin {
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
+        name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
         ..Reporting::EMPTY

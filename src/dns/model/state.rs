@@ -5,15 +5,20 @@ use super::client::ResolverService;
 use super::plan::DnsPlanExt;
 use super::server::{DnsProtocolEvent, DnsService};
 use super::zones::describe_record;
-use crate::{DnsServerConfig, DnsServerEvent};
+use crate::cache::AnswerCache;
+use crate::{DnsAnswer, DnsName, DnsServerConfig, DnsServerEvent};
+use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_scenario::HostView;
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
+use winstorm_scenario::metrics::{
+    LaneMarker, LaneTone, NameEntries, StateTableHeader, StateTables, Topology,
+};
+use winstorm_scenario::{HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;
 
 const RECORDS: StateTableHeader = ("DNS records", &["name", "record"]);
 const SETTINGS: StateTableHeader = ("resolver", &["DNS servers", "suffixes"]);
 const CACHED: StateTableHeader = ("DNS cache", &["name", "addresses", "expires"]);
+const SERVER_CACHE: StateTableHeader = ("DNS server cache", CACHED.1);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     let host = view.host();
@@ -25,23 +30,77 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
         for (name, data) in zones.iter().flat_map(|zone| &zone.records).chain(global_names) {
             out.row(RECORDS, &[name, &describe_record(data)]);
         }
+        cache_rows(view, SERVER_CACHE, &server.machine.cache, out);
     }
     if let Some(resolver) = host.service::<ResolverService>() {
         let state = &resolver.machine.state;
         let servers = abbreviate_list(state.servers().iter().map(|&it| view.describe_address(it)));
         out.row(SETTINGS, &[&servers, &abbreviate_list(state.suffixes().iter())]);
-        for (name, (until, answer)) in state.cache.iter(view.at) {
-            let found = match &answer.addresses[..] {
-                [] => "no such name".into(),
-                addresses => abbreviate_list(addresses.iter()),
-            };
-            out.row(CACHED, &[name, &found, &view.describe_time(*until)]);
-        }
+        cache_rows(view, CACHED, &state.cache, out);
     }
 }
 
+fn cache_rows(
+    view: &HostView<'_>,
+    head: StateTableHeader,
+    cache: &AnswerCache,
+    out: &mut StateTables,
+) {
+    for (name, (until, answer)) in cache.iter(view.at) {
+        out.row(head, &[name, &describe_answer(answer), &view.describe_time(*until)]);
+    }
+}
+
+fn describe_answer(answer: &DnsAnswer) -> String {
+    match &answer.addresses[..] {
+        [] => "no such name".into(),
+        addresses => abbreviate_list(addresses.iter()),
+    }
+}
+
+/// Returns a reader of the records and cached answers for the DNS name `text`. A single label
+/// selects that label in every domain.
+pub(super) fn name_reader(_: &Plan, text: &str) -> Option<NameReader> {
+    let wanted: DnsName = text.parse().ok()?;
+    let label = wanted.first_label();
+    Some(Box::new(move |view, out| {
+        let add_cached = |place, cache: &AnswerCache, out: &mut NameEntries| {
+            for (name, (until, answer)) in matching(cache.entries(), &wanted) {
+                out.add(place, name, describe_answer(answer), Some(*until));
+            }
+        };
+        if let Some(server) = view.host().service::<DnsService>() {
+            let DnsServerConfig { zones, global_names, .. } = &server.machine.config;
+            for (name, data) in zones.iter().flat_map(|zone| matching(&zone.records, &wanted)) {
+                out.add("DNS zone", name, describe_record(data), None);
+            }
+            if let Some(data) = global_names.get(&label) {
+                out.add("GlobalNames zone", &label, describe_record(data), None);
+            }
+            add_cached("DNS server cache", &server.machine.cache, out);
+        }
+        if let Some(resolver) = view.host().service::<ResolverService>() {
+            add_cached("DNS resolver cache", &resolver.machine.state.cache, out);
+        }
+    }))
+}
+
+/// Returns the entries for `wanted` and, if it is a single label, for all names that start with
+/// that label.
+fn matching<'a, T>(
+    map: &'a SortedMap<DnsName, T>,
+    wanted: &'a DnsName,
+) -> impl Iterator<Item = (&'a DnsName, &'a T)> {
+    let rest = |name: &'a DnsName| name.as_str().strip_prefix(wanted.as_str());
+    // Only `-` sorts before the dot, so the scan ends at the first longer label of another form.
+    let near = map.range(wanted.clone()..).take_while(move |(name, _)| {
+        rest(name).is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', '.']))
+    });
+    near.filter(move |(name, _)| *name == wanted || name.first_label() == *wanted)
+}
+
 /// Returns the DNS servers for the network diagram.
-pub(super) fn topology(plan: &winstorm_scenario::Plan) -> Topology {
+pub(super) fn topology(plan: &Plan) -> Topology {
     let role = |(host, _): (winstorm_scenario::HostRef, _)| {
         (winstorm_base::ActorId(host.0), "DNS server".to_string())
     };

@@ -61,7 +61,7 @@ type DnsOut = Outbox<DnsServerOutput>;
 pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
-    cache: AnswerCache,
+    pub(crate) cache: AnswerCache,
     pending: SortedMap<u16, Upstream>,
     backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
     last_id: u16,

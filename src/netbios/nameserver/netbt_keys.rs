@@ -158,7 +158,7 @@ impl NetBtKeys {
     }
 
     /// Returns the node type value. The value from DHCP applies only if none is set explicitly.
-    fn node_type(&self) -> Option<u32> {
+    pub(super) fn node_type(&self) -> Option<u32> {
         self.number(Names::NODE_TYPE).or_else(|| self.number(Names::DHCP_NODE_TYPE))
     }
 }

@@ -221,7 +221,7 @@ impl NbtClient {
 
     /// Returns whether the node uses name servers at all. A temporary pause after the servers
     /// failed to respond does not affect the result.
-    pub(super) fn uses_servers(&self) -> bool {
+    pub(crate) fn uses_servers(&self) -> bool {
         self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
     }
 

@@ -203,6 +203,10 @@ impl KeyTracker {
                         "cannot restore {key} for {name} (event 1024); the local key is unchanged"
                     ),
                     (_, None) => format!("restores {key} before {name} goes online{before}"),
+                    (_, Some(&SimTime::ZERO)) => format!(
+                        "restores {key} before {name} goes online, as saved when the cluster was \
+                         installed{before}"
+                    ),
                     (_, Some(saved)) => format!(
                         "restores {key} before {name} goes online, as saved at {saved}{before}"
                     ),
@@ -485,6 +489,7 @@ impl KeyLoss {
             ),
         };
         let source = match self.saved {
+            Some(SimTime::ZERO) => "the checkpoint saved when the cluster was installed".into(),
             Some(saved) => format!("the checkpoint saved at {saved}"),
             None => "the registry now".to_string(),
         };

@@ -54,6 +54,7 @@ pub static NBT: Plugin = Plugin {
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
+        name_reader: state::name_reader,
         lane: state::lane,
         ..Reporting::EMPTY
     },

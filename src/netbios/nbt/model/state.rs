@@ -2,37 +2,96 @@
 //! lane on the report page.
 
 use super::NbtProtocolEvent;
+use crate::nameserver::model::NetbiosNameService;
+use crate::nameserver::model::inspection::NodeTypeOrigin;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::{NameState, NameUse, Registrar};
-use winstorm_scenario::HostView;
+use crate::nbt::{NameState, NameUse, NbtClient, OwnedName, Registrar};
+use crate::wins::model::current::describe_server_at;
+use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_scenario::{HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ParsedName};
 
-const NAMES: StateTableHeader = ("names owned", &["name", "kind", "state"]);
+const NAMES: StateTableHeader = ("names owned", &["name", "kind", "address", "state"]);
+const NODE_TYPES: StateTableHeader = ("node types", &["node type", "origin"]);
 const SERVERS: StateTableHeader = ("name servers in use", &["server"]);
 const CACHE: StateTableHeader = ("names cached", &["name", "address", "expires"]);
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
-    let Some(nbt) = view.host().nbt() else { return };
-    for own in nbt.owned_names() {
-        let state = match own.state {
-            NameState::Registering => "being registered".into(),
-            NameState::Registered { by: Registrar::Wins(server) } => {
-                format!("registered with {}", view.describe_address(server))
-            }
-            NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
-            NameState::Conflict => "in conflict".into(),
-            NameState::Released => "released".into(),
-        };
-        let kind = if own.kind == NameUse::Group { "group" } else { "unique" };
-        out.row(NAMES, &[&own.name, &kind, &state]);
+    let Some(service) = view.host().service::<NetbiosNameService>() else { return };
+    for nbt in service.netbt_clients() {
+        for own in nbt.owned_names() {
+            let (kind, state) = describe_owned(view, &own);
+            out.row(NAMES, &[&own.name, &kind, &nbt.address(), &state]);
+        }
     }
+    let origin = service.node_type_origin(view.host().system().map(|system| system.registry()));
+    let Some((nbt, origin)) = service.netbt().zip(origin) else { return };
+    out.row(NODE_TYPES, &[&format!("{:?}-node", nbt.node_type()), &describe_origin(nbt, origin)]);
     if let Some(server) = nbt.current_server() {
-        out.row(SERVERS, &[&view.describe_address(server)]);
+        let server = describe_server_at(view, server);
+        let server = match nbt.node_type() {
+            NodeType::B => format!("none: a B-node does not use {server}"),
+            _ if nbt.uses_servers() => server,
+            _ => "none: the client has given up on its servers".to_string(),
+        };
+        out.row(SERVERS, &[&server]);
     }
     for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > view.at) {
         out.row(CACHE, &[&name, &address, &view.describe_time(expires)]);
     }
+}
+
+/// Returns the kind and the state of a name that the host owns.
+fn describe_owned(view: &HostView<'_>, own: &OwnedName) -> (&'static str, String) {
+    let state = match own.state {
+        NameState::Registering => "being registered".into(),
+        NameState::Registered { by: Registrar::Wins(server) } => {
+            format!("registered with {}", describe_server_at(view, server))
+        }
+        NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
+        NameState::Conflict => "in conflict".into(),
+        NameState::Released => "released".into(),
+    };
+    (if own.kind == NameUse::Group { "group" } else { "unique" }, state)
+}
+
+fn describe_origin(nbt: &NbtClient, origin: NodeTypeOrigin) -> String {
+    match origin {
+        NodeTypeOrigin::Scenario => "scenario (nbt.node_type)".into(),
+        NodeTypeOrigin::Registry => "registry".into(),
+        NodeTypeOrigin::Lease => "DHCP lease (option 46)".into(),
+        NodeTypeOrigin::Profile => {
+            format!("profile {}, which ignores DHCP option 46 here", nbt.config().profile.label)
+        }
+        NodeTypeOrigin::Default if nbt.server_list().is_empty() => {
+            "default without a WINS server".into()
+        }
+        NodeTypeOrigin::Default => "default with a WINS server".into(),
+    }
+}
+
+/// Returns a reader of the owned and cached entries for the NetBIOS name `text`. A name without a
+/// suffix selects all suffixes.
+pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
+    let wanted = ParsedName::parse_in(text, plan.code_page).ok()?;
+    let is_wanted = move |name: NetbiosName| wanted.with_default_suffix(name.suffix()) == name;
+    Some(Box::new(move |view, out| {
+        let service = view.host().service::<NetbiosNameService>();
+        for nbt in service.into_iter().flat_map(NetbiosNameService::netbt_clients) {
+            for own in nbt.owned_names().filter(|own| is_wanted(own.name)) {
+                let (kind, state) = describe_owned(view, &own);
+                let text = format!("{kind} {}, {state}", nbt.address());
+                out.add("NetBT name table", own.name, text, None);
+            }
+            for (name, address, expires) in nbt.cached().filter(|cached| is_wanted(cached.0)) {
+                let expires = Some(expires).filter(|&at| at != SimTime::MAX);
+                out.add("NetBT cache", name, address.to_string(), expires);
+            }
+        }
+    }))
 }
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {

@@ -1,11 +1,11 @@
 //! Queries about the current state of WINS servers. A clustered server runs on whichever node owns
 //! it, or on none.
 
-use super::plan::WinsPlanExt;
+use super::plan::{ClusteredWins, WinsPlanExt};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameRecord, RecordState, WinsServer};
 use std::net::Ipv4Addr;
-use winstorm_scenario::{HostRef, WorldPlan};
+use winstorm_scenario::{HostRef, HostView, WorldPlan};
 use winstorm_sim::cpu::NAME_CHANGES;
 use winstorm_sim::{Host, HostId, World};
 
@@ -24,6 +24,15 @@ pub(crate) fn wins_at<'a>(
     world: &'a World,
 ) -> Option<&'a WinsServer> {
     world.host(current_host(server, plan, world)).wins()
+}
+
+/// Returns the name of the WINS server at `address`. A clustered server is named by its network
+/// name and address, whichever node runs it.
+pub(crate) fn describe_server_at(view: &HostView<'_>, address: Ipv4Addr) -> String {
+    match view.plan.parts.of::<ClusteredWins>().iter().find(|it| it.address == Some(address)) {
+        Some(clustered) => format!("{} ({address})", clustered.name.to_uppercase()),
+        None => view.describe_address(address),
+    }
 }
 
 /// Counts a server's records, optionally only those with the given owner and state.

@@ -50,6 +50,7 @@ pub static WINS: Plugin = Plugin {
         formatter: formatter::formatter,
         packet: packets::packet,
         state: state::state,
+        name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
         ..Reporting::EMPTY

@@ -1,36 +1,119 @@
-//! The state tables for a WINS server's database, and the server's place in the diagrams.
+//! The state tables for a WINS server's database and partners, and the server's place in the
+//! diagrams.
 
+use super::current::describe_server_at;
 use super::events::{RecordView, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::wins::Observation;
+use crate::wins::replication::PartnerStatus;
+use crate::wins::{NameRecord, Observation, WinsProfile};
+use winstorm_base::figures::pluralize;
 use winstorm_base::{ActorId, hash_bytes, keyword_of};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
-use winstorm_scenario::{HostRef, HostView, Plan};
+use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;
-use winstorm_wire::ScopeId;
+use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
 const SERVERS: StateTableHeader = ("WINS servers", &["service", "records"]);
 const RECORDS: StateTableHeader =
     ("WINS records", &["name", "kind", "state", "owner", "version", "expires", "addresses"]);
+const PARTNERS: StateTableHeader =
+    ("replication partners", &["partner", "direction", "last success", "next pull", "status"]);
+const VERSIONS: StateTableHeader = ("owner-version maps", &["owner", "highest version"]);
+/// The name of the database in the history of a name.
+const DATABASE: &str = "WINS database";
 
 pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
-    if view.plan.wins_servers().any(|server| server == view.me) {
-        let records = view.host().wins().map(|wins| wins.core().names.len().to_string());
-        let service = if records.is_some() { "running" } else { "stopped" };
-        out.row(SERVERS, &[&service, &records.unwrap_or_default()]);
+    let Some(wins) = view.host().wins() else {
+        if view.plan.server_on(view.me).is_some() {
+            let is_clustered = view.plan.wins_cluster(view.me).is_some();
+            out.row(SERVERS, &[&if is_clustered { "not on this node" } else { "stopped" }, &""]);
+        }
+        return;
+    };
+    let core = wins.core();
+    out.row(SERVERS, &[&"running", &core.names.len()]);
+    for (index, status) in wins.replication().partner_statuses().enumerate() {
+        partner_row(view, &status, index, &core.profile, out);
     }
-    for record in view.host().wins().iter().flat_map(|wins| wins.core().names.iter()) {
-        let scope = String::from_utf8_lossy(record.scope.as_bytes());
-        let name = format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." });
-        let origin = if record.is_static() { "static " } else { "" };
-        let kind = format!("{origin}{}", keyword_of(record.kind));
-        let state = keyword_of(record.state);
-        let addresses = Vec::from_iter(record.addresses().map(|it| it.to_string())).join(" ");
-        let owner = view.describe_address(record.owner.0);
+    for (owner, version) in core.owner_versions() {
+        out.row(VERSIONS, &[&describe_server_at(view, owner.0), &version]);
+    }
+    for record in core.names.iter() {
+        let [name, kind, addresses] = describe_record(&record);
+        let (state, owner) = (keyword_of(record.state), describe_server_at(view, record.owner.0));
         let expires = view.describe_wall_time(record.stamp);
         out.row(RECORDS, &[&name, &kind, &state, &owner, &record.version, &expires, &addresses]);
     }
+}
+
+/// Adds the row of the partner that is at `index` in the server's list.
+fn partner_row(
+    view: &HostView<'_>,
+    status: &PartnerStatus<'_>,
+    index: usize,
+    profile: &WinsProfile,
+    out: &mut StateTables,
+) {
+    let PartnerStatus { partner, last_success, last_failure, next_pull, .. } = *status;
+    let directions = [("pull", partner.pull.is_some()), ("notify", partner.push.is_some())];
+    let direction = Vec::from_iter(directions.iter().filter(|it| it.1).map(|it| it.0)).join(", ");
+    let time = |at: Option<_>, otherwise: &str| match at {
+        Some(at) => view.describe_time(at),
+        None if partner.pull.is_some() => otherwise.to_string(),
+        None => "-".to_string(),
+    };
+    let summary = match (next_pull, last_failure) {
+        _ if index >= profile.partners_max => {
+            format!("ignored: this version uses only {} partners", profile.partners_max)
+        }
+        (Some(until), _) if status.is_suspended => format!(
+            "suspended until {until}, because {} in a row failed",
+            pluralize(u64::from(profile.pull_retries) + 1, "pull")
+        ),
+        _ if status.is_pulling => "pulling".to_string(),
+        (_, Some(at)) if last_failure > last_success => {
+            format!("a connection failed {}", view.describe_time(at))
+        }
+        _ if last_success.is_some() => "ok".to_string(),
+        _ => "-".to_string(),
+    };
+    let (last, next) = (time(last_success, "none since start"), time(next_pull, "not scheduled"));
+    let name = describe_server_at(view, partner.address);
+    out.row(PARTNERS, &[&name, &direction, &last, &next, &summary]);
+}
+
+/// Returns the name with its scope, the kind and the addresses of `record`.
+fn describe_record(record: &NameRecord) -> [String; 3] {
+    let scope = String::from_utf8_lossy(record.scope.as_bytes());
+    let origin = if record.is_static() { "static " } else { "" };
+    [
+        format!("{}{}{scope}", record.name, if scope.is_empty() { "" } else { "." }),
+        format!("{origin}{}", keyword_of(record.kind)),
+        Vec::from_iter(record.addresses().map(|it| it.to_string())).join(" "),
+    ]
+}
+
+/// Returns a reader of the records for the NetBIOS name `text` in all scopes. A name without a
+/// suffix selects all suffixes.
+pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
+    let wanted = ParsedName::parse_in(text, plan.code_page).ok()?;
+    let mut names = Vec::from_iter((0..=u8::MAX).map(|it| wanted.with_default_suffix(Suffix(it))));
+    names.dedup();
+    Some(Box::new(move |view, out| {
+        let Some(wins) = view.host().wins() else { return out.stopped.push(DATABASE) };
+        let (table, no_scope) = (&wins.core().names, ScopeId::none());
+        for &name in &names {
+            for record in table.get(&name, &no_scope).into_iter().chain(table.in_scopes(name)) {
+                let [name, kind, addresses] = describe_record(&record);
+                let (state, version) = (keyword_of(record.state), record.version);
+                let owner = describe_server_at(view, record.owner.0);
+                let content = format!("{state} {kind} {addresses}");
+                let text = format!("{}, owner {owner}, version {version}", content.trim_end());
+                out.add(DATABASE, name, text, None);
+            }
+        }
+    }))
 }
 
 /// Returns the WINS servers, and the directions in which their records replicate.

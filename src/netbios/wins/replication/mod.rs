@@ -12,6 +12,7 @@
 //! | `push` | notifies partners of changes: by update count, address change or propagation |
 //! | `conflict`, `merge` | decide how to handle a replica, as pure functions |
 //! | `apply` | carries out those decisions |
+//! | `status` | summarizes the state of each partner for display |
 //! | `discovery` | finds partners by multicast |
 //!
 //! Pulls wait in a single queue, so two pulls never interleave. As in Windows, a partner that does
@@ -33,11 +34,13 @@ mod push;
 mod recovery;
 mod schedule;
 mod serve;
+mod status;
 mod verify;
 
 pub use self::apply::{from_wire, restamp_as_owned};
 pub use self::discovery::DISCOVERED_PARTNERS_MAX;
 pub use self::pull::NAME_LEN_MAX;
+pub use self::status::PartnerStatus;
 
 use self::apply::{ApplyOutcome, apply_challenge_outcome};
 use self::association::{Association, Handshake, Purpose, StartOutcome};
@@ -94,6 +97,8 @@ struct PartnerState {
     /// The number of version IDs that this server has assigned since it last notified the partner.
     increments: u32,
     pending: Option<PendingPush>,
+    /// The end of the last standard or notified pull in which the partner did not fail.
+    last_success: Option<SimTime>,
 }
 
 /// The replication component of a WINS server.

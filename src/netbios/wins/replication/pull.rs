@@ -288,6 +288,11 @@ impl Replication {
         if matches!(job.kind, JobKind::Notified { .. }) {
             ctx.core.counters.last.replication_network = Some(ctx.now.wall);
         }
+        for &partner in job.responded.iter().filter(|_| !job.is_verification()) {
+            if let Some(index) = self.partner_index(partner) {
+                self.states[index].last_success = Some(ctx.now.time);
+            }
+        }
         match job.kind {
             JobKind::Standard => {
                 for &partner in &job.responded {

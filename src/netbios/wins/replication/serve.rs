@@ -117,6 +117,7 @@ impl Replication {
         } else {
             let mut job = Job { kind, reversed_stream: reversed, ..Job::default() };
             job.offer(from, &owners);
+            job.responded.push(from);
             self.jobs.push_back(job);
         }
         self.advance(ctx);

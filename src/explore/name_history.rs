@@ -1,0 +1,96 @@
+//! Records the history of one name in the tables and caches of all protocols.
+//!
+//! After each event, the plugins read the name on the hosts whose services ran, and the differences
+//! from the previous reading are recorded. No protocol needs to emit an event for this purpose.
+
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap, sort_by_key};
+use winstorm_scenario::metrics::{NameChange, NameChangeKind, NameEntries, NameEntry};
+use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
+use winstorm_sim::{HostState, World};
+
+/// The history of a name, which a run fills in. See [`RunOptions::name_history`].
+///
+/// [`RunOptions::name_history`]: crate::RunOptions::name_history
+pub struct NameHistory {
+    plan: Arc<Plan>,
+    readers: Vec<NameReader>,
+    /// The latest entries of each host that is observed.
+    held: SortedMap<HostRef, Vec<NameEntry>>,
+    changes: Vec<NameChange>,
+}
+
+impl NameHistory {
+    /// Creates an empty history of `name` on `hosts`. Each plugin interprets `name` in its own way.
+    pub fn new(plan: &Arc<Plan>, name: &str, hosts: &[HostRef]) -> NameHistory {
+        let plugins = plan.plugins().iter();
+        NameHistory {
+            readers: plugins.filter_map(|it| (it.reporting.name_reader)(plan, name)).collect(),
+            held: hosts.iter().map(|&host| (host, Vec::new())).collect(),
+            plan: plan.clone(),
+            changes: Vec::new(),
+        }
+    }
+
+    /// Returns the changes up to `end`, the time at which the run stopped, in order of time.
+    pub fn finish(mut self, end: SimTime) -> Vec<NameChange> {
+        for (&host, held) in &mut self.held {
+            expire(held, end, self.plan.name_of(host), &mut self.changes);
+        }
+        for NameChange { entry, .. } in &mut self.changes {
+            self.plan.code_page.decode_escapes(&mut entry.name);
+            self.plan.code_page.decode_escapes(&mut entry.state);
+        }
+        sort_by_key(&mut self.changes, |change| change.at);
+        self.changes
+    }
+
+    /// Reads the name on the hosts whose services have run since the previous call.
+    pub(crate) fn after_event(&mut self, at: SimTime, world: &mut World) {
+        let mut called = world.called_hosts.take().unwrap_or_default();
+        called.dedup();
+        for host in called.drain(..) {
+            self.read(HostRef(host.0), at, world);
+        }
+        world.called_hosts = Some(called);
+    }
+
+    fn read(&mut self, me: HostRef, at: SimTime, world: &World) {
+        let Some(held) = self.held.get_mut(&me) else { return };
+        let (view, host) = (HostView { plan: &self.plan, world, me, at }, self.plan.name_of(me));
+        expire(held, at, host, &mut self.changes);
+        let is_off = view.host().state() == HostState::Off;
+        let mut now = NameEntries::default();
+        if !is_off {
+            self.readers.iter().for_each(|read| read(&view, &mut now));
+        }
+        now.entries.retain(|entry| entry.expires.is_none_or(|expires| at < expires));
+        let mut record = |kind, entry: &NameEntry| {
+            self.changes.push(NameChange { at, host: host.into(), kind, entry: entry.clone() });
+        };
+        for old in held.iter() {
+            if !now.entries.iter().any(|new| (new.place, &new.name) == (old.place, &old.name)) {
+                let kind = match now.stopped.contains(&old.place) {
+                    _ if is_off => NameChangeKind::HostDown,
+                    true => NameChangeKind::ServiceStopped,
+                    false => NameChangeKind::Removed,
+                };
+                record(kind, old);
+            }
+        }
+        for new in now.entries.iter().filter(|new| !held.contains(new)) {
+            record(NameChangeKind::Set, new);
+        }
+        *held = now.entries;
+    }
+}
+
+/// Moves the entries of `host` that have expired by `now` from `held` to `changes`.
+fn expire(held: &mut Vec<NameEntry>, now: SimTime, host: &str, changes: &mut Vec<NameChange>) {
+    held.retain(|entry| {
+        let Some(at) = entry.expires.filter(|&at| at <= now) else { return true };
+        let kind = NameChangeKind::Expired;
+        changes.push(NameChange { at, host: host.into(), kind, entry: entry.clone() });
+        false
+    });
+}
