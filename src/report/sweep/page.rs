@@ -22,8 +22,6 @@ use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;
-/// The number of columns in the comparison table that precede the differences between settings.
-const SPREAD_COLUMNS: usize = 8;
 
 /// Renders the report page with `charts` embedded. `resume_commands` would execute the missing
 /// runs.
@@ -188,9 +186,9 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     page.table(&head, rows);
 }
 
-/// Appends the table that compares the settings, with a row per metric and setting. A row shows the
-/// median over the seeds, the 10th and 90th percentiles, and the worst value. It also shows on how
-/// many seeds this setting did better than the first setting.
+/// Appends the tables that compare the settings, with a row per metric and setting. The first shows
+/// the median over the seeds, the 10th and 90th percentiles, and the worst value. The second shows
+/// the differences from the first setting.
 fn comparison(page: &mut Html, sweep: &Sweep) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {
@@ -199,23 +197,13 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
         (true, false) => "Comparison",
     };
     page.heading(heading);
-    if compared {
-        page.markup(
-            "<p class=\"soft\">Each setting is compared with the first setting on the seeds that \
-             both were run with. “Better” and “worse” are used for metrics that have a preferred \
-             direction, which <code>winstorm metrics</code> lists.</p>",
-        );
-    }
     page.paragraph(
         "soft",
         "CI is the 95 % confidence interval of the median. A run is unfinished if it ended before \
          the measured period did, so that its value is only a lower bound.",
     );
-    let mut columns =
-        vec!["metric", "setting", "#runs", "#median", "#95 % CI", "#p10", "#p90", "#worst"];
-    if compared {
-        columns.extend(["compared with the first", "#median difference", "#95 % CI"]);
-    } else {
+    let mut columns = vec!["metric", "setting", "#runs", "#median", "#p10", "#p90", "#worst"];
+    if !compared {
         columns.remove(1);
     }
     let (constant, differing): (Vec<_>, Vec<_>) =
@@ -224,11 +212,22 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     let (sensitive, insensitive): (Vec<_>, Vec<_>) = differing.iter().partition(is_sensitive);
     let rows = |s| metric_rows(sweep, s);
     if !sensitive.is_empty() {
-        page.table(&columns, sensitive.into_iter().flat_map(rows));
+        page.table(&columns, sensitive.iter().copied().flat_map(rows));
+    }
+    let differences = Vec::from_iter(sensitive.iter().flat_map(|it| difference_rows(sweep, it)));
+    if !differences.is_empty() {
+        page.markup(
+            "<h3>Differences from the first setting</h3>\n<p class=\"soft\">Each setting is \
+             compared with the first setting on the seeds that both were run with. “Better” and \
+             “worse” are used for metrics that have a preferred direction, which <code>winstorm \
+             metrics</code> lists.</p>",
+        );
+        let head = ["metric", "setting", "compared with the first", "#median difference"];
+        page.table(&head, differences.into_iter());
     }
     if !insensitive.is_empty() {
         page.markup("<details><summary>Metrics that depend only on the seed</summary>");
-        page.table(&columns[..SPREAD_COLUMNS], insensitive.into_iter().flat_map(rows));
+        page.table(&columns, insensitive.into_iter().flat_map(rows));
         page.markup("</details>");
     }
     let figure = |s: &ComparedMetric| {
@@ -241,59 +240,59 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-fn metric_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
-    let settings = metric.distinct_settings(sweep);
-    let count = settings.len();
-    let row = |(c, label): (usize, String)| {
-        let name = || Markup(format!("<td rowspan=\"{count}\">{}</td>", escape(&metric.name)));
-        let mut row = Vec::from_iter((c == 0).then(name));
-        row.extend((sweep.combinations.len() > 1).then(|| td("", label)));
-        match metric.spread(sweep, c) {
-            None => row.extend([
-                td("n", 0),
-                td("n soft", "not measured"),
-                (0..4).map(|_| td("", "")).collect(),
-            ]),
-            Some(s) => {
-                let unfinished =
-                    (s.unfinished > 0).then(|| format!(" ({} unfinished)", grouped(s.unfinished)));
-                row.push(td("n", grouped(s.n) + &unfinished.unwrap_or_default()));
-                row.extend([
-                    td("n", metric.describe(s.median)),
-                    td("n soft", metric.describe_interval(&s)),
-                ]);
-                let figures = [Some(s.p10), Some(s.p90), s.worst]
-                    .map(|v| v.map(|v| metric.describe_briefly(v)));
-                row.extend(figures.map(|text| td("n", text.unwrap_or_default())));
-            }
-        }
-        row.extend((count > 1).then(|| difference_cells(sweep, metric, c)));
-        row.into_iter().collect()
-    };
-    settings.into_iter().map(row).collect()
+/// Returns a numeric table cell that has `note` on a second line.
+fn annotated(text: &str, note: &str) -> Markup {
+    let [text, note] = [text, note].map(escape);
+    Markup(format!("<td class=\"n\">{text}<div class=\"soft\">{note}</div></td>"))
 }
 
-/// Returns the three cells that compare the setting `c` with the first setting.
-fn difference_cells(sweep: &Sweep, metric: &ComparedMetric, c: usize) -> Markup {
-    let Some(difference) = metric.difference(sweep, c) else {
-        return (0..3).map(|_| td("", "")).collect();
-    };
-    let by = metric.differences(sweep, c);
-    let less = by.iter().filter(|by| by.high < 0.0).count();
-    let more = by.iter().filter(|by| by.low > 0.0).count();
-    let (equal, both) = (by.iter().filter(|by| by.is_exact() && by.low == 0.0).count(), by.len());
-    if equal == both {
-        return td("", format!("equal on {both} of {both} seeds")) + td("", "") + td("", "");
+/// Adds to `rows` a first column with the name of `metric`.
+fn under_metric(metric: &ComparedMetric, mut rows: Vec<Markup>) -> Vec<Markup> {
+    let name = format!("<td rowspan=\"{}\">{}</td>", rows.len(), escape(&metric.name));
+    if let Some(first) = rows.first_mut() {
+        first.0.insert_str(0, &name);
     }
-    let mut text = match metric.better {
-        Better::Less => format!("better on {less}, worse on {more}"),
-        Better::More => format!("better on {more}, worse on {less}"),
-        Better::Neither => format!("lower on {less}, higher on {more}"),
+    rows
+}
+
+fn metric_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
+    let row = |(c, label): (usize, String)| {
+        let setting = Markup::from_iter((sweep.combinations.len() > 1).then(|| td("", label)));
+        let Some(s) = metric.spread(sweep, c) else {
+            let cells = ["0", "not measured", "", "", ""].map(|text| td("n", text));
+            return setting + Markup::from_iter(cells);
+        };
+        let unfinished = (s.unfinished > 0).then(|| grouped(s.unfinished) + " unfinished");
+        let runs = annotated(&grouped(s.n), &unfinished.unwrap_or_default());
+        let interval = format!("CI: {}", metric.describe_interval(&s));
+        let figure =
+            |v: Option<_>| td("n", v.map_or(String::new(), |v| metric.describe_briefly(v)));
+        let figures = Markup::from_iter([Some(s.p10), Some(s.p90), s.worst].map(figure));
+        setting + runs + annotated(&metric.describe(s.median), &interval) + figures
     };
-    let unknown = both - less - more - equal;
-    text.extend((unknown > 0).then(|| format!(", unknown on {unknown}")));
-    let [median, interval] = metric.describe_difference(&difference);
-    td("", format!("{text} of {both} seeds")) + td("n", median) + td("n soft", interval)
+    under_metric(metric, metric.distinct_settings(sweep).into_iter().map(row).collect())
+}
+
+/// Returns a row for each setting that shares a seed with the first setting.
+fn difference_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
+    let row = |c| {
+        let [median, interval] = metric.describe_difference(&metric.difference(sweep, c)?);
+        let by = metric.differences(sweep, c);
+        let less = by.iter().filter(|by| by.high < 0.0).count();
+        let more = by.iter().filter(|by| by.low > 0.0).count();
+        let equal = by.iter().filter(|by| by.is_exact() && by.low == 0.0).count();
+        let mut text = match metric.better {
+            _ if equal == by.len() => format!("equal on {equal}"),
+            Better::Less => format!("better on {less}, worse on {more}"),
+            Better::More => format!("better on {more}, worse on {less}"),
+            Better::Neither => format!("lower on {less}, higher on {more}"),
+        };
+        let unknown = by.len() - less - more - equal;
+        text.extend((unknown > 0).then(|| format!(", unknown on {unknown}")));
+        let counts = td("", format!("{text} of {} seeds", by.len()));
+        Some(setting(sweep, c) + counts + annotated(&median, &format!("CI: {interval}")))
+    };
+    under_metric(metric, (1..sweep.combinations.len()).filter_map(row).collect())
 }
 
 fn expectations(page: &mut Html, sweep: &Sweep) {
