@@ -89,6 +89,7 @@ pub mod language {
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
     pub use winstorm_scenario::metrics::catalogue::InvariantGroup;
+    pub use winstorm_scenario::serving::is_serving;
     pub use winstorm_scenario::{
         ActionContext, BuiltinInvariants, CompletedLookup, Condition, ConditionEvaluation,
         Describer, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts,

@@ -1,32 +1,30 @@
-//! Measures the effect of each fault occurrence on name lookups.
+//! Charges slow and failed lookups to the fault occurrences that caused them.
 //!
-//! An occurrence is charged with the outages that began while it lasted, and with the bad answers
-//! of that time and of the following hour. Other faults do not affect this attribution: only a
-//! recurrence of the same fault ends it early.
+//! Consecutive lookups of one name by one client that go wrong in the same way form an *episode*.
+//! An episode is charged to the [suspects](super::suspects) of its first lookup until the client
+//! recovers, or until other faults that are directly involved take it over. An episode that began
+//! without a suspect, such as a misconfiguration, is never charged to a fault.
 
-use winstorm_base::{SimDuration, SimTime};
+use super::suspects::{FaultView, Harm, Suspects};
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::{LookupResult, Outage};
-use winstorm_scenario::metrics::{Metric, faults};
-use winstorm_scenario::{Occurrence, Plan};
+use winstorm_scenario::metrics::{FaultSpan, Metric, faults};
+use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
+use winstorm_wire::name_calls::LookupOutcome;
 
-/// The time after a fault's end during which failed lookups and wrong answers still count against
-/// it.
-const AFTERMATH: SimDuration = SimDuration::from_hours(1);
 /// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
 /// second would produce too many to read.
 const MEASURED_MAX: usize = 200;
 
-/// The effect of one fault occurrence on lookups.
+/// The metrics of one fault occurrence.
 #[derive(Clone, Default, Debug)]
 struct Damage {
     from: SimTime,
-    until: SimTime,
-    /// The cut-off time for attributing lookups to this fault occurrence. Lookups that start later
-    /// are not counted.
-    aftermath: SimTime,
     detect: Distribution,
+    is_detected: bool,
     unresolved: Distribution,
     recovered: Option<SimTime>,
     not_recovered: u64,
@@ -34,66 +32,154 @@ struct Damage {
     stale: u64,
 }
 
-/// The effect on lookups of each fault occurrence in a run, in order of start time. Only the first
-/// `MEASURED_MAX` occurrences are included.
-#[derive(Clone, Debug)]
-pub(super) struct Damages(Vec<Damage>);
+/// The values by which any fault occurrence is ranked, even one without metrics.
+#[derive(Copy, Clone, Default, Debug)]
+struct Charge {
+    harmed_lookups: u64,
+    is_shared: bool,
+}
+
+/// The index of a fault occurrence, and the time from which an episode is charged to it.
+type Cause = (usize, SimTime);
+
+struct Episode {
+    harm: Harm,
+    causes: Vec<Cause>,
+}
+
+/// The effect on lookups of each fault occurrence in a run.
+pub(super) struct Damages {
+    /// The metrics of the first `MEASURED_MAX` occurrences.
+    measured: Vec<Damage>,
+    charges: Vec<Charge>,
+    /// The current episodes, by client and target.
+    episodes: SortedMap<(u32, u32), Episode>,
+    suspects: Suspects,
+}
 
 impl Damages {
-    pub(super) fn new(occurrences: &[Occurrence]) -> Damages {
-        let damage = |(index, o): (usize, &Occurrence)| {
-            let mut later = occurrences[index + 1..].iter();
-            let again = later.find(|other| other.fault == o.fault).map_or(SimTime::MAX, |o| o.from);
-            let before = SimTime(again.0.saturating_sub(1));
-            let until = o.until.unwrap_or(before);
-            let aftermath = SimTime(until.0.saturating_add(AFTERMATH.0)).min(before).max(until);
-            Damage { from: o.from, until, aftermath, ..Damage::default() }
-        };
-        Damages(occurrences.iter().enumerate().take(MEASURED_MAX).map(damage).collect())
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Damages {
+        let damage = |it: &Occurrence| Damage { from: it.from, ..Damage::default() };
+        Damages {
+            measured: occurrences.iter().take(MEASURED_MAX).map(damage).collect(),
+            charges: vec![Charge::default(); occurrences.len()],
+            episodes: SortedMap::new(),
+            suspects: Suspects::new(plan, occurrences),
+        }
     }
 
     /// Records that a client gave up on a server affected by the occurrence `index`.
     pub(super) fn detected(&mut self, index: usize, at: SimTime) {
-        // Occurrences beyond `MEASURED_MAX` are not measured.
-        if let Some(damage) = self.0.get_mut(index) {
+        if let Some(damage) = self.measured.get_mut(index) {
             damage.detect.record_duration(at.since(damage.from));
+            damage.is_detected = true;
         }
     }
 
-    /// Records the result of a lookup that started at `began`.
-    pub(super) fn answered(&mut self, began: SimTime, answer: LookupResult) {
-        let (failed, stale) = match answer {
-            LookupResult::Failed => (1, 0),
-            LookupResult::Stale | LookupResult::Wrong | LookupResult::Ghost => (0, 1),
-            LookupResult::Right | LookupResult::RightlyAbsent => return,
+    /// Records that the occurrence `index` still keeps a server down at the `end` of the run.
+    pub(super) fn server_stays_down(&mut self, index: usize, end: SimTime) {
+        if let Some(damage) = self.measured.get_mut(index).filter(|it| !it.is_detected) {
+            damage.detect.record_open(end.since(damage.from));
+        }
+    }
+
+    /// Records a completed lookup, and the outage that the lookup ends, if any.
+    pub(super) fn looked_up(
+        &mut self,
+        CompletedLookup { lookup, method, .. }: &CompletedLookup<'_>,
+        mut outage: Option<Outage>,
+        run: FaultView<'_>,
+    ) {
+        if self.charges.is_empty() {
+            return;
+        }
+        let (pair, harm) = ((lookup.client, lookup.target), Harm::of(lookup));
+        // An answer that the client already had says nothing about the network.
+        let is_local = matches!(method, LookupOutcome::Cache | LookupOutcome::Own);
+        if harm.is_none() && is_local && outage.is_none() {
+            return;
+        }
+        let previous = self.episodes.remove(&pair);
+        if let Some(Episode { harm: Harm::Failed, causes }) = &previous
+            && let Some(outage) = outage.take()
+        {
+            self.charge_outage(causes, outage);
+        }
+        let Some(harm) = harm else {
+            if lookup.answer == LookupResult::Right && !is_local {
+                self.suspects.answered(lookup);
+            }
+            return;
         };
-        for damage in self.0.iter_mut().filter(|d| d.from <= began && began <= d.aftermath) {
-            damage.failed += failed;
-            damage.stale += stale;
+        let causes = match previous.filter(|it| it.harm == harm).map(|it| it.causes) {
+            Some(causes) if causes.is_empty() => causes,
+            previous => match (previous, self.suspects.of(lookup, harm, run)) {
+                (Some(causes), (_, false)) => causes,
+                (old, (new, _)) => {
+                    self.hand_over(&old.unwrap_or_default(), &new, harm, lookup.started)
+                }
+            },
+        };
+        for &(index, _) in &causes {
+            self.charges[index].harmed_lookups += u64::from(harm != Harm::HostDown);
+            self.charges[index].is_shared |= causes.len() > 1;
+            match (self.measured.get_mut(index), lookup.answer) {
+                (None, _) | (_, LookupResult::Right) => {}
+                (Some(damage), LookupResult::Failed) => damage.failed += 1,
+                (Some(damage), _) => damage.stale += 1,
+            }
+        }
+        if let Some(outage) = outage {
+            self.charge_outage(&causes, outage);
+        }
+        // A slow lookup is a complete outage. It is kept only to recognize a name that is always slow.
+        if harm != Harm::Slow || causes.is_empty() {
+            self.episodes.insert(pair, Episode { harm, causes });
         }
     }
 
-    /// Records a period in which a client could not resolve a name. The outage may be ongoing at
-    /// the end of the run.
-    pub(super) fn outage(&mut self, outage: Outage) {
-        let Outage { since, until, is_over } = outage;
-        for damage in self.0.iter_mut().filter(|d| d.from <= since && since <= d.until) {
-            damage.unresolved.record_duration(until.since(since));
+    /// Records the outage of a client and target that is still in progress at the end of the run.
+    pub(super) fn still_failing(&mut self, pair: (u32, u32), outage: Outage) {
+        if let Some(episode) = self.episodes.remove(&pair) {
+            self.charge_outage(&episode.causes, outage);
+        }
+    }
+
+    /// Replaces the `old` causes of an episode by the occurrences `new` at the time `at`.
+    fn hand_over(&mut self, old: &[Cause], new: &[usize], harm: Harm, at: SimTime) -> Vec<Cause> {
+        for &(index, since) in old.iter().filter(|it| !new.contains(&it.0)) {
+            // The client never recovered in between, so it is unknown when each cause ceased.
+            new.iter().chain([&index]).for_each(|&it| self.charges[it].is_shared = true);
+            if harm == Harm::Failed {
+                self.charge_outage(&[(index, since)], Outage { since, until: at, is_over: true });
+            }
+        }
+        let cause =
+            |&index: &usize| old.iter().copied().find(|it| it.0 == index).unwrap_or((index, at));
+        new.iter().map(cause).collect()
+    }
+
+    fn charge_outage(&mut self, causes: &[Cause], outage: Outage) {
+        for &(index, since) in causes {
+            let Some(damage) = self.measured.get_mut(index) else { continue };
+            // Lookups can complete in a different order than they started.
+            let until = outage.until.max(since).max(damage.from);
+            Outage { since, until, ..outage }.record_in(&mut damage.unresolved);
             damage.recovered = damage.recovered.max(Some(until));
-            damage.not_recovered += u64::from(!is_over);
+            damage.not_recovered += u64::from(!outage.is_over);
         }
     }
 
     /// Appends the client metrics of the occurrence `index`, which must be a measured one, to
     /// `out`. `lookups` is whether the run had any lookups.
     pub(super) fn metrics(&self, index: usize, label: &str, lookups: bool, out: &mut Vec<Metric>) {
-        let damage = &self.0[index];
+        let damage = &self.measured[index];
         let of = [label];
         out.extend(faults::DETECTION_TIME.summarize(&of, &damage.detect));
         out.extend(faults::UNRESOLVED_TIME.summarize(&of, &damage.unresolved));
         if let Some(at) = damage.recovered {
-            let took = at.since(damage.from).as_secs_f64();
-            out.push(faults::RECOVERY_TIME.count(&of, took));
+            let is_open = damage.not_recovered > 0;
+            out.push(faults::RECOVERY_TIME.time(&of, at.since(damage.from), is_open));
         }
         if lookups {
             out.push(faults::NOT_RECOVERED.count(&of, damage.not_recovered as f64));
@@ -102,9 +188,16 @@ impl Damages {
         }
     }
 
+    /// Copies the charges into `spans`, which are the occurrences that began, in order.
+    pub(super) fn charge(&self, spans: &mut [FaultSpan]) {
+        for (span, charge) in spans.iter_mut().zip(&self.charges) {
+            (span.harmed_lookups, span.is_shared) = (charge.harmed_lookups, charge.is_shared);
+        }
+    }
+
     /// Returns the number of fault occurrences whose damage is measured.
     pub(super) fn measured(&self) -> usize {
-        self.0.len()
+        self.measured.len()
     }
 }
 

@@ -10,6 +10,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
+use winstorm_scenario::serving::{is_server, update_reachability};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
@@ -30,6 +31,8 @@ pub(super) struct Driver {
     pub(super) without: Option<EntryRef>,
     /// The indices of the fault occurrences that are disabled in this run, in ascending order.
     pub(super) skipped: Vec<usize>,
+    /// The hosts whose reachability is tracked.
+    servers: Vec<HostRef>,
 }
 
 impl Driver {
@@ -50,6 +53,7 @@ impl Driver {
             without: None,
             budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
+            servers: plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()])).collect(),
             plan,
         }
     }
@@ -168,6 +172,9 @@ impl Driver {
             }
             kind::LATER => context.run_deferred(host),
             other => unreachable!("no handler for events of kind {other:#x}"),
+        }
+        if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
+            update_reachability(&self.servers, &self.plan, world, now);
         }
     }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
+use winstorm_scenario::serving::{Reachable, is_silent_change};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, FailedLookup,
     HostRef, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
@@ -142,14 +143,18 @@ impl Evaluator {
                     signal.pulse(at, true);
                     continue;
                 }
-                (ConditionEvaluation::Each(each), what) if (each.concerns)(what) => {
+                (ConditionEvaluation::Each(each), what)
+                    if (each.concerns)(what) || is_silent_change(what) =>
+                {
                     let Some(member) = &mut members[host.index()] else { continue };
                     let holds = (each.holds)(host, view);
                     let was = std::mem::replace(member, holds);
                     *good = *good + usize::from(holds) - usize::from(was);
                     Some(each.at_least.is_reached(*good as u64, each.hosts.len() as u64))
                 }
-                (ConditionEvaluation::Level(level), what) if (level.concerns)(what) => {
+                (ConditionEvaluation::Level(level), what)
+                    if (level.concerns)(what) || is_silent_change(what) =>
+                {
                     (level.now)(view)
                 }
                 _ => continue,
@@ -285,6 +290,12 @@ impl Evaluator {
 fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_>) -> String {
     let me = HostRef(host_event.host.0);
     let host = plan.name_of(me);
+    if let Some(&Reachable(is_reachable)) = host_event.kind.protocol_event() {
+        return format!(
+            "{host} becomes {}",
+            if is_reachable { "reachable" } else { "unreachable" }
+        );
+    }
     match host_event.kind {
         HostEventKind::Up => format!("{host} is up"),
         HostEventKind::Down(how) => format!("{host} {}", how.description()),

@@ -5,8 +5,9 @@ use super::activity::{Databases, LookupTallies, count};
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, Tally, TimeLane};
-use winstorm_scenario::{HostPlan, HostRef, HostView, Occurrence, Plan};
-use winstorm_sim::HostEventKind::{Down, Moved, Paused, Up};
+use winstorm_scenario::serving::{is_server, is_silent_change, is_unreachable};
+use winstorm_scenario::{HostRef, HostView, Occurrence, Plan};
+use winstorm_sim::HostEventKind::{Down, Moved, Up};
 use winstorm_sim::{HostEvent, HostState, World};
 
 /// The largest number of hosts for which the timeline shows a lane for every host.
@@ -42,7 +43,6 @@ struct HostLane {
 impl LaneRecorder {
     pub(crate) fn new(plan: &Plan, occurrences: &[Occurrence]) -> LaneRecorder {
         let each = if plan.host_count() <= ALL_UP_TO { ALL_UP_TO } else { OF_EACH_ENTRY };
-        let is_server = |host: &HostPlan| host.has_server || host.needs_registry;
         let servers = plan.host_refs().filter(|host| is_server(&plan.hosts[host.index()]));
         let groups = plan.by_group();
         let firsts =
@@ -66,7 +66,8 @@ impl LaneRecorder {
     pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
         let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
-        let has_changed = matches!(host_event.kind, Up | Down(_) | Paused(_) | Moved);
+        let has_changed =
+            matches!(host_event.kind, Up | Down(_) | Moved) || is_silent_change(&host_event.kind);
         let (resources, databases, grain) = (&mut self.resources, &mut self.databases, self.grain);
         if matches!(host_event.kind, Down(_)) {
             databases.close(me);
@@ -173,7 +174,7 @@ impl HostLane {
     }
 
     fn draw(&mut self, at: SimTime, host: HostRef, world: &World) {
-        let host = world.host(host.id());
+        let (is_cut_off, host) = (is_unreachable(host.id(), world), world.host(host.id()));
         if !host.is_up() {
             self.aspects.clear();
         }
@@ -187,6 +188,7 @@ impl HostLane {
             (HostState::On, _) if host.address().is_unspecified() => {
                 (LaneTone::Troubled, "no IP address")
             }
+            (HostState::On, _) if is_cut_off => (LaneTone::Troubled, "unreachable"),
             (HostState::On, None) => (LaneTone::On, "on"),
             (HostState::On, Some(tone)) => (tone, &*text),
         };

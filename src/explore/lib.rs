@@ -30,6 +30,7 @@ mod run_metrics;
 mod shrink;
 mod signal;
 mod state;
+mod suspects;
 mod swarm;
 mod sweep;
 mod tallies;

@@ -8,6 +8,7 @@ use super::formatting::describe_lookup;
 use super::lanes::LaneRecorder;
 use super::probes::Probes;
 use super::run_metrics::RunMetrics;
+use super::suspects::FaultView;
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
@@ -93,7 +94,7 @@ impl RunObservers {
             self.metrics.on_event(&host_event, &mut self.timeline);
             self.lanes.on_event(&host_event, &self.plan, world);
             self.timeline.on_event(&host_event, &self.oracles, world);
-            self.for_each_oracle(at, driver, |oracle, out| {
+            self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)
             });
             self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
@@ -105,7 +106,9 @@ impl RunObservers {
                 self.investigators = investigators;
             }
         }
-        self.for_each_oracle(now, driver, |oracle, out| oracle.settled(now, worked, world, out));
+        self.for_each_oracle(now, driver, world, |oracle, out| {
+            oracle.settled(now, worked, world, out)
+        });
         self.lanes.settle(now, world);
     }
 
@@ -117,9 +120,11 @@ impl RunObservers {
         world: &World,
     ) -> Vec<ExpectationResult> {
         let mut violations = Vec::new();
-        self.for_each_oracle(end, driver, |oracle, out| {
+        self.for_each_oracle(end, driver, world, |oracle, out| {
             violations.extend(oracle.end(end, world, out))
         });
+        let (occurrences, actions) = (&driver.occurrences[..], &driver.action_state);
+        self.metrics.inspect_faults(end, FaultView { occurrences, actions, world });
         violations
     }
 
@@ -127,10 +132,12 @@ impl RunObservers {
         &mut self,
         at: SimTime,
         driver: &mut Driver,
+        world: &World,
         mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
     ) {
         let RunObservers { oracles, metrics, timeline, probes, lanes, evaluator, .. } = self;
-        let mut sink = ObserverSink { at, driver, metrics, timeline, probes, lanes, evaluator };
+        let mut sink =
+            ObserverSink { at, driver, world, metrics, timeline, probes, lanes, evaluator };
         oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
     }
 }
@@ -139,6 +146,7 @@ impl RunObservers {
 struct ObserverSink<'a> {
     at: SimTime,
     driver: &'a mut Driver,
+    world: &'a World,
     metrics: &'a mut RunMetrics,
     timeline: &'a mut Timeline,
     probes: &'a mut Probes,
@@ -165,7 +173,8 @@ impl OracleSink for ObserverSink<'_> {
     }
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
-        self.metrics.looked_up(ended);
+        let (occurrences, actions) = (&self.driver.occurrences[..], &self.driver.action_state);
+        self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
         self.lanes.looked_up(&ended.lookup);
@@ -177,7 +186,9 @@ impl OracleSink for ObserverSink<'_> {
         let begun = occurrences.partition_point(|o| o.from <= at);
         let recent = begun.saturating_sub(OVERLAPS_MAX)..begun;
         let hit = |o: &Occurrence| {
-            o.until.is_none_or(|until| at <= until) && o.hosts.iter().copied().any(is_gone)
+            o.took_effect()
+                && o.until.is_none_or(|until| at <= until)
+                && o.hosts.iter().copied().any(is_gone)
         };
         if let Some(index) = recent.rev().find(|&index| hit(&occurrences[index])) {
             self.metrics.damage.detected(index, at);

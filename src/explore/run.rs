@@ -238,6 +238,7 @@ fn run_observed<O: Observer>(
         host_digests: actor_names.into_iter().zip(digests).collect(),
         ..evaluate(plan, at, &world, driver, observers)
     };
+    result.mark_shared_costs();
     result.decode_names(plan.code_page);
     Ok((result, world))
 }
@@ -286,7 +287,7 @@ fn evaluate(
     }
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let mut faults = observers.timeline.spans(end, occurrences, hit);
-    observers.metrics.lookups.attribute_to(&mut faults);
+    observers.metrics.damage.charge(&mut faults);
     let (lanes, activity) = observers.lanes.finish(plan, lanes);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),

@@ -3,6 +3,7 @@
 use super::collectors::Collectors;
 use super::damage::{Damages, labels};
 use super::impact::ImpactCollector;
+use super::suspects::{FaultView, end_of};
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
@@ -11,7 +12,8 @@ use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::metrics::{
     Collector, Heading, IncidentKind, Readings, catalogue, faults, impact, network,
 };
-use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
+use winstorm_scenario::serving::{endpoint, is_serving};
+use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
 use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
 
@@ -25,6 +27,8 @@ pub(super) struct RunMetrics {
     losses: Losses,
     impact: Option<ImpactCollector>,
     pub(super) damage: Damages,
+    /// The indices of the fault occurrences that may have disturbed replication.
+    disturbing: Vec<usize>,
     /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
@@ -46,7 +50,8 @@ impl RunMetrics {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
             losses: Losses::default(),
             impact: ImpactCollector::new(&plan),
-            damage: Damages::new(occurrences),
+            damage: Damages::new(plan.clone(), occurrences),
+            disturbing: Vec::new(),
             on: vec![None; plan.hosts.len()],
             logged: SortedMap::new(),
             collectors: Collectors::new(collectors, has_spare_core),
@@ -84,16 +89,14 @@ impl RunMetrics {
         });
     }
 
-    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>, run: FaultView<'_>) {
         let lookup = &ended.lookup;
         if let Some(impact) = &mut self.impact {
             impact.looked_up(&self.plan, ended);
         }
         self.losses.record_lookup(lookup, SLOW_AFTER);
-        self.damage.answered(lookup.started, lookup.answer);
-        if let Some(outage) = self.lookups.record(lookup) {
-            self.damage.outage(outage);
-        }
+        let outage = self.lookups.record(lookup);
+        self.damage.looked_up(ended, outage, run);
     }
 
     /// Finishes the metrics at the end of the run; anything still in progress counts up to `end`.
@@ -105,8 +108,9 @@ impl RunMetrics {
         net: &MediumCounters,
         collectors: &mut [Box<dyn Collector>],
     ) -> Readings {
-        for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
-            self.damage.outage(outage);
+        let open = self.lookups.end(end, |client| self.on[client as usize] == Some(true));
+        for (pair, outage) in self.lookups.failing_pairs().zip(open) {
+            self.damage.still_failing(pair, outage);
         }
         let impact = self.impact.take().map(|it| it.end(&self.plan, end));
         let mut out = Readings { impact, ..Readings::default() };
@@ -137,6 +141,32 @@ impl RunMetrics {
         out
     }
 
+    /// Records how each fault affected the name servers. Call this before [`RunMetrics::end`].
+    pub(super) fn inspect_faults(&mut self, end: SimTime, run: FaultView<'_>) {
+        let (plan, world) = (&self.plan, run.world);
+        let serves_names =
+            |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_names(plan, host));
+        let hosts = plan.host_refs().filter(|host| plan.hosts[host.index()].has_server);
+        let servers = Vec::from_iter(hosts.filter(serves_names));
+        for it in run.occurrences.iter().take(self.damage.measured()).filter(|it| it.took_effect())
+        {
+            let hit = Vec::from_iter(servers.iter().filter(|server| it.hosts.contains(server)));
+            if end_of(it, plan) > end && hit.iter().any(|host| !is_serving(host.id(), world)) {
+                self.damage.server_stays_down(it.index, end);
+            }
+            let ends = || servers.iter().map(|&server| endpoint(server, world));
+            let separates = |a| ends().any(|b| a != b && it.lies_between(a, b, end, world));
+            let fault = &plan.faults[it.fault.index()].what;
+            let disturbs = match it.packets_hit(run.actions, world) {
+                _ if fault.is_instantaneous && it.until.is_none() => false,
+                _ if fault.hosts.is_some() => !hit.is_empty(),
+                Some(packets) => packets.count > 0 || ends().any(separates),
+                None => true,
+            };
+            self.disturbing.extend(disturbs.then_some(it.index));
+        }
+    }
+
     fn fault_metrics(
         &self,
         end: SimTime,
@@ -153,11 +183,12 @@ impl RunMetrics {
             }
             let of = [labels[index].as_str()];
             self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
-            if let Some(healed) = occurrence.until.filter(|&until| until <= end) {
-                out.extend(collectors.iter().filter_map(|one| one.after_fault(of[0], healed)));
-            }
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
+            if self.disturbing.contains(&index) {
+                let period = (occurrence.from, occurrence.until.filter(|&until| until <= end));
+                out.extend(collectors.iter().filter_map(|one| one.after_fault(of[0], period, end)));
+            }
             if let Some(spent) = occurrence.packets_sent(sent).filter(|_| !is_over_at_once) {
                 out.push(faults::PACKETS_SENT.count(&of, spent as f64));
             }

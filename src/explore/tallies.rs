@@ -10,7 +10,7 @@ use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_uni
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Metric, Verdict, faults};
+use winstorm_scenario::metrics::{Metric, Verdict};
 use winstorm_scenario::{
     Figure, HostRef, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View,
 };
@@ -161,19 +161,22 @@ pub(super) fn evaluate_intervals(
     view: &View<'_>,
     end: SimTime,
 ) -> VerdictWithDetail {
-    if let Some(why) = (condition.inconclusive_reason)(view) {
-        return (Verdict::Inconclusive, why.into());
-    }
-    let begun = intervals.iter().filter(|(from, _)| *from <= end);
-    let looked: Vec<(bool, String)> =
-        begun.map(|&(from, until)| (condition.evaluate)(view, (from, until.min(end)))).collect();
-    let Some(first) = looked.first() else {
-        return (Verdict::Inconclusive, "the run ended before the checked period".into());
+    let evaluate = |&(from, until): &(SimTime, SimTime)| {
+        let within = (from, until.min(end));
+        match (condition.inconclusive_reason)(view, within) {
+            Some(why) => (Verdict::Inconclusive, why.into()),
+            None => {
+                let (holds, seen) = (condition.evaluate)(view, within);
+                (if holds { Verdict::Pass } else { Verdict::Fail }, seen)
+            }
+        }
     };
+    let all = Vec::from_iter(intervals.iter().filter(|(from, _)| *from <= end).map(evaluate));
     // A single interval decides the verdict, by either reaching or violating the condition.
-    let decides = mode != Mode::Always;
-    let (holds, seen) = looked.iter().find(|(holds, _)| *holds == decides).unwrap_or(first);
-    (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
+    let decides = if mode == Mode::Always { Verdict::Fail } else { Verdict::Pass };
+    let with = |verdict| all.iter().find(|it| it.0 == verdict);
+    let found = with(decides).or(with(Verdict::Inconclusive)).or(all.first()).cloned();
+    found.unwrap_or((Verdict::Inconclusive, "the run ended before the checked period".into()))
 }
 
 /// Returns the time of the first violation of an interval condition, or `None` if the condition has
@@ -243,10 +246,10 @@ pub(super) fn evaluate_metric(
     let Limit { at_least, at_most } = limit;
     let holds = at_least.is_none_or(|low| value >= in_unit(low))
         && at_most.is_none_or(|high| value <= in_unit(high));
-    // Clients that have not recovered make the true value larger. An upper limit that holds may yet
-    // be exceeded, and a lower limit that fails may yet be met.
-    let open = not_recovered(measured, metrics);
-    let verdict = match (holds, open > 0.0) {
+    // The true value exceeds a lower bound. An upper limit that holds may yet be exceeded, and a
+    // lower limit that fails may yet be met.
+    let is_open = *figure != Figure::Count && found.is_some_and(|metric| metric.is_lower_bound);
+    let verdict = match (holds, is_open) {
         (true, true) if at_most.is_some() => Verdict::Inconclusive,
         (false, true) if at_least.is_some_and(|low| value < in_unit(low)) => Verdict::Inconclusive,
         (true, _) => Verdict::Pass,
@@ -267,23 +270,8 @@ pub(super) fn evaluate_metric(
     let bounds = limit.describe(|bound| metric_value(in_unit(bound), unit));
     let text = metric_value(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
-    let open = match open > 0.0 {
-        true => format!("; {} had not recovered when the run ended", with_unit(open, "pairs")),
-        false => String::new(),
-    };
-    (verdict, format!("{}: {which}{text} ({wanted} {bounds}){open}", measured.title()))
-}
-
-/// If the condition is on the recovery time of a fault, returns how many (client, name) pairs had
-/// not recovered at the end of the run. Returns 0 otherwise.
-fn not_recovered(
-    MetricCondition { definition, name, .. }: &MetricCondition,
-    metrics: &[Metric],
-) -> f64 {
-    let time = definition.filter(|definition| **definition == faults::RECOVERY_TIME);
-    let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
-    let count = faults::NOT_RECOVERED.named(&parts);
-    metrics.iter().find(|metric| metric.name == count).map_or(0.0, |metric| metric.max)
+    let (at_least, open) = if is_open { ("at least ", "; the run ended first") } else { ("", "") };
+    (verdict, format!("{}: {which}{at_least}{text} ({wanted} {bounds}){open}", measured.title()))
 }
 
 /// Converts a limit to the unit of metrics: seconds, a count or a percentage.

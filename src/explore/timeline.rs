@@ -110,8 +110,6 @@ impl Timeline {
         let action = &fault.what.description;
         let is_chosen = fault.what.hosts.as_ref().is_some_and(|it| it.selection != Selection::All);
         let is_implied = !is_chosen && action.contains(&hit);
-        let serves_names =
-            |&host| self.plan.plugins().setups().any(|it| it.serves_names(&self.plan, host));
         FaultSpan {
             name: fault.label.clone(),
             description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
@@ -120,7 +118,6 @@ impl Timeline {
             until: o.until.unwrap_or(last).min(end).as_secs_f64(),
             hit,
             had_no_effect: o.no_effect_reason.is_some(),
-            hit_name_server: o.hosts.iter().any(serves_names),
             ..FaultSpan::default()
         }
     }

@@ -53,6 +53,9 @@ struct FaultJson<'a> {
     from_s: f64,
     until_s: f64,
     packets: Option<PacketsHit>,
+    /// Whether another fault may have caused some of the damage. Present only if `true`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_shared: bool,
 }
 
 /// A JSON object whose keys keep their order.
@@ -86,8 +89,8 @@ pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
 }
 
 fn fault(fault: &FaultSpan) -> FaultJson<'_> {
-    let FaultSpan { ref name, ref hit, from, until, packets, .. } = *fault;
-    FaultJson { name, hit, from_s: from, until_s: until, packets }
+    let FaultSpan { ref name, ref hit, from, until, packets, is_shared, .. } = *fault;
+    FaultJson { name, hit, from_s: from, until_s: until, packets, is_shared }
 }
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {

@@ -81,11 +81,12 @@ fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
     };
     let metrics = result.fault_metrics().swap_remove(index);
     let converged = metrics.iter().find(|it| CONVERGENCE_TIME.parts(&it.name).is_some());
-    let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0);
-    let stays_diverged = result.time_without_convergence(fault, &metrics).is_some();
+    let stays_diverged = converged.is_some_and(|it| it.is_lower_bound);
+    let convergence_time = converged.map(|it| it.max).filter(|&time| time > 0.0 && !stays_diverged);
     // The end of the longest interruption of each service.
     let back = result.interruptions.iter().filter_map(|all| {
-        let longest = all.during(fault).iter().max_by_key(|period| result.length_of(period))?;
+        let periods = all.caused_by(fault, &result.faults);
+        let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
         Some(longest.1.map_or(end, |until| until.as_secs_f64()))
     });
     let settled = if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };

@@ -18,10 +18,10 @@ use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominenc
 use winstorm_scenario::metrics::faults::{
     FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
 };
+use winstorm_scenario::metrics::lookups;
 use winstorm_scenario::metrics::{
     Catalogue, ExpectationResult, FaultSpan, Metric, Rank, Reason, RunResult, Verdict,
 };
-use winstorm_scenario::metrics::{convergence, lookups};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -313,7 +313,7 @@ fn mark(verdict: Verdict) -> &'static str {
 fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
     match result.catalogue.prominence(&metric.name) {
         Prominence::Headline => true,
-        Prominence::Cost if metric.max > 0.0 => true,
+        Prominence::Cost if metric.max > 0.0 || metric.is_lower_bound => true,
         _ => result.expected_metrics.contains(&metric.name),
     }
 }
@@ -407,7 +407,7 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
 
 /// Formats a metric briefly: its one or two values, or their median and maximum.
 pub(super) fn brief(m: &Metric) -> String {
-    match value(m.max, &m.unit) {
+    match maximum(m) {
         _ if m.n == 0 => "not measured".to_string(),
         max if is_single(m) => max,
         max if max == value(m.min, &m.unit) => {
@@ -419,6 +419,11 @@ pub(super) fn brief(m: &Metric) -> String {
             format!("median {median}, max {max} ({count})")
         }
     }
+}
+
+/// Formats the largest value of a metric, with "at least" if it is a lower bound.
+pub(super) fn maximum(m: &Metric) -> String {
+    format!("{}{}", if m.is_lower_bound { "at least " } else { "" }, value(m.max, &m.unit))
 }
 
 /// Returns whether a single number fully describes a metric.
@@ -455,11 +460,6 @@ fn key_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
         let is_expected = result.expected_metrics.contains(&m.name);
         (!is_shortfall, !is_count, !is_cost, !is_expected, result.catalogue.rank(&m.name))
     });
-    let has_agreed = result.metrics.iter().any(|m| m.name == convergence::AGREE_SINCE.name);
-    let brief = |m: &Metric| match m.name == convergence::DISAGREE_TOTAL.name && !has_agreed {
-        true => format!("{} (still divergent at the end)", brief(m)),
-        false => brief(m),
-    };
     let titles = shown.iter().map(|m| columns(&metric_label_in(result, &m.name)));
     let Some(longest) = titles.max() else { return };
     let figures = shown.iter().map(|m| columns(&brief(m))).max().unwrap_or(0);
@@ -490,7 +490,7 @@ fn all_metrics(out: &mut String, result: &RunResult, limits: Limits, style: Styl
     let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
     if !single.is_empty() {
         heading(out, "metrics", style);
-        let figure = |m: &&Metric| if m.n == 0 { "-".into() } else { value(m.max, &m.unit) };
+        let figure = |m: &&Metric| if m.n == 0 { "-".into() } else { maximum(m) };
         let figures: Vec<String> = single.iter().map(figure).collect();
         let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
         let name_column = name_column_width(name_column, column + 2, style);
@@ -514,8 +514,8 @@ fn distributions(
 ) {
     let mut table = vec![["median", "p90", "p99", "max", "count"].map(String::from)];
     table.extend(rows.iter().map(|m| {
-        let [p50, p90, p99, max] = [m.p50, m.p90, m.p99, m.max].map(|v| value(v, &m.unit));
-        [p50, p90, p99, max, super::format::grouped(m.n)]
+        let [p50, p90, p99] = [m.p50, m.p90, m.p99].map(|v| value(v, &m.unit));
+        [p50, p90, p99, maximum(m), super::format::grouped(m.n)]
     }));
     let mut shown = Vec::from_iter(column_widths(&table).into_iter().enumerate());
     let wide = |shown: &[(usize, usize)]| shown.iter().map(|(_, wide)| wide + 2).sum::<usize>();

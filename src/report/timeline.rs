@@ -7,9 +7,7 @@ use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
-use winstorm_scenario::metrics::faults::{
-    CONVERGENCE_TIME, FAILED_LOOKUPS, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
-};
+use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
 /// The maximum number of interrupted services that are named for one fault.
@@ -39,7 +37,7 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     describe_cost(result, &result.faults[place], &metrics, is_shown)
 }
 
-/// Formats the cost of `fault`: the interruptions that began during it, those of its `metrics` that
+/// Formats the cost of `fault`: the interruptions that it caused, those of its `metrics` that
 /// `is_shown` accepts, and its packet count.
 pub(super) fn describe_cost(
     result: &RunResult,
@@ -48,38 +46,27 @@ pub(super) fn describe_cost(
     is_shown: impl Fn(&Metric) -> bool,
 ) -> Vec<String> {
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
-    let is_recovered =
-        metrics.iter().all(|it| it.max == 0.0 || NOT_RECOVERED.parts(&it.name).is_none());
     let mut figures = interruptions(result, fault);
     for metric in metrics.iter().filter(|metric| is_shown(metric)) {
         let definition = result.catalogue.find(&metric.name);
         let figure = match definition {
-            Some(it) if *it == RECOVERY_TIME && !is_recovered => unfinished(metric.max),
+            Some(it) if metric.is_lower_bound && !it.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
             Some(it) if *it == RECOVERY_TIME => brief(metric) + " from the fault's start",
             Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
-            Some(it) if *it == FAILED_LOOKUPS || *it == STALE_ANSWERS => {
-                brief(metric) + " (counted until 1 h after the fault's end)"
-            }
             _ => brief(metric),
         };
         figures.push(format!("{}: {figure}", definition.map_or(&*metric.name, |it| it.title)));
     }
-    let diverged = result.time_without_convergence(fault, metrics);
-    figures
-        .extend(diverged.map(|time| format!("{}: {}", CONVERGENCE_TIME.title, unfinished(time))));
-    let has_cost = !figures.is_empty();
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));
-    let others = overlapping_faults(result, fault);
-    if has_cost && others > 0 {
-        figures.push(format!("Overlapping faults: {}", grouped(others)));
+    if fault.is_shared {
+        figures.push("Shared with other faults".into());
     }
     figures
 }
 
-/// Returns the number of other faults that overlap `fault`. Costs are charged to every fault that
-/// was active, whichever caused them.
+/// Returns the number of other faults that overlap `fault`.
 pub(super) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
     let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
     let others = result.faults.iter().filter(overlaps).filter(|it| !std::ptr::eq(*it, fault));
@@ -89,7 +76,7 @@ pub(super) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
 /// Describes the interruptions of the services that were down longest during `fault`, longest first.
 pub(super) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     let describe = |all: &Interruptions| {
-        let periods = all.during(fault);
+        let periods = all.caused_by(fault, &result.faults);
         let longest = periods.iter().max_by_key(|period| result.length_of(period))?;
         let length = result.length_of(longest);
         let mut text = duration(length.as_secs_f64());

@@ -63,7 +63,8 @@ pub type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
 
 /// A state predicate that is true or false at every instant.
 pub struct Level {
-    /// Returns `true` for host events that may change the predicate's value.
+    /// Returns `true` for host events that may change the predicate's value. The predicate is also
+    /// evaluated after every [silent change](crate::serving::is_silent_change).
     pub concerns: Box<dyn Fn(&HostEventKind) -> bool + Send + Sync>,
     /// Evaluates the predicate now. Returns `None` while there is no host to which it could apply.
     pub now: ViewFn<Option<bool>>,
@@ -135,8 +136,9 @@ impl MetricCondition {
 pub struct IntervalCondition {
     /// Returns whether the condition held in the interval, and a description of what was found.
     pub evaluate: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
-    /// Returns the reason why the condition cannot be evaluated, if there is one.
-    pub inconclusive_reason: ViewFn<Option<&'static str>>,
+    /// Returns the reason why the result for the interval would be meaningless, if there is one.
+    pub inconclusive_reason:
+        Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<&'static str> + Send + Sync>,
     /// Returns `true` if the condition's result can no longer change. The argument is whether the
     /// condition holds now.
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
@@ -190,6 +192,24 @@ impl Condition {
         let level =
             Level { concerns: Box::new(concerns), now: Box::new(now), found: Box::new(found) };
         Condition::new(description, about, ConditionEvaluation::Level(level))
+    }
+
+    /// Makes the condition neither true nor false while `has_subject` returns `false`, so that it
+    /// cannot hold merely because there is nothing to check.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless the condition was created by [`Condition::level`].
+    pub fn only_while(
+        self,
+        has_subject: impl Fn(&View<'_>) -> bool + Send + Sync + 'static,
+    ) -> Condition {
+        let ConditionEvaluation::Level(level) = self.evaluation else {
+            panic!("only a level can lack a subject")
+        };
+        let inner = level.now;
+        let now = Box::new(move |view: &View<'_>| has_subject(view).then(|| inner(view))?);
+        Condition { evaluation: ConditionEvaluation::Level(Level { now, ..level }), ..self }
     }
 
     /// Attaches a typed fact to the condition.

@@ -69,6 +69,7 @@ mod reference;
 mod registry_file;
 mod required_plugins;
 mod schema;
+pub mod serving;
 mod setup;
 mod source;
 mod sources;

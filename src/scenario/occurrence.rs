@@ -9,7 +9,7 @@ use super::types::{FaultRef, HostRef};
 use crate::metrics::PacketsHit;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::World;
-use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
+use winstorm_sim::net::{Carrier, Endpoint, Rule, RuleEffect, RuleId};
 
 /// The values of a packet counter at the start of a fault occurrence and, once it is over, its end.
 #[derive(Copy, Clone)]
@@ -104,6 +104,21 @@ impl Occurrence {
     /// Returns `true` if the occurrence has begun and had an effect.
     pub fn took_effect(&self) -> bool {
         self.sent.is_some() && self.no_effect_reason.is_none()
+    }
+
+    /// Returns `true` if the occurrence adds a network rule, or takes a link or router down.
+    pub fn acts_on_network(&self) -> bool {
+        !self.rules.is_empty() || !self.broken.is_empty()
+    }
+
+    /// Returns `true` if the occurrence acts on the packets between `a` and `b` at time `now`, or
+    /// may have done so before it ended.
+    pub fn lies_between(&self, a: Endpoint, b: Endpoint, now: SimTime, world: &World) -> bool {
+        let has_ended = self.until.is_some_and(|until| until <= now);
+        self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.applies_between(a, b))
+            || !self.broken.is_empty()
+                && a.0 != b.0
+                && (has_ended || world.net.is_severed(a, b, now))
     }
 
     /// Ends the occurrence and reverts its effects.

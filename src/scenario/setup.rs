@@ -142,6 +142,12 @@ pub trait Setup: Sync {
         false
     }
 
+    /// Returns whether `host` answers or forwards the lookups of other hosts, so that a fault on it
+    /// may be charged with their failure. This is implied for a host that is installed as a server.
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        false
+    }
+
     // Phase 4: check.
 
     /// Returns whether anything in `plan` may use this protocol.

@@ -82,7 +82,7 @@ impl Host {
 
     /// Returns `true` if the host's services process packets and deadlines.
     #[inline]
-    pub(super) fn is_running(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         matches!(self.state, HostState::On | HostState::ShuttingDown)
     }
 

@@ -21,7 +21,7 @@ host.wins = { on = 'lan', wins.statics = [{ name = 'PAYROLL', addresses = ['10.1
 host.'n{1..2}' = { on = 'lan', profile = 'w2k3', nbt.servers = ['wins'] }
 host.client = { on = 'lan', nbt.servers = ['wins'] }
 workload.all.lookups = { hosts = 'client', names = ['PAYROLL'], every = '1min', from = '5min' }
-expect = [{ always = 'found', lookup_success = { at_least = '95%' } }]
+expect = [{ always = 'found', downtime = { group = 'pay', at_most = '1min' }, until = '15min' }]
 [cluster.c1]
 nodes = ['n1', 'n2']
 networks = { lan = 'all' }
@@ -76,7 +76,7 @@ expect = [
     { always = 'most', lookup_success = { at_least = '99%' } },
 ]";
     let text = output(1, "run", &scenario, &[]);
-    assert_contains(&text, &["from the fault's start", "(counted until 1 h after", "--failure"]);
+    assert_contains(&text, &["from the fault's start", "--failure"]);
     assert_contains(&text, &["metrics of the whole run", "Lookups answered correctly"]);
     assert!(!text.contains("from 00:00:00 to"), "{text}");
     assert_contains(&output(0, "why", &scenario, &[]), &["select another with --failure"]);

@@ -124,7 +124,10 @@ fn slow_lookups_are_counted_and_do_not_read_as_an_outage() {
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5min' } }
 fault = [{ at = '30min', lasts = '10min', power_cut = 'wins' }]";
     let text = short(&run(&text));
-    assert_contains(&text, &["Failed lookups: 0", "Wait for a name", lookups::SLOW.title]);
+    assert_contains(
+        &text,
+        &["Failed lookups: 0", "Time with slow or failed lookups", lookups::SLOW.title],
+    );
     assert!(!text.contains(winstorm_scenario::metrics::faults::RECOVERY_TIME.title), "{text}");
 }
 
@@ -133,9 +136,9 @@ fn databases_that_never_converge_are_reported() {
     let text = OFFICE.replace("wins = {}", "wins = { partners = ['b'], pull_interval = '5h' }")
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5h' } }
 host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
-fault = [{ at = '20min', lasts = '10min', crash = 'spare' }]";
+fault = [{ at = '20min', lasts = '10min', crash = 'b' }]";
     let never = "Convergence time: not reached by the end (at least 1 h 30 min)";
-    assert_contains(&short(&run(&text)), &[never, "still divergent at the end"]);
+    assert_contains(&short(&run(&text)), &[never, "  at least 1 h"]);
 }
 
 #[test]

@@ -35,7 +35,7 @@ fn a_host_that_never_resolves_again_counts_to_the_end() {
     let result = apart(&[out("110min"), at_most("fault.out.recovery_time", "50min")]);
     assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
-    assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
+    assert!(detail.ends_with("; the run ended first"), "{detail}");
     let output = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
     assert_contains(
         &output,

@@ -115,7 +115,7 @@ metric = { name = "lookup.count", at_most = 50 }
 }
 
 #[test]
-fn a_group_needs_a_running_member() {
+fn a_member_of_a_static_group_need_not_be_a_host() {
     let text = |address: &str| {
         format!(
             r#"
@@ -137,11 +137,9 @@ lookup_success = {{ at_least = "100%" }}
     };
     assert_eq!(verdict(&run(&text("10.1.0.100")), "it"), Verdict::Pass);
     assert_eq!(warnings_of(&text("10.1.0.100")), "");
-    let absent = run(&text("10.1.0.200"));
-    assert_eq!(verdict(&absent, "it"), Verdict::Fail);
-    assert_eq!(figure(&absent, "lookup.success"), 0.0);
-    let reported = warnings_of(&text("10.1.0.200"));
-    assert_contains(&reported, &["no host in this scenario is a member of `CORP#1C`"]);
+    let outside = run(&text("10.1.0.200"));
+    assert_eq!(verdict(&outside, "it"), Verdict::Pass, "a member may be outside the scenario");
+    assert_eq!(warnings_of(&text("10.1.0.200")), "");
 }
 
 #[test]

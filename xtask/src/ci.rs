@@ -66,6 +66,7 @@ const STEPS: &[Step] = &[
     step("million", Full, Foreground(scenarios::million)),
     step("each-entry", Full, Foreground(scenarios::each_entry)),
     step("fuzz", Full, Foreground(fuzz)),
+    step("random-scenarios", Full, Foreground(random_scenarios)),
     step("deny", Full, Foreground(deny)),
     step("msrv", Full, Foreground(msrv)),
 ];
@@ -229,6 +230,11 @@ fn sweeps(sh: &Shell) -> Result<()> {
     let stale = scenarios::book_sweeps(sh, false)?;
     ensure!(stale.is_empty(), "{stale:?} are out of date; run `cargo xtask regenerate`");
     Ok(())
+}
+
+fn random_scenarios(sh: &Shell) -> Result<()> {
+    let test = cmd!(sh, "cargo test --release --test suite random_scenarios::");
+    Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "500").run()?)
 }
 
 fn fuzz(sh: &Shell) -> Result<()> {

@@ -22,7 +22,7 @@ use winstorm_scenario::{
     Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
     amounts, hosts_by_name, keyword, table_keyword,
 };
-use winstorm_sim::HostEventKind;
+use winstorm_sim::{HostEventKind, HostState};
 use winstorm_wire::NetbiosName;
 
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -195,7 +195,7 @@ static FRAMES: Spec = spec(
 );
 
 fn affects_roles(what: &HostEventKind<'_>) -> bool {
-    matches!(what, HostEventKind::Paused(_)) || matches!(event_of(what), Some(EventKind::Status(_)))
+    matches!(event_of(what), Some(EventKind::Status(_)))
 }
 
 fn affects_lists(what: &HostEventKind<'_>) -> bool {
@@ -206,10 +206,11 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
 /// that elect one master browser.
 ///
 /// Electorates without a running host are ignored. The condition holds if at least one electorate
-/// remains and all remaining ones satisfy `fits`.
+/// remains and all remaining ones satisfy `fits`. An electorate whose running hosts all lack an
+/// address has no master and no list, so it satisfies the condition only if `allows_stranded`.
 fn electorate_condition(
     description: String,
-    filter: ElectorateFilter,
+    (filter, allows_stranded): (ElectorateFilter, bool),
     concerns: fn(&HostEventKind<'_>) -> bool,
     fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
     found: fn(&ElectorateState, &View<'_>) -> Option<String>,
@@ -221,8 +222,32 @@ fn electorate_condition(
         let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
-    let now = move |view: &View<'_>| Some(selected(filter, view).map(fits).min() == Some(true));
+    let stranded = move |view: &View<'_>| {
+        view.plan.browsers().filter(|_| !allows_stranded).find(|&browser| {
+            let host = view.world.host(browser.id());
+            let own = || ElectorateFilter {
+                group: Some(view.plan.workgroup_of(browser)),
+                subnet: Some(host.subnet()),
+            };
+            host.is_running()
+                && host.address().is_unspecified()
+                && filter.subnet.is_none_or(|subnet| subnet == host.subnet())
+                && (filter.group.is_none() || filter.group == own().group)
+                && selected(own(), view).next().is_none()
+        })
+    };
+    let now = move |view: &View<'_>| {
+        Some(selected(filter, view).map(fits).min() == Some(true) && stranded(view).is_none())
+    };
+    let concerns = move |what: &HostEventKind<'_>| {
+        matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)
+            || concerns(what)
+    };
     Condition::level(description, Vec::new(), concerns, now, move |view| {
+        if let Some(host) = stranded(view) {
+            let name = view.plan.name_of(host);
+            return Some(format!("{name} has no IP address, and its subnet has no browser"));
+        }
         let Some(mismatch) = selected(filter, view).min_by_key(|it| fits(it)) else {
             return Some("no matching host with the browser service is running".into());
         };
@@ -243,14 +268,15 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let masters = amounts::plural(count, "master browser");
     let description = format!("there {are} {masters}{}{each}", filter.describe(&builder.plan));
     let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
-    let condition = electorate_condition(description, filter, affects_roles, fits, |it, view| {
-        let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
-        if hosts.is_empty() {
-            return Some("no host is master browser".into());
-        }
-        let is = if hosts.len() > 1 { "s are" } else { " is" };
-        Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
-    });
+    let condition =
+        electorate_condition(description, (filter, count == 0), affects_roles, fits, |it, view| {
+            let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
+            if hosts.is_empty() {
+                return Some("no host is master browser".into());
+            }
+            let is = if hosts.len() > 1 { "s are" } else { " is" };
+            Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
+        });
     Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
 
@@ -262,7 +288,7 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    Some(electorate_condition(description, filter, affects_lists, fits, |it, view| {
+    Some(electorate_condition(description, (filter, false), affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
         let Some((host, _)) = browser else {
             return Some("no host maintains a browse list".into());
@@ -283,11 +309,16 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     };
     let all = hosts.clone();
     let mismatch = move |view: &View<'_>| {
-        all.iter().copied().find(|&h| !browser_statuses(h, view.world).any(has))
+        all.iter().copied().find(|&h| {
+            !view.world.host(h.id()).is_running() || !browser_statuses(h, view.world).any(has)
+        })
     };
     Some(unless(description, hosts, affects_roles, mismatch, |host, view| {
-        let is =
-            browser_statuses(host, view.world).next().map_or("not on the network", describe_role);
+        let status = browser_statuses(host, view.world).next();
+        let is = match view.world.host(host.id()).state() {
+            HostState::Paused => "paused",
+            _ => status.map_or("not on the network", describe_role),
+        };
         format!("{} is {is}", view.plan.name_of(host))
     }))
 }
@@ -311,9 +342,17 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
-    let mismatch = move |view: &View<'_>| {
+    let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
-        hosts.retain(|&host| browser_statuses(host, view.world).any(BrowserStatus::keeps_list));
+        hosts.retain(|&host| {
+            browser_statuses(host, view.world).any(BrowserStatus::keeps_list)
+                && view.world.host(host.id()).is_running()
+        });
+        hosts
+    };
+    let same = keepers.clone();
+    let mismatch = move |view: &View<'_>| {
+        let hosts = keepers(view);
         let mut each = hosts.iter().flat_map(|&host| entries.iter().map(move |&it| (host, it)));
         let wrong = each.find(|&(host, (kind, name))| {
             lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
@@ -323,13 +362,14 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
             None => (wanted && hosts.is_empty()).then_some(ListMismatch::NoList),
         }
     };
-    Some(unless(description, about, affects_lists, mismatch, move |mismatch, view| {
+    let condition = unless(description, about, affects_lists, mismatch, move |mismatch, view| {
         let ListMismatch::Entry(host, name) = mismatch else {
             return "none of these hosts maintains a browse list".into();
         };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
-    }))
+    });
+    Some(condition.only_while(move |view| wanted || !same(view).is_empty()))
 }
 
 /// Reads the servers (`hosts`) and domains (`domains`) named in `table`. Returns each name with the
@@ -412,7 +452,7 @@ fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
         }),
-        inconclusive_reason: Box::new(|_| None),
+        inconclusive_reason: Box::new(|_, _| None),
         is_final: Box::new(move |holds| range.is_final(holds)),
     };
     let evaluation = ConditionEvaluation::Interval(interval);

@@ -1,6 +1,9 @@
 //! The scenario conditions that can be asserted about clusters.
 
-use super::current::{at_owner, group_online, name_of, owner_host_of, resource, state_of};
+use super::current::{
+    at_owner, group_online, group_serves, name_of, owner_host_of, owner_impediment, resource,
+    state_of,
+};
 use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
 use super::keywords::ANY_CLUSTER;
@@ -60,7 +63,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = describe_resource(builder, cluster, id);
             let description = format!("{name} is {}", describe_state(wanted));
             let state = move |site: &ClusterSite, world: &World| {
-                state_of(id, site, world).unwrap_or(ResourceState::Offline)
+                let is_running = owner_host_of(id, site, world)
+                    .is_some_and(|it| world.host(it).state() != HostState::Paused);
+                state_of(id, site, world).filter(|_| is_running).unwrap_or(ResourceState::Offline)
             };
             let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
             Some(on_state(builder, cluster, description, now, move |site, view| {
@@ -84,7 +89,9 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let range = builder.count_range(table, ["at_least", "at_most"], true);
             let (cluster, group) = group_named(builder, table.get("group")?)?;
             let there = move |site: &ClusterSite, world: &World| {
-                at_owner(group, site, world).map_or(0, |owner| owner.online_in(group)) as u64
+                at_owner(group, site, world)
+                    .filter(|_| owner_impediment(group, site, world).is_none())
+                    .map_or(0, |owner| owner.online_in(group)) as u64
             };
             let many = amounts::limits(range, "resource");
             let description =
@@ -104,10 +111,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = &builder.plan.cluster(cluster).name;
             let description = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            Some(on_state(builder, cluster, description, now, |site, view| {
+            let condition = on_state(builder, cluster, description, now, |site, view| {
                 let (group, owners) = contested(site, view.world)?;
                 let name = &site.spec().config.groups[usize::from(group.0)].name;
                 Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
+            });
+            Some(condition.only_while(move |view| {
+                view.seen::<ClusterOracle>().is_some_and(|it| it.sites[cluster.index()].was_formed)
             }))
         },
     ),
@@ -224,8 +234,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 /// violate its invariants.
 pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
-const ONLINE_DOC: &str =
-    "The given groups are online: each has resources, and all of those resources are online.";
+const ONLINE_DOC: &str = "The given groups are online: each has resources, and all of those resources are online on a node \
+     that is neither paused nor unreachable.";
 const CHECKPOINT_DOC: &str =
     "The saved registry checkpoints of a resource match the registry of its owner.";
 const SEEN_DOC: &str = "A known Windows bug, such as Q289863, has caused an invariant violation.";
@@ -397,13 +407,18 @@ fn on_state(
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.
 ///
 /// `judge` returns whether the condition holds, and a description of what was observed. `is_final`
-/// returns `true` for a result that later observations cannot change.
+/// returns `true` for a result that later observations cannot change. `doubt` returns the reason
+/// why the result is inconclusive, if it is.
 fn on_interval(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
     description: String,
     is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
     judge: impl Fn(&ObservedCluster, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
+    doubt: impl Fn(&ObservedCluster, &View<'_>, (SimTime, SimTime)) -> Option<&'static str>
+    + Send
+    + Sync
+    + 'static,
 ) -> Condition {
     let about = builder.plan.cluster(cluster).hosts.clone();
     Condition::new(
@@ -414,7 +429,9 @@ fn on_interval(
                 Some(oracle) => judge(&oracle.sites[cluster.index()], within),
                 None => (false, "the cluster was not monitored in this run".to_string()),
             }),
-            inconclusive_reason: Box::new(|_| None),
+            inconclusive_reason: Box::new(move |view, within| {
+                doubt(&view.seen::<ClusterOracle>()?.sites[cluster.index()], view, within)
+            }),
             is_final: Box::new(is_final),
         }),
     )
@@ -460,7 +477,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let is = if names.len() == 1 { "is" } else { "are" };
     let description = format!("{} {is} online{where_to}", names.join(", "));
     let there = move |group: GroupId, site: &ClusterSite, world: &World| {
-        group_online(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
+        group_serves(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
     };
     let all = groups.clone();
     let now =
@@ -470,6 +487,9 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         let group = *offender.or(groups.first())?;
         let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
         let owner = node_name(site, site.owner(group), view);
+        if let Some(state) = owner_impediment(group, site, view.world) {
+            return Some(format!("{name} is owned by {owner}, which is {state}"));
+        }
         let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
         let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
         Some(match (group_online(group, site, view.world), is_empty) {
@@ -502,7 +522,7 @@ fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = 
     (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
         let host = world.host(host);
         let service = host.cluster()?.service()?;
-        (service.is_member() && host.state() != HostState::Off).then_some(node)
+        (service.is_member() && host.is_running()).then_some(node)
     })
 }
 
@@ -585,28 +605,35 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
     let many = amounts::limits(range, "change");
     let description = format!("the checkpointed keys of {of} lose {many}");
     let is_final = move |holds| range.is_final(holds);
-    let mut condition =
-        on_interval(builder, cluster, description, is_final, move |seen, within| {
-            let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
-            let mut losses = seen.lost(id, within);
-            let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
-            let rest: u64 = losses.map(|loss| loss.count).sum();
-            let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
-            let why = named.join("; ") + &rest;
-            let why = if why.is_empty() { why } else { format!(": {why}") };
-            let text = during(&format!("{} lost", pluralize(lost, "change")), within);
-            (range.holds(lost), text + &why)
-        });
-    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation {
-        interval.inconclusive_reason = Box::new(move |view| {
-            let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
-            (!seen.had_checkpoint(id)).then_some(match id {
-                Some(_) => "the resource has no `checkpoints`, so its changes were not tracked",
-                None => "no resource has `checkpoints`, so no changes were tracked",
-            })
-        });
-    }
-    Some(condition)
+    let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
+        let site = &view.world.clusters()[cluster.index()];
+        // The group of a deleted resource is unknown.
+        let has_run = |id| {
+            resource(id, site, view.world).is_none_or(|it| seen.was_online(it.group, within.1))
+        };
+        match (seen.checkpointed(id).next(), id) {
+            (None, Some(_)) => {
+                Some("the resource has no `checkpoints`, so its changes were not tracked")
+            }
+            (None, None) => Some("no resource has `checkpoints`, so no changes were tracked"),
+            _ if seen.lost(id, within).next().is_some() || seen.checkpointed(id).any(has_run) => {
+                None
+            }
+            _ => Some("the group was never online"),
+        }
+    };
+    let evaluate = move |seen: &ObservedCluster, within| {
+        let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
+        let mut losses = seen.lost(id, within);
+        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
+        let rest: u64 = losses.map(|loss| loss.count).sum();
+        let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
+        let why = named.join("; ") + &rest;
+        let why = if why.is_empty() { why } else { format!(": {why}") };
+        let text = during(&format!("{} lost", pluralize(lost, "change")), within);
+        (range.holds(lost), text + &why)
+    };
+    Some(on_interval(builder, cluster, description, is_final, evaluate, doubt))
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -627,14 +654,19 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         }
         (range.holds(longest), text)
     };
-    let mut condition = on_interval(builder, cluster, description, is_final, judge);
-    if let ConditionEvaluation::Interval(interval) = &mut condition.evaluation {
-        interval.inconclusive_reason = Box::new(move |view| {
-            let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
-            (!seen.was_online(group)).then_some("the group was never online")
-        });
-    }
-    Some(condition)
+    let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
+        if !seen.was_online(group, within.1) {
+            return Some("the group was never online");
+        }
+        let is_open = within.1 >= SimTime::ZERO + view.plan.duration && seen.is_down(group);
+        (is_open
+            && !is_final(
+                range
+                    .holds(seen.longest_outage(group, within).map_or(SimDuration::ZERO, |it| it.0)),
+            ))
+        .then_some("the group was still offline when the run ended")
+    };
+    Some(on_interval(builder, cluster, description, is_final, judge, doubt))
 }
 
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.
@@ -660,11 +692,15 @@ fn violation_condition(
 ) -> Condition {
     let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
     let none = if wanted { "no such violation" } else { "no violation" };
-    let condition = on_interval(builder, of, description, is_final, move |seen, within| {
+    let doubt = |seen: &ObservedCluster, _: &View<'_>, within| {
+        let is_vacuous = !seen.was_formed && seen.violations(within).next().is_none();
+        is_vacuous.then_some("the cluster was never formed")
+    };
+    let evaluate = move |seen: &ObservedCluster, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
         let found = seen.violations(within).find(|violation| is_listed(violation.quirk) == wanted);
         found
             .map_or_else(|| (!wanted, during(none, within)), |violation| (wanted, violation.text()))
-    });
-    condition.with_fact(fact)
+    };
+    on_interval(builder, of, description, is_final, evaluate, doubt).with_fact(fact)
 }

@@ -8,6 +8,7 @@ use crate::{
     ClusterNode, GroupId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
+use winstorm_scenario::serving::is_serving;
 use winstorm_sim::{HostId, HostState, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
@@ -102,6 +103,27 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let Some(service) = node.service() else { return false };
     let mut resources = service.resources_of(group).peekable();
     resources.peek().is_some() && resources.all(|id| node.state(id) == ResourceState::Online)
+}
+
+/// Returns `true` if users can use a group: it is online on an owner that is neither paused nor
+/// unreachable. Metrics, conditions and lanes use this test.
+pub fn group_serves(group: GroupId, site: &ClusterSite, world: &World) -> bool {
+    site.owner_host(group).is_some_and(|owner| is_serving(owner, world))
+        && group_online(group, site, world)
+}
+
+/// Returns the reason why the owner of a group is up but not serving, if that is the case.
+pub(crate) fn owner_impediment(
+    group: GroupId,
+    site: &ClusterSite,
+    world: &World,
+) -> Option<&'static str> {
+    let owner = site.owner_host(group)?;
+    match world.host(owner).state() {
+        HostState::Paused => Some("paused"),
+        HostState::On if !is_serving(owner, world) => Some("unreachable"),
+        _ => None,
+    }
 }
 
 /// Returns `true` if the cluster database marks every resource of the group as meant to be online.

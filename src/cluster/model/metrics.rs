@@ -77,13 +77,14 @@ metrics! {
     GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
         "The length of each outage of the group, from when it ceased to be online until it was \
-         online again or the run ended.";
+         online again or the run ended. A group whose owner is paused or unreachable is not online.";
     DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each outage of any group of the cluster, from when the group ceased to be \
          online until it was online again or the run ended.";
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
         "s", Less, always, Cost,
-        "The time from when a cluster member fell silent until the next regroup.";
+        "The time from when a cluster member stopped or was paused until the next regroup, or \
+         until the run ended.";
     ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
         "s", Less, always,
         "The duration of each successful arbitration for the quorum resource.";
@@ -175,7 +176,6 @@ struct GroupMetrics {
     was_online: bool,
     /// Whether the group should have been online at the end of the run, but was not.
     is_missing: bool,
-    downtime: Distribution,
     outages: Vec<Period>,
     /// The time at which a node took ownership of the group. Reset to `None` once the group is
     /// online.
@@ -187,13 +187,12 @@ struct GroupMetrics {
 #[derive(Default)]
 struct ClusterMetrics {
     groups: Vec<GroupMetrics>,
-    downtime: Distribution,
     detect: Distribution,
     arbitrate: Distribution,
     online: Distribution,
     recovery_point: Distribution,
-    /// The time at which a cluster member stopped responding. Cleared when a regroup starts.
-    silent_since: Option<SimTime>,
+    /// A member that has stopped responding, and since when. Cleared when a regroup starts.
+    silent: Option<(NodeId, SimTime)>,
     /// Each node's view of the membership.
     members: SortedMap<NodeId, NodeSet>,
     arbitrating: SortedMap<NodeId, SimTime>,
@@ -246,11 +245,10 @@ impl Collector for ClusterCollector {
             (_, Some(ClusterProtocolEvent::Down(_))) => {
                 cluster.arbitrating.remove(&node);
                 cluster.members.remove(&node);
-                // There is nothing to detect if no other node counts this one as a member.
-                if cluster.members.values().any(|members| members.contains(node)) {
-                    cluster.silent_since.get_or_insert(at);
-                }
+                cluster.fell_silent(node, at);
             }
+            (HostEventKind::Paused(true), _) => cluster.fell_silent(node, at),
+            (HostEventKind::Paused(false), _) => _ = cluster.silent.take_if(|it| it.0 == node),
             (HostEventKind::BusReset { .. }, _) => cluster.counts.add(&BUS_RESETS, 1),
             _ => cluster.on_finding(at, node, *what.protocol_event()?),
         }
@@ -261,16 +259,18 @@ impl Collector for ClusterCollector {
         for (plan, cluster) in self.plan.clusters().iter().zip(&mut self.clusters) {
             let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
             out.warnings.extend(cluster.missing_groups(plan));
+            if let Some((_, since)) = cluster.silent.filter(|it| cluster.is_missed(it.0)) {
+                cluster.detect.record_open(end.since(since));
+            }
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
-                // A group that is still down at the end of the run was down for at least this long.
-                let mut outages = std::mem::take(&mut group.outages);
-                outages.extend(group.down.map(|since| (since, None)));
-                group.end_downtime(end, &mut cluster.downtime);
+                group.outages.extend(group.down.take().map(|since| (since, None)));
                 let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
                 let key = super::lowering::refs::group_key(&config.name);
-                out.interrupted(format!("Group \"{key}\"{of} offline"), outages);
-                let downtime =
-                    GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
+                out.interrupted(format!("Group \"{key}\"{of} offline"), group.outages.clone());
+                let downtime = GROUP_DOWNTIME.summarize(
+                    &[name, &slug(&config.name)],
+                    &Distribution::of_periods(&group.outages, end),
+                );
                 let title = GROUP_DOWNTIME.title_for(&[name, key]);
                 out.labels.extend(downtime.as_ref().map(|it| (it.name.clone(), title)));
                 out.under(Heading::FAILOVER).extend(downtime);
@@ -291,7 +291,8 @@ impl Collector for ClusterCollector {
                 }
             }
             let out = out.under(Heading::FAILOVER);
-            out.extend(DOWNTIME.summarize(&[name], &cluster.downtime));
+            let outages = cluster.groups.iter().flat_map(|group| &group.outages);
+            out.extend(DOWNTIME.summarize(&[name], &Distribution::of_periods(outages, end)));
             out.extend(DETECT.summarize(&[name], &cluster.detect));
             out.extend(ARBITRATE.summarize(&[name], &cluster.arbitrate));
             out.extend(ONLINE.summarize(&[name], &cluster.online));
@@ -304,15 +305,19 @@ impl Collector for ClusterCollector {
     }
 }
 
-impl GroupMetrics {
-    /// Ends the group's downtime, and records it both for the group and in `all`.
-    fn end_downtime(&mut self, at: SimTime, all: &mut Distribution) {
-        all.record_since(self.down, at);
-        self.downtime.record_since(self.down.take(), at);
-    }
-}
-
 impl ClusterMetrics {
+    /// Returns `true` if another node counts `node` as a member. Otherwise, there is no failure of
+    /// `node` to detect.
+    fn is_missed(&self, node: NodeId) -> bool {
+        self.members.iter().any(|(&other, members)| other != node && members.contains(node))
+    }
+
+    fn fell_silent(&mut self, node: NodeId, at: SimTime) {
+        if self.is_missed(node) {
+            self.silent.get_or_insert((node, at));
+        }
+    }
+
     /// Returns a warning that names the groups that should have been online at the end of the run.
     fn missing_groups(&self, plan: &ClusterPlan) -> Option<String> {
         let clause = |(was_online, state): (bool, &str)| {
@@ -352,9 +357,11 @@ impl ClusterMetrics {
                 let is_back = matches!(found, ClusterFinding::Online(..));
                 group.was_online |= is_back;
                 group.is_missing = !is_back && (group.down.is_some() || !group.was_online);
-                group.outages.extend(group.down.map(|since| (since, is_back.then_some(at))));
-                group.end_downtime(at, &mut self.downtime);
-                self.online.record_since(group.taken.take(), at);
+                let until = is_back.then_some(at);
+                group.outages.extend(group.down.take().map(|since| (since, until)));
+                if let Some(taken) = group.taken.take() {
+                    self.online.record_period((taken, until), at);
+                }
             }
             ClusterFinding::Lost { changes, span } => {
                 self.counts.add(&LOST_CHANGES, changes);
@@ -375,11 +382,11 @@ impl ClusterMetrics {
                 return;
             }
             ClusterObservation::Formed => {
-                self.silent_since = None;
+                self.silent = None;
                 &FORMED
             }
             ClusterObservation::RegroupBegan => {
-                self.detect.record_since(self.silent_since.take(), at);
+                self.detect.record_since(self.silent.take().map(|it| it.1), at);
                 &REGROUPS
             }
             ClusterObservation::ArbitrationBegan { challenge } => {

@@ -47,7 +47,9 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
 fn state_now(id: u32, world: &World) -> VirtualServerState {
     let (site, resource) = (&world.clusters()[(id >> 16) as usize], ResourceId(id as u16));
     VirtualServerState {
-        is_online: state_of(resource, site, world) == Some(ResourceState::Online),
+        is_online: state_of(resource, site, world) == Some(ResourceState::Online)
+            && super::current::owner_host_of(resource, site, world)
+                .is_some_and(|it| world.host(it).is_running()),
         address: address_of(resource, site, world),
     }
 }

@@ -220,8 +220,11 @@ impl Collector for DhcpCollector {
         out.interrupted("Host without a leased address".into(), std::mem::take(&mut self.outages));
         let out = out.under(Heading::NAMES);
         let without = self.waiting.len();
-        for since in std::mem::take(&mut self.waiting).into_values() {
-            self.times.record_duration(end.since(since));
+        for (host, since) in std::mem::take(&mut self.waiting) {
+            match self.deprived.contains(&host) {
+                true => self.times.record_open(end.since(since)),
+                false => self.times.record_pending(end.since(since)),
+            }
         }
         out.extend(ADDRESS_TIME.summarize(&[], &self.times));
         out.push(WITHOUT.count(&[], without as f64));

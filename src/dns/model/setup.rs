@@ -47,6 +47,10 @@ impl Setup for DnsSetup {
         declare_dns_names(&mut builder.plan);
     }
 
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        plan.dns_server_of(host).is_some()
+    }
+
     fn is_used_by(&self, plan: &Plan) -> bool {
         plan.by_group()
             .any(|(host, _)| plan.resolver_of(host).is_some() || plan.dns_server_of(host).is_some())

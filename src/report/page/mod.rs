@@ -187,7 +187,14 @@ fn cells(m: &Metric) -> [String; 6] {
     } else {
         [m.min, m.p50, m.p90, m.p99].map(figure)
     };
-    [grouped(m.n), min, p50, p90, p99, figure(m.max)]
+    [
+        grouped(m.n),
+        min,
+        p50,
+        p90,
+        p99,
+        if m.n == 0 { "-".into() } else { super::summary::maximum(m) },
+    ]
 }
 
 fn timeline_section(page: &mut Html, result: &RunResult) {

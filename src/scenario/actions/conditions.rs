@@ -81,6 +81,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             let holds = move |host: &Host| runs(host, &wanted);
             let found = move |host: &Host, name: &str| match runs(host, &program) {
                 true => format!("{program} is running on {name}"),
+                false if !host.is_running() => format!("{name} is paused"),
                 false => format!("{program} is not running on {name}"),
             };
             Some(host_condition(description, hosts, concerns, holds, found))
@@ -242,7 +243,8 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 fn runs(host: &Host, program: &str) -> bool {
     let mut programs = host.system().into_iter().flat_map(|system| system.programs());
     let is_program = |name: &str| name.eq_ignore_ascii_case(program);
-    host.is_up() && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)
+    host.is_running()
+        && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)
 }
 
 /// Creates a condition that is true when `holds` returns `true` for every currently targeted host.

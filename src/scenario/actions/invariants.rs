@@ -51,7 +51,7 @@ pub(super) fn invariants_hold(builder: &mut PlanBuilder<'_>, entry: &Entry) -> O
             }
             None => (true, format!("no violations from {} to {}", within.0, within.1)),
         }),
-        inconclusive_reason: Box::new(|_| None),
+        inconclusive_reason: Box::new(|_, _| None),
         is_final: Box::new(|holds| !holds),
     };
     let mut condition =

@@ -44,7 +44,7 @@ impl Catalogue {
             Caption { id: "resolve-time", title: "Lookup time", axis: "time from query to answer" },
             Caption {
                 id: "unresolved-time",
-                title: "Time a client waited for a name",
+                title: "Time with slow or failed lookups of a name",
                 axis: "time until the next correct answer",
             },
         ];

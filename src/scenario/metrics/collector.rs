@@ -1,7 +1,8 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
-use super::attribution::{Interruptions, Period};
+use super::attribution::Interruptions;
+use super::distribution::Period;
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};
@@ -13,12 +14,13 @@ pub trait Collector: Any + Send {
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String>;
 
     /// Adds the metrics and chart data to `out` at the end of the run. An interval that is still
-    /// open is measured up to the time `end`.
+    /// open is measured up to the time `end`, and makes its metric a lower bound.
     fn end(&mut self, end: SimTime, out: &mut Readings);
 
-    /// Returns a metric that measures recovery from a fault, if the collector has one. The
-    /// arguments are the fault's label and the time at which the fault ended.
-    fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Metric> {
+    /// Returns a metric that measures recovery from a fault on the protocol's servers or on the
+    /// network, if the collector has one. The arguments are the fault's label, the period for which
+    /// the fault lasted, and the end of the run.
+    fn after_fault(&self, _label: &str, _fault: Period, _end: SimTime) -> Option<Metric> {
         None
     }
 }
@@ -104,8 +106,8 @@ impl Readings {
     }
 
     /// Records the periods in which a service was in the state `title`, such as
-    /// `Group "files" offline`. Reports show each period as a cost of the faults during which it
-    /// began.
+    /// `Group "files" offline`. Reports show each period as a cost of the faults that caused
+    /// it.
     pub fn interrupted(&mut self, title: String, mut periods: Vec<Period>) {
         winstorm_base::sort_by_key(&mut periods, |period| period.0);
         self.interruptions.push(Interruptions { title, periods });

@@ -5,30 +5,35 @@
 //! of (name, kind, addresses) over its active records. Two databases agree when their fingerprints
 //! do, which costs one comparison per change. A record that its owner has merely released keeps its
 //! previous hash. Released records are invisible to partners by design (MS-WINSRA 3.2.5.1), so they
-//! do not count as disagreement.
+//! do not count as disagreement. A server that is stopped or paused keeps its fingerprint, so its
+//! database diverges when the others change.
 
 use super::Readings;
 use super::definition::metrics;
-use super::distribution::Distribution;
+use super::distribution::{Distribution, Period};
+use super::faults::CONVERGENCE_TIME;
 use super::values::Metric;
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 metrics! {
     LAG = each "replication.lag", "Replication lag", "s", Less, has_two_servers, Headline,
         "The time from when a server gave a record a new version until another server stored that \
          version. If the version never reached a server that replicates with the first, the time \
-         until the run ended. Versions that were replaced in the meantime are excluded.";
+         until the run ended, even if one of the servers was down. Versions that were replaced in \
+         the meantime are excluded, unless their owner was down at the end.";
     DISAGREE_TOTAL = "databases.total_divergence_time", "Total database divergence time",
         "s", Less, has_two_servers, Cost,
-        "The total time during which the databases of the running servers differed.";
+        "The total time during which the databases of the servers differed. The database of a \
+         stopped or paused server counts too.";
     DISAGREE_TIME = each "databases.divergence_time", "Database divergence time",
         "s", Less, has_two_servers,
-        "The length of each period in which the databases of the running servers differed.";
+        "The length of each period in which the databases of the servers differed.";
     AGREE_SINCE = latest "databases.agree_since", "Time until final database agreement",
         "s", Less, has_two_servers,
         "The time from the start of the run until the databases reached the agreement that lasted \
-         to the end of the run.";
+         to the end of the run. If they differed at the end, the length of the run.";
 }
 
 /// The number of consecutive version IDs whose times of assignment share one allocation.
@@ -38,6 +43,8 @@ const VERSIONS_PER_ROW: u64 = 128;
 #[derive(Clone, Debug, Default)]
 struct ServerView {
     name: String,
+    has_started: bool,
+    /// Whether the service is started on a host that is not paused.
     up: bool,
     fingerprint: u64,
     active: i64,
@@ -59,7 +66,7 @@ pub struct Convergence {
     /// record's owner and the index of the receiving server.
     lag: SortedMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
-    /// Whether the databases of the running servers currently differ.
+    /// Whether the databases of the servers that have started currently differ.
     disagree: bool,
     /// The time at which `disagree` last changed.
     since: SimTime,
@@ -78,14 +85,17 @@ impl Convergence {
         Convergence { servers, grain, ..Convergence::default() }
     }
 
-    /// Records that a server has started or stopped.
-    ///
-    /// For a start, `database` holds the fingerprint of the server's database and its number of
-    /// active records. For a stop, `database` is `None`.
-    pub fn set_server_state(&mut self, server: usize, database: Option<(u64, u64)>, now: SimTime) {
+    /// Records that a server has started with a database that has this fingerprint and this number
+    /// of active records.
+    pub fn server_started(&mut self, server: usize, fingerprint: u64, active: i64, now: SimTime) {
         let view = &mut self.servers[server];
-        view.up = database.is_some();
-        (view.fingerprint, view.active) = database.map_or((0, 0), |(f, n)| (f, n as i64));
+        (view.has_started, view.fingerprint, view.active) = (true, fingerprint, active);
+        self.set_running(server, true, now);
+    }
+
+    /// Records that a server has resumed (`true`), or has stopped or been paused (`false`).
+    pub fn set_running(&mut self, server: usize, is_running: bool, now: SimTime) {
+        self.servers[server].up = is_running;
         self.changed(server, now);
     }
 
@@ -107,9 +117,6 @@ impl Convergence {
 
     /// Records the replication lag of a record version, which is the time from its assignment by
     /// `owner` until `now`.
-    ///
-    /// Call this when `server` stores the version. At the end of the run, also call it for each
-    /// version that `server` has not yet received.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
         let row = self.assigned.get(&(owner.to_bits(), version / VERSIONS_PER_ROW));
         let at = row.map(|row| row[(version % VERSIONS_PER_ROW) as usize]);
@@ -117,6 +124,28 @@ impl Convergence {
         let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
         self.lag.entry((owner, server)).or_default().record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));
+    }
+
+    /// Records the lag so far of the `versions` of `owner` that `server` lacks at the `end` of the
+    /// run. `is_stalled` is `true` if one of the two servers is not running.
+    pub fn replicas_missing(
+        &mut self,
+        server: usize,
+        (owner, versions): (Ipv4Addr, RangeInclusive<u64>),
+        is_stalled: bool,
+        end: SimTime,
+    ) {
+        let key = |version: &u64| (owner.to_bits(), version / VERSIONS_PER_ROW);
+        let record =
+            if is_stalled { Distribution::record_open } else { Distribution::record_pending };
+        for (&(_, row), times) in self.assigned.range(key(versions.start())..=key(versions.end())) {
+            for (version, &at) in (row * VERSIONS_PER_ROW..).zip(times.iter()) {
+                if at != SimTime::MAX && versions.contains(&version) {
+                    record(self.lag.entry((owner, server)).or_default(), end.since(at));
+                    record(&mut self.lag_all, end.since(at));
+                }
+            }
+        }
     }
 
     /// Returns `true` if the given servers (all, if the list is empty) are up and their databases
@@ -130,7 +159,7 @@ impl Convergence {
 
     /// Returns the earliest time at or after `from` at which all servers were up and agreed, if
     /// any.
-    pub fn first_agreement(&self, from: SimTime) -> Option<SimTime> {
+    fn first_agreement(&self, from: SimTime) -> Option<SimTime> {
         let before = self.transitions.partition_point(|&(at, _)| at <= from);
         if before > 0 && self.transitions[before - 1].1 {
             return Some(from);
@@ -138,9 +167,25 @@ impl Convergence {
         self.transitions[before..].iter().find(|(_, agree)| *agree).map(|&(at, _)| at)
     }
 
-    /// Returns `true` if all running servers agree.
-    fn running_servers_agree(&self) -> bool {
-        let mut prints = self.servers.iter().filter(|v| v.up).map(|v| v.fingerprint);
+    /// Returns the convergence time of the fault with this label, in a run that lasted until `end`.
+    ///
+    /// Returns `None` for a single server, and for a fault that never ended but leaves the servers
+    /// in agreement.
+    pub fn after_fault(&self, label: &str, (from, until): Period, end: SimTime) -> Option<Metric> {
+        if self.servers.len() < 2 {
+            return None;
+        }
+        let (since, agreed) = match (until, self.transitions.last()) {
+            (Some(until), _) => (until, self.first_agreement(until)),
+            (None, Some((_, true))) => return None,
+            (None, last) => (last.map_or(from, |last| last.0.max(from)), None),
+        };
+        Some(CONVERGENCE_TIME.time(&[label], agreed.unwrap_or(end).since(since), agreed.is_none()))
+    }
+
+    /// Returns `true` if the databases of all servers that have ever started agree.
+    fn databases_agree(&self) -> bool {
+        let mut prints = self.servers.iter().filter(|v| v.has_started).map(|v| v.fingerprint);
         prints.next().is_none_or(|first| prints.all(|p| p == first))
     }
 
@@ -150,11 +195,15 @@ impl Convergence {
         if self.servers.len() < 2 {
             return;
         }
-        let agreed = (!self.disagree).then(|| AGREE_SINCE.count(&[], self.since.as_secs_f64()));
-        self.toggle_agreement(end);
+        let (is_open, mut total, mut agreed) = (self.disagree, self.disagreed_for, self.since);
+        if is_open {
+            self.disagreements.record_open(end.since(self.since));
+            (total, agreed) = (total + end.since(self.since), end);
+        }
         out.extend(LAG.summarize(&[], &self.lag_all));
-        out.push(DISAGREE_TOTAL.count(&[], self.disagreed_for.as_secs_f64()));
-        out.extend(DISAGREE_TIME.summarize(&[], &self.disagreements).into_iter().chain(agreed));
+        out.push(DISAGREE_TOTAL.time(&[], total, is_open));
+        out.extend(DISAGREE_TIME.summarize(&[], &self.disagreements));
+        out.push(AGREE_SINCE.time(&[], agreed.since(SimTime::ZERO), is_open));
     }
 
     /// Adds the charts of records per server and of lag per pair of servers. `name_of` maps an
@@ -179,7 +228,7 @@ impl Convergence {
         let value = if view.up { view.active as f64 } else { f64::NAN };
         let at = now.as_secs_f64();
         match view.points.last_mut() {
-            Some(last) if at - last.0 < self.grain.as_secs_f64() && view.active != 0 => {
+            Some(last) if at - last.0 < self.grain.as_secs_f64() && view.up && view.active != 0 => {
                 last.1 = value;
             }
             _ => view.points.push((at, value)),
@@ -188,7 +237,7 @@ impl Convergence {
         if self.transitions.last().map_or(all, |&(_, last)| last != all) {
             self.transitions.push((now, all));
         }
-        if self.running_servers_agree() == self.disagree {
+        if self.databases_agree() == self.disagree {
             self.toggle_agreement(now);
         }
     }
@@ -215,8 +264,8 @@ mod tests {
     #[test]
     fn agreement_follows_the_records_of_servers_that_are_up() {
         let mut c = Convergence::new(vec!["a".into(), "b".into()], SimDuration::from_secs(1));
-        c.set_server_state(0, Some((0, 0)), at(0));
-        c.set_server_state(1, Some((0, 0)), at(0));
+        c.server_started(0, 0, 0, at(0));
+        c.server_started(1, 0, 0, at(0));
         assert!(c.agree(&[]));
         c.record_changed(0, 0xF00D, 1, at(10));
         assert!(!c.agree(&[]) && c.agree(&[1]));
@@ -225,9 +274,9 @@ mod tests {
         c.record_changed(1, 0xF00D, 1, at(40));
         assert_eq!((c.disagree, c.since), (false, at(40)));
         c.record_changed(1, 1, 0, at(50));
-        c.set_server_state(1, None, at(60)); // a dead server does not count as a disagreement...
-        assert_eq!((c.disagree, c.since), (false, at(60)));
-        assert!(!c.agree(&[])); // ...but no server agrees with it either
+        c.set_running(1, false, at(60));
+        assert_eq!((c.disagree, c.since), (true, at(50)), "stopping a server ends no divergence");
+        assert!(!c.agree(&[]));
         assert_eq!(c.first_agreement(at(20)), Some(at(40)));
         assert_eq!(c.first_agreement(at(45)), Some(at(45)));
         assert_eq!(c.first_agreement(at(55)), None);
@@ -235,6 +284,6 @@ mod tests {
         c.metrics(at(100), &mut m);
         let find = |name: &str| m.iter().find(|m| m.name == name).unwrap();
         assert_eq!(find("replication.lag").max.round(), 30.0);
-        assert_eq!(find("databases.total_divergence_time").max.round(), 40.0);
+        assert_eq!(find("databases.total_divergence_time").max.round(), 80.0);
     }
 }

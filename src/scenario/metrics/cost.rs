@@ -1,11 +1,11 @@
 //! The cost of each fault in a run, and the ranking of faults that summaries and charts share.
 //!
-//! A fault is charged with every interruption that began while it lasted, so overlapping faults
-//! share those costs. For the ranking, a slow or failed lookup counts toward only one fault.
+//! Damage that several faults may have caused is charged to each of them, and marked as shared.
 
-use super::attribution::is_idle;
-pub use super::attribution::{Interruptions, Period};
+pub use super::attribution::Interruptions;
+use super::attribution::{is_idle, is_void};
 use super::definition::MetricDefinition;
+pub use super::distribution::Period;
 use super::faults::{CONVERGENCE_TIME, STALE_ANSWERS};
 use super::outcomes::FaultSpan;
 use super::result::RunResult;
@@ -51,15 +51,27 @@ impl RunResult {
         until.unwrap_or(SimTime::ZERO + self.sim_time).since(from)
     }
 
-    /// Returns the seconds from the end of `fault` to the end of the run, if the databases never
-    /// converged in that time. `metrics` are all metrics of the fault.
-    pub fn time_without_convergence(&self, fault: &FaultSpan, metrics: &[&Metric]) -> Option<f64> {
-        let rest = self.sim_time.as_secs_f64() - fault.until;
-        let is_measured = !metrics.is_empty() && fault.until > fault.from && rest > 0.0;
-        let is_missing = metrics.iter().all(|it| CONVERGENCE_TIME.parts(&it.name).is_none());
-        let has_replicas =
-            || self.metrics.iter().any(|it| it.name == super::convergence::DISAGREE_TOTAL.name);
-        (is_measured && is_missing && has_replicas()).then_some(rest)
+    /// Sets [`FaultSpan::is_shared`] for each measured fault whose interruptions or convergence
+    /// time another fault may have caused or prolonged.
+    pub fn mark_shared_costs(&mut self) {
+        let is_shared = |(index, metrics): (usize, &Vec<&Metric>)| {
+            let fault = &self.faults[index];
+            let has_other = |from: f64, until: f64| {
+                let others = self.faults.iter().enumerate().filter(|it| it.0 != index);
+                others.map(|it| it.1).any(|it| !is_void(it) && it.from < until && from < it.until)
+            };
+            let mut periods =
+                self.interruptions.iter().flat_map(|it| it.caused_by(fault, &self.faults));
+            let convergence = value_of(&CONVERGENCE_TIME, metrics);
+            !metrics.is_empty()
+                && (convergence > 0.0 && has_other(fault.from, fault.until + convergence)
+                    || periods.any(|period| {
+                        let from = period.0.as_secs_f64();
+                        has_other(from, from + self.length_of(&period).as_secs_f64())
+                    }))
+        };
+        let shared = Vec::from_iter(self.fault_metrics().iter().enumerate().map(is_shared));
+        self.faults.iter_mut().zip(shared).for_each(|(fault, is)| fault.is_shared |= is);
     }
 
     /// Returns the index and cost of each fault, costliest first. Among faults of equal cost, those
@@ -93,21 +105,19 @@ impl RunResult {
     }
 
     fn cost_of(&self, fault: &FaultSpan, metrics: &[&Metric]) -> FaultCost {
-        let value = |definition: &MetricDefinition| {
-            metrics.iter().find(|it| definition.parts(&it.name).is_some()).map_or(0.0, |it| it.max)
-        };
-        if fault.had_no_effect {
-            return FaultCost::default();
-        }
-        let periods = self.interruptions.iter().flat_map(|it| it.during(fault));
-        let convergence = self.time_without_convergence(fault, metrics);
+        let periods = self.interruptions.iter().flat_map(|it| it.caused_by(fault, &self.faults));
         FaultCost {
             harmed_lookups: fault.harmed_lookups,
-            interrupted: periods.map(|it| u128::from(self.length_of(it).0)).sum(),
-            stale_answers: value(&STALE_ANSWERS) as u64,
-            convergence_ms: (convergence.unwrap_or_else(|| value(&CONVERGENCE_TIME)) * 1e3) as u64,
+            interrupted: periods.map(|it| u128::from(self.length_of(&it).0)).sum(),
+            stale_answers: value_of(&STALE_ANSWERS, metrics) as u64,
+            convergence_ms: (value_of(&CONVERGENCE_TIME, metrics) * 1e3) as u64,
         }
     }
+}
+
+/// Returns the value of `definition` among the metrics of one fault, or 0 if it is not among them.
+fn value_of(definition: &MetricDefinition, metrics: &[&Metric]) -> f64 {
+    metrics.iter().find(|it| definition.parts(&it.name).is_some()).map_or(0.0, |it| it.max)
 }
 
 #[cfg(test)]

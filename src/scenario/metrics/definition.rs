@@ -13,6 +13,7 @@ use super::values::Metric;
 pub use super::values::slug;
 use crate::{FaultPlan, Plan};
 use serde::Serialize;
+use winstorm_base::SimDuration;
 
 /// The preferred direction of a metric.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
@@ -160,6 +161,12 @@ impl MetricDefinition {
         }
     }
 
+    /// Creates a single-valued metric from the length of an interval, or a sum of lengths. The
+    /// metric is a lower bound if `is_open`, which means that the run ended before the interval.
+    pub fn time(&self, parts: &[&str], length: SimDuration, is_open: bool) -> Metric {
+        Metric { is_lower_bound: is_open, ..self.count(parts, length.as_secs_f64()) }
+    }
+
     /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
     /// empty.
     ///
@@ -171,7 +178,8 @@ impl MetricDefinition {
         let (n, [min, p50, p90, p99, max]) = values.summary()?;
         let (name, unit) = (self.named(parts), self.unit.into());
         let dispersion = Some(Box::new(values.dispersion()));
-        Some(Metric { name, unit, n, min, p50, p90, p99, max, is_lower_bound: false, dispersion })
+        let is_lower_bound = values.is_lower_bound();
+        Some(Metric { name, unit, n, min, p50, p90, p99, max, is_lower_bound, dispersion })
     }
 
     /// Returns the name with its placeholders replaced by `parts`.

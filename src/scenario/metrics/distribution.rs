@@ -4,6 +4,9 @@ use super::values::{Dispersion, Histogram};
 use hdrhistogram::Histogram as Hdr;
 use winstorm_base::{SimDuration, SimTime};
 
+/// The start and end of a period. The end is `None` if the period lasted until the end of the run.
+pub type Period = (SimTime, Option<SimTime>);
+
 /// The number of quantiles that represent a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
 /// A microsecond, in seconds.
@@ -18,6 +21,9 @@ const BINS_PER_DOUBLING: u16 = 16;
 pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 
 /// A distribution of durations, kept in microseconds and shown in seconds.
+///
+/// An interval that has not ended when the run does must be recorded too, with its length so far:
+/// see [`Distribution::record_open`] and [`Distribution::record_pending`].
 #[derive(Clone, Debug)]
 pub struct Distribution {
     values: Hdr<u32>,
@@ -25,12 +31,14 @@ pub struct Distribution {
     min_max: (u64, u64),
     /// The sum of the recorded values, followed by the sum of their squares.
     sums: (u128, u128),
+    /// Whether an unfinished interval makes the statistics lower bounds.
+    is_lower_bound: bool,
 }
 
 impl Default for Distribution {
     fn default() -> Distribution {
         let values = Hdr::new(3).expect("three significant digits are allowed");
-        Distribution { values, min_max: (u64::MAX, 0), sums: (0, 0) }
+        Distribution { values, min_max: (u64::MAX, 0), sums: (0, 0), is_lower_bound: false }
     }
 }
 
@@ -55,6 +63,42 @@ impl Distribution {
     /// Records the time from `began` to `now`. Does nothing if `began` is `None`.
     pub fn record_since(&mut self, began: Option<SimTime>, now: SimTime) {
         began.into_iter().for_each(|began| self.record_duration(now.since(began)));
+    }
+
+    /// Records the length so far of an outage that has not ended, which makes the metric a lower
+    /// bound.
+    pub fn record_open(&mut self, so_far: SimDuration) {
+        self.record_duration(so_far);
+        self.is_lower_bound = true;
+    }
+
+    /// Records the length so far of routine work that has not finished, such as a registration.
+    /// Call this after all finished intervals have been recorded.
+    ///
+    /// Some routine work is in progress at the end of most runs. It makes the metric a lower bound
+    /// only if it has already taken longer than all work that finished.
+    pub fn record_pending(&mut self, so_far: SimDuration) {
+        self.is_lower_bound |= self.values.is_empty() || so_far.0 / 1000 > self.min_max.1;
+        self.record_duration(so_far);
+    }
+
+    /// Records the length of `period`. A period without an end is an outage that is open at `end`.
+    pub fn record_period(&mut self, (from, until): Period, end: SimTime) {
+        match until {
+            Some(until) => self.record_duration(until.since(from)),
+            None => self.record_open(end.since(from)),
+        }
+    }
+
+    /// Creates the distribution of the lengths of `periods`. See [`Distribution::record_period`].
+    pub fn of_periods<'a>(periods: impl IntoIterator<Item = &'a Period>, end: SimTime) -> Self {
+        let mut lengths = Distribution::default();
+        periods.into_iter().for_each(|&period| lengths.record_period(period, end));
+        lengths
+    }
+
+    pub(super) fn is_lower_bound(&self) -> bool {
+        self.is_lower_bound
     }
 
     /// Converts microseconds to seconds, clamped to the recorded range. The distribution must not
@@ -138,6 +182,17 @@ mod tests {
         assert!(max > 34_000_000.0, "values far above the others count too");
         assert_eq!(drawn.len(), 400);
         assert!(drawn.is_sorted());
+    }
+
+    #[test]
+    fn pending_work_is_a_lower_bound_only_if_it_is_the_longest() {
+        let flag = |record: fn(&mut Distribution, SimDuration), secs| {
+            let mut all = Distribution::from_iter([SimDuration::from_secs(10)]);
+            record(&mut all, SimDuration::from_secs(secs));
+            all.is_lower_bound
+        };
+        assert!(!flag(Distribution::record_pending, 5) && flag(Distribution::record_pending, 11));
+        assert!(flag(Distribution::record_open, 5));
     }
 
     fn of(microseconds: &[u64]) -> Dispersion {

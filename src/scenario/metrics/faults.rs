@@ -1,41 +1,43 @@
 //! Metrics for the effect of each fault on lookups.
 //!
 //! `LABEL` is the fault's label, in lowercase with dashes. For a recurring fault, the number of the
-//! occurrence is appended. Anything that happens while several faults are active counts toward each
-//! of them.
+//! occurrence is appended. Each fault is charged with the damage that it may have caused. Damage
+//! that has several possible causes counts toward each of them, and is marked as shared.
 
 use super::definition::metrics;
 
 metrics! {
     DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
         "The time from the start of the fault until a client switched from the affected server to \
-         another server.";
-    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Wait for a name",
+         another server. If the server stayed down and no client switched, the time until the run \
+         ended.";
+    UNRESOLVED_TIME = each "fault.LABEL.unresolved_time", "Time with slow or failed lookups",
         "s", Less, has_lookups, Cost,
         "The length of each period in which a client's lookups of a name were slow or failed (see \
-         `name.unresolved_time`) and that began during the fault, even if something else caused \
-         it.";
+         `name.unresolved_time`) because of the fault.";
     RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Time until lookups were normal",
         "s", Less, has_lookups, Cost,
-        "The recovery time: the time from the start of the fault until the end of the last wait \
-         for a name (see `fault.LABEL.unresolved_time`), or until the run ended. A lookup that \
-         takes more than 1 s counts as a wait. A client's recovery is seen only when it next \
+        "The recovery time: the time from the start of the fault until the end of the last \
+         period of slow or failed lookups (see `fault.LABEL.unresolved_time`), or until the run \
+         ended. A lookup is slow if it takes more than 1 s. A client's recovery is seen only when it next \
          looks up the name.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
-        "The number of pairs of a client and a name whose lookups began to fail during the fault \
+        "The number of pairs of a client and a name whose lookups failed because of the fault \
          and still failed when the run ended.";
     FAILED_LOOKUPS = "fault.LABEL.failed_lookups", "Failed lookups",
         "lookups", Less, has_lookups, Headline,
-        "The number of lookups that failed during the fault or in the hour after it (but before \
-         its next occurrence), even if something else caused the failure.";
+        "The number of lookups that failed because of the fault, while it lasted or before the \
+         client recovered.";
     STALE_ANSWERS = "fault.LABEL.stale_answers", "Stale or wrong answers",
         "answers", Less, has_lookups, Cost,
-        "The number of answers whose address did not lead to a running owner of the name, counted \
-         over the same period as `fault.LABEL.failed_lookups`.";
+        "The number of answers whose address did not lead to a running owner of the name, attributed \
+         in the same way as `fault.LABEL.failed_lookups`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
-        "s", Less, heals_with_two_servers, Cost,
-        "The time from the end of the fault until all WINS databases agreed.";
+        "s", Less, disturbs_replication, Cost,
+        "The time from the end of the fault until all WINS servers were running and their \
+         databases agreed, or until the run ended. For a fault that never ends, the time for which \
+         it has prevented that agreement.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
     FAMILY = "swarm.FAMILY.faults", "Injected {FAMILY} faults", "1", Neither, always,

@@ -3,7 +3,6 @@
 
 use super::definition::metrics;
 use super::distribution::Distribution;
-use super::outcomes::FaultSpan;
 use super::values::{Histogram, Metric, Series};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -29,7 +28,7 @@ metrics! {
         "The number of lookups that returned an address that no owner of the name ever had.";
     GHOST = "lookup.host_down", "Stale answers for a host that was down",
         "lookups", Less, has_lookups, Cost,
-        "The number of lookups in `lookup.stale` for which the name's owner was down. These \
+        "The number of lookups in `lookup.stale` for which the name's owner was down or paused. These \
          lookups could not have succeeded, so `lookup.success` excludes them.";
     SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups, Cost,
         "The number of lookups that got a correct answer after more than 1 s.";
@@ -39,7 +38,7 @@ metrics! {
          run ended.";
     TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
         "The time from the start of a lookup until it was answered or failed.";
-    UNRESOLVED_TIME = each "name.unresolved_time", "Time a client waited for a name",
+    UNRESOLVED_TIME = each "name.unresolved_time", "Time with slow or failed lookups of a name",
         "s", Less, has_lookups,
         "The length of each period in which a client could not resolve a name. A period starts \
          with a lookup that failed, got an incorrect answer or took more than 1 s. It ends when \
@@ -85,7 +84,8 @@ pub struct Lookup {
     pub client: u32,
     /// The client's site, as an index into the site names passed to [`Lookups::new`].
     pub site: u32,
-    /// A number that identifies the requested name.
+    /// A number that identifies the requested name: the owner's host index for a computer name, a
+    /// number above all host indices for a cluster name, and one near `u32::MAX` for any other name.
     pub target: u32,
     /// The time at which the lookup began.
     pub started: SimTime,
@@ -112,6 +112,13 @@ pub struct FailedLookup {
     pub method: winstorm_wire::name_calls::LookupOutcome,
 }
 
+impl Lookup {
+    /// Returns `true` if the name is neither a computer name nor a cluster name.
+    pub fn may_have_any_owner(&self) -> bool {
+        self.target > u32::MAX / 2
+    }
+}
+
 /// Lookup counts for one time window at one site.
 #[derive(Copy, Clone, Default, Debug)]
 struct Window {
@@ -131,6 +138,13 @@ pub struct Outage {
     pub until: SimTime,
     /// Whether the outage ended before the run did.
     pub is_over: bool,
+}
+
+impl Outage {
+    /// Records the length of the outage in `lengths`.
+    pub fn record_in(&self, lengths: &mut Distribution) {
+        lengths.record_period((self.since, self.is_over.then_some(self.until)), self.until);
+    }
 }
 
 /// An ongoing outage of one name for one client.
@@ -228,10 +242,13 @@ impl Lookups {
             Outage { since: open.since, until, is_over: another.is_some() }
         });
         let open: Vec<Outage> = open.collect();
-        for Outage { since, until, .. } in &open {
-            self.outages.record_duration(until.since(*since));
-        }
+        open.iter().for_each(|outage| outage.record_in(&mut self.outages));
         open
+    }
+
+    /// Returns the client and target of each ongoing outage, in the order of [`Lookups::end`].
+    pub fn failing_pairs(&self) -> impl Iterator<Item = (u32, u32)> {
+        self.unresolved.keys().copied()
     }
 
     /// Returns the number of lookups with the outcome `answer`.
@@ -284,19 +301,6 @@ impl Lookups {
         histograms.extend(self.outages.histogram("unresolved-time", "all clients and names"));
     }
 
-    /// Attributes the failed, wrong and slow lookups of each time window to one of `faults`, which
-    /// must be in order of their start.
-    pub fn attribute_to(&self, faults: &mut [FaultSpan]) {
-        let harmed = |w: &Window| {
-            let bad = EVALUATED_RESULTS.into_iter().filter(|&it| it != LookupResult::Right);
-            bad.map(|it| u64::from(w.answers[it as usize])).sum::<u64>() + u64::from(w.slow)
-        };
-        for (index, row) in (0..).zip(self.windows.chunks(self.sites.len().max(1))) {
-            let [start, end] = [index, index + 1].map(|n| SimTime(n * self.window.0).as_secs_f64());
-            super::attribution::attribute(faults, (start, end), row.iter().map(harmed).sum());
-        }
-    }
-
     fn line(&self, name: &str, sites: Range<usize>, slow_is_good: bool) -> Option<Series> {
         let mut points = Vec::new();
         for (index, row) in self.windows.chunks(self.sites.len().max(1)).enumerate() {
@@ -336,21 +340,6 @@ mod tests {
 
     fn lookup(from: u64, to: u64, answer: LookupResult) -> Lookup {
         Lookup { client: 1, site: 1, target: 7, started: at(from), ended: at(to), answer }
-    }
-
-    #[test]
-    fn faults_are_ranked_by_the_number_of_lookups_and_not_by_their_share() {
-        let mut l = lookups();
-        l.record(&lookup(700, 701, LookupResult::Failed));
-        for answer in [LookupResult::Right, LookupResult::Failed].repeat(5) {
-            l.record(&lookup(1300, 1300, answer));
-        }
-        let fault = |from| FaultSpan { from, until: from + 200.0, ..FaultSpan::default() };
-        let mut faults = [10.0, 610.0, 1210.0].map(fault);
-        l.attribute_to(&mut faults);
-        assert_eq!(faults.each_ref().map(|it| it.harmed_lookups), [0, 1, 5]);
-        let result = super::super::RunResult { faults: faults.into(), ..Default::default() };
-        assert_eq!(result.main_fault(), 2);
     }
 
     #[test]

@@ -9,8 +9,8 @@
 //!
 //! *Lost registrations.* A running host believes that its server name (suffix `<20>`) is
 //! registered, but no running name server has an active record of it with the host's address.
-//! Nothing counts as lost while no server is running: that time is unresolved time, and the
-//! surviving database is evaluated when a server runs again. A name that reappears within
+//! While no server is running, a name that a server had granted keeps its status, and the surviving
+//! database is evaluated when a server runs again; any other name is lost. A name that reappears within
 //! `LOST_AFTER` is considered to have been in transit.
 
 use super::definition::metrics;
@@ -20,19 +20,20 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    UNRESOLVED_TIME = "loss.unresolved_time", "Total time clients waited for names",
+    UNRESOLVED_TIME = "loss.unresolved_time", "Total time with slow or failed lookups",
         "s", Less, has_lookups, Cost,
-        "The time that clients spent on slow or failed lookups, summed over all clients. A wait \
-         lasts from the start of a failed lookup until the client's next answered lookup of any \
-         name, however much later the client asks. A lookup that was answered after more than 1 s \
-         counts with its whole duration. Overlapping waits of one client count once.";
+        "The time for which the lookups of a client were slow or failed, summed over all clients. \
+         A period lasts from the start of a failed lookup until the client's next answered lookup \
+         of any name, however much later the client asks. A lookup that was answered after more \
+         than 1 s counts with its whole duration. Overlapping periods of one client count once.";
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
         "The number of answers whose address did not lead to a running owner of the name. This is \
          the sum of stale and wrong answers.";
     LOST_REGISTRATIONS = "loss.lost_registrations", "Lost registrations",
         "names", Less, has_server, Cost,
         "The number of server names of running hosts that were missing from every running WINS \
-         server for more than a minute.";
+         server for more than a minute. While no server is running, only the names that no server \
+         had accepted are missing.";
 }
 
 /// The time for which a name may be missing from all name servers before its registration counts as
@@ -97,8 +98,9 @@ impl Losses {
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
         let open =
             self.clients.values().filter_map(|it| Some(end.since(it.failing?.max(it.counted))));
-        let unresolved = open.fold(self.unresolved, |sum, more| sum + more).as_secs_f64();
-        [UNRESOLVED_TIME.count(&[], unresolved), STALE_ANSWERS.count(&[], stale as f64)]
+        let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
+        let is_open = self.clients.values().any(|it| it.failing.is_some());
+        [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }
 

@@ -182,9 +182,9 @@ pub struct FaultSpan {
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,
-    /// Whether one of the affected hosts is a name server.
+    /// Whether another fault may have caused some of the damage that is charged to this one.
     #[serde(skip)]
-    pub hit_name_server: bool,
+    pub is_shared: bool,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
     /// The number of failed, wrong or slow lookups that are attributed to this fault. Faults are

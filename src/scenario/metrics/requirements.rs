@@ -47,9 +47,12 @@ pub(super) fn hits_server(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
     (!is_hit).then_some("the fault does not affect a WINS server")
 }
 
-pub(super) fn heals_with_two_servers(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
-    let heals = faults.iter().any(|fault| fault.length().is_some());
-    has_two_servers(plan, faults).or((!heals).then_some("the fault never ends; add `lasts` to it"))
+pub(super) fn disturbs_replication(plan: &Plan, faults: &[&FaultPlan]) -> Unmet {
+    let lasts = faults.iter().any(|it| it.length().is_some() || !it.what.is_instantaneous);
+    let hits_only_hosts = faults.iter().all(|fault| fault.what.hosts.is_some());
+    has_two_servers(plan, faults)
+        .or((!lasts).then_some("the fault is instantaneous; add `lasts` to it"))
+        .or(hits_server(plan, faults).filter(|_| hits_only_hosts))
 }
 
 fn has_budget(plan: &Plan, withholds: bool) -> Unmet {

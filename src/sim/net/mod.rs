@@ -35,7 +35,8 @@ pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
 pub use packet_event::PacketEvent;
 pub use rules::{
-    Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
+    Endpoint, Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope,
+    SideMembers,
 };
 pub use stream::{
     StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,

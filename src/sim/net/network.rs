@@ -11,7 +11,7 @@ use super::packet::{
 };
 use super::packet_event::{PacketEvent, PacketEventLog};
 use super::routes::{Hop, Routes};
-use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
+use super::rules::{Endpoint, PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
@@ -892,6 +892,18 @@ impl Network {
             && is_up(b)
             && self.is_reachable(a.subnet, b.subnet)
             && self.rules.blocking_rule(&PacketAttributes::between(a, b), now).is_none()
+    }
+
+    /// Returns `true` if a link or router is down, or a fault rule is active at `now`.
+    pub fn has_faults(&self, now: SimTime) -> bool {
+        self.outages.any() || self.rules.effects(now).next().is_some()
+    }
+
+    /// Returns `true` if a fault stops all packets between `a` and `b` in at least one direction.
+    /// The state of the hosts and their interfaces is ignored, and no counter is updated.
+    pub fn is_severed(&self, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        self.outages.separate(a.0, b.0)
+            || self.rules.effects(now).any(|it| it.drops_everything() && it.applies_between(a, b))
     }
 
     /// Adds a fault rule, which takes effect automatically during its time window.

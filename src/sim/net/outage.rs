@@ -101,6 +101,18 @@ impl Outages {
         }
     }
 
+    /// Returns `true` if a link or router is down.
+    pub(super) fn any(&self) -> bool {
+        !self.down.is_empty()
+    }
+
+    /// Returns `true` if two subnets are normally connected, but the current failures separate them.
+    pub(super) fn separate(&self, a: SubnetId, b: SubnetId) -> bool {
+        let connects = |labels: &Vec<usize>| labels[a.0 as usize] == labels[b.0 as usize];
+        self.components.first().is_some_and(connects)
+            && !self.components.last().is_some_and(connects)
+    }
+
     pub(super) fn stopped_by(&self, carrier: Carrier) -> u64 {
         self.stopped.get(&carrier).copied().unwrap_or(0)
     }

@@ -14,6 +14,9 @@ use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime};
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RuleId(pub u32);
 
+/// A host and the subnet to which one of its adapters is attached.
+pub type Endpoint = (SubnetId, ActorId);
+
 /// A packet fault that is active during a time window.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Rule {
@@ -218,6 +221,12 @@ impl Rules {
         !self.active.is_empty()
     }
 
+    /// Returns the effects of the rules that are active at `now`.
+    pub(super) fn effects(&self, now: SimTime) -> impl Iterator<Item = &RuleEffect> {
+        let rules = self.unfinished.iter().map(|&i| &self.entries[i as usize].rule);
+        rules.filter(move |rule| (rule.begin..rule.end).contains(&now)).map(|rule| &rule.effect)
+    }
+
     /// Returns the total number of times that any rule has affected a packet.
     pub(super) fn acted(&self) -> u64 {
         self.entries.iter().map(|entry| entry.counters.acted).sum()
@@ -285,6 +294,28 @@ impl Rules {
 }
 
 impl RuleEffect {
+    /// Returns `true` if the rule applies to packets from `a` to `b` or from `b` to `a`. A rule on
+    /// a link is not considered, because it depends on the route.
+    pub fn applies_between(&self, a: Endpoint, b: Endpoint) -> bool {
+        [(a, b), (b, a)].into_iter().any(|(source, to)| {
+            [source.0, to.0].map(FrameLocation::Subnet).into_iter().any(|place| {
+                let destination = (Some(to.0), Some(to.1));
+                self.applies_to(&PacketAttributes { place, source, destination, port: None })
+            })
+        })
+    }
+
+    /// Returns `true` if the rule drops every packet to which it applies, whatever its port.
+    pub(super) fn drops_everything(&self) -> bool {
+        match self {
+            RuleEffect::Partition { .. } => true,
+            RuleEffect::Block(filter) => filter.ports.is_empty() && !filter.only_broadcasts,
+            RuleEffect::Impair { impairment, .. } => {
+                matches!(impairment, Impairment::Loss(odds) if odds.numerator >= odds.denominator)
+            }
+        }
+    }
+
     fn applies_to(&self, packet: &PacketAttributes) -> bool {
         let (source_subnet, source_host) = packet.source;
         let (to_subnet, to_host) = packet.destination;

@@ -134,7 +134,7 @@ impl BrowserCensus {
     pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
         let mut times = self.stale_times.clone();
         let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
-        lingering.for_each(|server| times.record_since(self.left_at[server], end));
+        lingering.filter_map(|it| self.left_at[it]).for_each(|at| times.record_open(end.since(at)));
         times
     }
 

@@ -2,6 +2,7 @@
 
 use crate::model::events::BrowserId;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_sim::HostId;
 
 /// The silence after which an election counts as over. No candidate waits more than three seconds
@@ -28,7 +29,7 @@ pub(in crate::model) struct Mastership {
 
 /// A sequence of time intervals, the last of which may still be open.
 #[derive(Default, Debug)]
-pub(super) struct Intervals(pub Vec<(SimTime, Option<SimTime>)>);
+pub(super) struct Intervals(pub Vec<Period>);
 
 impl Intervals {
     fn set(&mut self, at: SimTime, is_open: bool) {
@@ -37,11 +38,6 @@ impl Intervals {
             Some((_, until @ None)) => *until = (!is_open).then_some(at),
             _ => self.0.extend(is_open.then_some((at, None))),
         }
-    }
-
-    /// Returns the length of each interval. An open interval is counted up to `end`.
-    pub(super) fn lengths(&self, end: SimTime) -> impl Iterator<Item = SimDuration> {
-        self.0.iter().map(move |(from, until)| until.unwrap_or(end).since(*from))
     }
 
     /// Returns a step series that is 1 during each interval and 0 otherwise.

@@ -243,8 +243,8 @@ impl BrowserCollector {
             self.requests.metrics(out);
         }
         electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
-        let contested = all.iter().flat_map(|it| it.mastership.contested.lengths(end));
-        out.extend(CONTESTED.summarize(&[], &contested.collect()));
+        let contested = all.iter().flat_map(|it| &it.mastership.contested.0);
+        out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
         out.extend(STALE_TIME.summarize(&[], &self.census.stale_times(end)));
         out.push(ELECTIONS.count(&[], self.elections.values().sum::<u64>() as f64));
         out.extend(self.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
@@ -325,7 +325,6 @@ fn electorate_metrics(
     out.extend(complete.map(|share| completeness.count(parts, share)));
     let stale = ShareGauge::mean(all.iter().map(|it| &it.lists.staleness), end);
     out.extend(stale.map(|share| staleness.count(parts, share)));
-    let times =
-        Distribution::from_iter(all.iter().flat_map(|it| it.mastership.vacant.lengths(end)));
+    let times = Distribution::of_periods(all.iter().flat_map(|it| &it.mastership.vacant.0), end);
     out.extend(vacant.summarize(parts, &times));
 }

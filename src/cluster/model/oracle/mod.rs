@@ -24,12 +24,13 @@ pub use keys::KeyLoss;
 pub(super) use state::{lane, state};
 
 use crate::model::ClusterWorld;
-use crate::model::current::{group_online, is_wanted, name_of, resource};
+use crate::model::current::{group_serves, is_wanted, name_of, resource};
 use crate::model::metrics::{ClusterFinding, nodes_of};
 use crate::{ClusterError, ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind, World};
@@ -42,6 +43,8 @@ const OUTAGES_MAX: usize = 65_536;
 struct ObservedGroup {
     name: String,
     online: bool,
+    /// The time at which the group first came online.
+    first_online: Option<SimTime>,
     /// The current outage. `None` if the group is online or never was.
     down: Option<GroupOutage>,
     outages: Vec<GroupOutage>,
@@ -70,6 +73,8 @@ impl GroupOutage {
 /// The observed state of one cluster.
 #[derive(Debug, Default)]
 pub struct ObservedCluster {
+    /// Whether any node has ever formed the cluster.
+    pub(crate) was_formed: bool,
     groups: Vec<ObservedGroup>,
     keys: KeyTracker,
     /// Timeline lines that have not been emitted yet.
@@ -218,10 +223,15 @@ impl ObservedCluster {
         lengths.filter(|(length, _)| !length.is_zero()).max_by_key(|(length, _)| *length)
     }
 
-    /// Returns `true` if the group has ever been online.
-    pub(crate) fn was_online(&self, group: GroupId) -> bool {
+    /// Returns `true` if the group was online at any time up to `until`.
+    pub(crate) fn was_online(&self, group: GroupId, until: SimTime) -> bool {
         let observed = self.groups.get(usize::from(group.0));
-        observed.is_some_and(|group| group.online || group.down.is_some())
+        observed.and_then(|group| group.first_online).is_some_and(|first| first <= until)
+    }
+
+    /// Returns `true` if the group has been online, but is not now.
+    pub(crate) fn is_down(&self, group: GroupId) -> bool {
+        self.groups.get(usize::from(group.0)).is_some_and(|group| group.down.is_some())
     }
 
     /// Returns the invariant violations within an interval.
@@ -233,10 +243,10 @@ impl ObservedCluster {
         all.filter(move |violation| violation.at >= from && violation.at <= until)
     }
 
-    /// Returns whether the resource `of`, or any resource if `of` is `None`, had a checkpointed key
-    /// at some time in the run.
-    pub fn had_checkpoint(&self, of: Option<ResourceId>) -> bool {
-        self.keys.checkpointed.iter().any(|&resource| of.is_none_or(|of| resource == of))
+    /// Returns the resources that had a checkpointed key at some time in the run. If `of` is given,
+    /// only that resource is considered.
+    pub fn checkpointed(&self, of: Option<ResourceId>) -> impl Iterator<Item = ResourceId> {
+        self.keys.checkpointed.iter().copied().filter(move |&it| of.is_none_or(|of| it == of))
     }
 
     /// Returns the records of checkpointed registry changes that were lost within a time interval.
@@ -282,6 +292,7 @@ impl ObservedCluster {
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(event, node, observation, now)
             }
+            _ if is_silent_change(&event) => self.update_groups(event, node, now),
             _ => {}
         }
     }
@@ -301,7 +312,10 @@ impl ObservedCluster {
     ) {
         let &ClusterStateView { at, site, world, .. } = now;
         match observation {
-            ClusterObservation::Formed => self.notes.push("forms the cluster".into()),
+            ClusterObservation::Formed => {
+                self.was_formed = true;
+                self.notes.push("forms the cluster".into());
+            }
             ClusterObservation::Joined => self.notes.push("joins the cluster".into()),
             ClusterObservation::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
@@ -354,7 +368,7 @@ impl ObservedCluster {
         now: &ClusterStateView,
     ) {
         let &ClusterStateView { at, site, world, .. } = now;
-        let online = group_online(group, site, world);
+        let online = group_serves(group, site, world);
         let owner = site.owner(group);
         let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
         self.pending_findings.push(ClusterFinding::Owner(group, owner));
@@ -369,6 +383,7 @@ impl ObservedCluster {
             observed.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
+        observed.first_online.get_or_insert(at);
         self.notes.push(format!("{} is online", observed.name));
         let over = observed.down.take().filter(|_| observed.outages.len() < OUTAGES_MAX);
         observed.outages.extend(over.map(|outage| GroupOutage { until: at, ..outage }));
@@ -380,6 +395,8 @@ fn outage_cause(event: HostEventKind, node: &str, now: &ClusterStateView) -> Str
     use ClusterProtocolEvent::{Down, Observed};
     match (event, event.protocol_event()) {
         (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
+        (HostEventKind::Paused(_), _) => format!("{node} is paused"),
+        _ if is_silent_change(&event) => format!("{node} becomes unreachable"),
         (_, Some(Down(_))) => format!("the cluster service stops on {node}"),
         (_, Some(&Observed(ClusterObservation::Resource { resource, state }))) => {
             let does = if state == ResourceState::Failed { "fails" } else { "goes offline" };

@@ -2,7 +2,9 @@
 //! checkpointed keys), and the labels of its lane in the report.
 
 use super::key_parts::differences;
-use crate::model::current::{at_owner, group_online, name_of, service};
+use crate::model::current::{
+    at_owner, group_online, group_serves, name_of, owner_impediment, service,
+};
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::lowering::refs::group_key;
 use crate::model::plan::ClusterPlanExt;
@@ -11,6 +13,7 @@ use crate::{ClusterObservation, GroupId, NodeId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{HostRef, HostView};
 use winstorm_sim::HostEventKind;
 
@@ -64,6 +67,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         Some(Observed(RegroupBegan)) => set(LaneTone::Troubled, "regrouping"),
         Some(Observed(Formed | Joined | Members(_))) => set(LaneTone::Serving, "cluster member"),
         Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_))) => {}
+        _ if is_silent_change(event) => {}
         _ => return,
     }
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
@@ -73,10 +77,13 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         let owner = site.owner_host(id).map(|host| view.plan.name_of(HostRef(host.0)));
         let (tone, label) = match owner {
             None => (LaneTone::Off, "no owner".into()),
-            Some(owner) if group_online(id, site, view.world) => {
+            Some(owner) if group_serves(id, site, view.world) => {
                 (LaneTone::Serving, format!("on {owner}"))
             }
-            Some(owner) => (LaneTone::Troubled, format!("not online, on {owner}")),
+            Some(owner) => {
+                let state = owner_impediment(id, site, view.world).unwrap_or("not online");
+                (LaneTone::Troubled, format!("{state}, on {owner}"))
+            }
         };
         out.set_resource_state(&format!("group \"{}\"{of}", group_key(&group.name)), tone, &label);
     }

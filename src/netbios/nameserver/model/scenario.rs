@@ -278,6 +278,10 @@ impl Setup for NameSetup {
         plan.server_on(host).is_some()
     }
 
+    fn resolves_for_others(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy)
+    }
+
     fn explain(&self, plan: &Plan, text: &mut ExplainSections) {
         let (describer, mut servers) = (&Describer { plan }, Vec::new());
         for (host, hosts) in plan.by_group() {

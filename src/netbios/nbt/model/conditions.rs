@@ -2,7 +2,7 @@
 
 use super::NbtProtocolEvent;
 use super::client_config::querying_hosts;
-use super::ground_truth::has_all_names;
+use super::ground_truth::{has_all_names, unregistered_name};
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
 use super::oracle::NbtOracle;
 use super::targets::{held_name, lookup_target};
@@ -214,7 +214,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "registered",
             Table(&REGISTERED),
-            "At least a given percentage of hosts is running with all names registered.",
+            "At least a given percentage of hosts is running with all names registered. A host that \
+             uses WINS counts only once a server has accepted its computer names.",
         ),
         "The share of computers that have started correctly after being turned on.",
         |builder, table| {
@@ -224,8 +225,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description =
                 format!("at least {share} of {who} are running with all names registered");
             let concerns = |what: &HostEventKind| {
-                matches!(what.protocol_event(), Some(NbtProtocolEvent::Name(..)))
-                    || is_power_or_move(what)
+                matches!(
+                    what.protocol_event(),
+                    Some(NbtProtocolEvent::Name(..) | NbtProtocolEvent::HasServer(_))
+                ) || is_power_or_move(what)
             };
             let all = hosts.clone();
             let holds = |host, view: &View<'_>| has_all_names(host, view.world);
@@ -463,14 +466,19 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
 fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
     let there = view.world.host(host.id());
-    let Some(nbt) = there.nbt().filter(|_| there.is_up()) else {
-        let why =
-            if there.is_up() { "has no valid address for its subnet" } else { "is not running" };
+    let Some(nbt) = there.nbt().filter(|_| there.is_running()) else {
+        let why = if there.is_running() {
+            "has no valid address for its subnet"
+        } else {
+            "is not running"
+        };
         return format!("{name} {why}");
     };
-    let open = |state| !matches!(state, NameState::Registered { .. });
-    match nbt.owned_names().find(|own| open(own.state)) {
-        Some(own) => format!("{name} has not registered {}", own.name),
+    match unregistered_name(nbt) {
+        Some((own, NameState::Registered { .. })) => {
+            format!("{name} has registered {own} by broadcast only")
+        }
+        Some((own, _)) => format!("{name} has not registered {own}"),
         None => format!("{name} is one of them"),
     }
 }

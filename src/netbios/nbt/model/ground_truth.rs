@@ -1,7 +1,7 @@
 //! Classifies a lookup by comparing its answer with the ground truth at the time it completes.
 //!
 //! - A computer's name (suffixes `<00>`, `<03>` and `<20>`) or a cluster's network name belongs to
-//!   one host. While that host is down no address can be correct; a negative answer is then true
+//!   one host. While that host is down or paused no address can be correct; a negative answer is then true
 //!   and counts as neither success nor failure.
 //! - If an answer has several addresses, only the one that the client uses counts.
 //! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
@@ -9,23 +9,25 @@
 //!   domain name (suffixes `<1B>` to `<1E>`) requires a live holder; without one, the lookup has
 //!   failed. A lookup also fails if the name is never held in the whole scenario, which includes
 //!   the name of a computer that is never on.
-//! - A unique name that was assigned to an address manually may belong to a device outside the
-//!   scenario, such as a printer, which is assumed to be up. A group requires a member that is a
-//!   running host.
+//! - An address that was assigned to a name manually may belong to a device outside the scenario,
+//!   such as a printer or a domain controller, which is assumed to be up. If a host of the scenario
+//!   claims the unique name, such an address is wrong, even while that host is down.
 //! - Only hosts with equal scopes can communicate (Q138449), so the address of a host in another
 //!   scope is wrong. If the client's scope has a host for the name, other scopes are not
 //!   considered.
 
 use super::plan::NbtPlanExt;
-use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
+use super::possible_holders::{Assignee, Holders, LookupTarget, NameHoldersExt};
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::{NameState, OwnSubnet, choose_address};
+use crate::nbt::{NameState, NameUse, NbtClient, OwnSubnet, Registrar, choose_address};
+use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, HostRef, Plan};
 use winstorm_sim::World;
+use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A record of which hosts really hold each name, used to judge whether a lookup returned the
@@ -40,6 +42,8 @@ pub(super) struct NameGroundTruth {
     address: Vec<Ipv4Addr>,
     /// The previous addresses of each host, which distinguish a stale answer from a wrong one.
     past: SortedMap<u32, Vec<Ipv4Addr>>,
+    /// The addresses that are assigned to names manually. Computed when first needed.
+    manual: OnceCell<SortedSet<(NetbiosName, Ipv4Addr)>>,
 }
 
 impl NameGroundTruth {
@@ -57,7 +61,13 @@ impl NameGroundTruth {
         let named =
             held.filter(|(name, by)| !machines.contains(name) || by.is_never_held()).collect();
         let address = plan.hosts.iter().map(|host| host.address).collect();
-        NameGroundTruth { plan: plan.clone(), named, address, past: SortedMap::new() }
+        NameGroundTruth {
+            plan: plan.clone(),
+            named,
+            address,
+            past: SortedMap::new(),
+            manual: OnceCell::new(),
+        }
     }
 
     /// Records the new address of `host`.
@@ -79,6 +89,27 @@ impl NameGroundTruth {
         let resource = target.resource.map(|it| self.plan.virtual_servers()[it.index()].id);
         let host_count = self.plan.hosts.len() as u32;
         target.host.map_or(host_count + resource.unwrap_or(0), |host| host.0)
+    }
+
+    /// Returns whether `address` is or was an address of `host`.
+    fn has_had(&self, host: HostRef, address: Ipv4Addr, world: &World) -> bool {
+        self.address[host.index()] == address
+            || world.adapters(host.id()).any(|(.., own)| own == address)
+            || self.past.get(&host.0).is_some_and(|past| past.contains(&address))
+    }
+
+    /// Returns whether the scenario ever assigns `address` to `name` manually.
+    fn is_manual(&self, name: NetbiosName, address: Ipv4Addr) -> bool {
+        let all = self.manual.get_or_init(|| {
+            let mut all = SortedSet::new();
+            self.plan.visit_holders(&mut |given, _| {
+                if let Assignee::Address(address) = given.holder {
+                    all.insert((given.name, address));
+                }
+            });
+            all
+        });
+        all.contains(&(name, address))
     }
 
     /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.
@@ -122,7 +153,7 @@ impl NameGroundTruth {
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
                 let host = world.host(host.id());
-                (host.is_up(), Some(host.address()))
+                (host.is_running(), Some(host.address()))
             }
             (None, Some(server)) => {
                 let server = &self.plan.virtual_servers()[server.index()];
@@ -151,7 +182,12 @@ impl NameGroundTruth {
                 if had { LookupResult::Stale } else { LookupResult::Wrong }
             }
             (false, None) => LookupResult::RightlyAbsent,
-            (false, Some(_)) => LookupResult::Ghost,
+            (false, Some(used)) => {
+                let had =
+                    target.host.map_or(address == Some(used), |it| self.has_had(it, used, world));
+                let is_wrong = !had && self.is_manual(target.name, used);
+                if is_wrong { LookupResult::Wrong } else { LookupResult::Ghost }
+            }
         }
     }
 
@@ -188,11 +224,11 @@ impl NameGroundTruth {
         }
         let expected =
             needs_live_holder || holders.is_never_held() || self.is_currently_held(holders, asked);
+        let is_manual =
+            |address: &Ipv4Addr| holders.addresses.iter().any(|it| it.address == *address);
         let had = |address: &Ipv4Addr| {
-            let past = |host: &HostRef| self.past.get(&host.0).is_some_and(|p| p.contains(address));
-            let own = |host: &HostRef| asked.world.adapters(host.id()).any(|a| a.2 == *address);
-            holders.hosts.iter().any(|host| own(host) || past(host))
-                || holders.addresses.iter().any(|it| it.address == *address)
+            holders.hosts.iter().any(|&host| self.has_had(host, *address, asked.world))
+                || is_manual(address) && (holders.group || holders.hosts.is_empty())
         };
         let is_foreign = |address| {
             host_at(address, asked.world)
@@ -203,6 +239,7 @@ impl NameGroundTruth {
             (true, Some(used)) if had(used) && !is_foreign(*used) => LookupResult::Stale,
             (true, Some(_)) => LookupResult::Wrong,
             (false, None) => LookupResult::RightlyAbsent,
+            (false, Some(used)) if is_manual(used) && !had(used) => LookupResult::Wrong,
             (false, Some(_)) => LookupResult::Ghost,
         }
     }
@@ -228,10 +265,10 @@ impl NameGroundTruth {
 /// Returns whether a packet sent to `address` reaches a holder of the name.
 ///
 /// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
-/// the client's own subnet.
+/// the client's own subnet. The members of a static group that no host joins are outside the scenario.
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
     let is_foreign = |host| is_in_other_scope(asked.client, host, asked.world);
-    if address.is_broadcast() {
+    if address.is_broadcast() && !holders.hosts.is_empty() {
         let subnet = |host: HostRef| asked.world.host(host.id()).subnet();
         let is_near = |host| subnet(host) == subnet(asked.client) && !is_foreign(host);
         return holders.hosts.iter().any(|&host| is_near(host) && holds(host, holders, asked));
@@ -242,12 +279,10 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>
             is_best_address(asked.client, host, address, asked.now, asked.world)
         }
         Some(host) => {
-            is_manually_assigned(holders, address, asked.now) && asked.world.host(host.id()).is_up()
+            is_manually_assigned(holders, address, asked.now)
+                && asked.world.host(host.id()).is_running()
         }
-        None => {
-            !holders.requires_live_holder(asked.name)
-                && is_manually_assigned(holders, address, asked.now)
-        }
+        None => is_manually_assigned(holders, address, asked.now),
     }
 }
 
@@ -305,8 +340,11 @@ fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
 /// in `holders`.
 fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     let live = asked.world.host(host.id());
+    if !live.is_running() {
+        return false;
+    }
     let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {
-        return live.is_up() && !live.address().is_unspecified() && holders.hosts.contains(&host);
+        return !live.address().is_unspecified() && holders.hosts.contains(&host);
     };
     nbt.owned_names().any(|own| {
         let held = matches!(own.state, NameState::Registered { .. } | NameState::Registering);
@@ -314,10 +352,28 @@ fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     })
 }
 
-/// Returns whether `host` has at least one name and all of its names are registered.
+/// Returns whether `host` is running, has at least one name, and has registered all of its names.
 pub fn has_all_names(host: HostRef, world: &World) -> bool {
-    world.host(host.id()).nbt().is_some_and(|nbt| {
-        let mut names = nbt.owned_names().peekable();
-        names.peek().is_some() && names.all(|o| matches!(o.state, NameState::Registered { .. }))
-    })
+    let host = world.host(host.id());
+    let is_complete =
+        |nbt: &NbtClient| nbt.owned_names().next().is_some() && unregistered_name(nbt).is_none();
+    host.is_running() && host.nbt().is_some_and(is_complete)
+}
+
+/// Returns the first name that `nbt` has not registered, with its state.
+///
+/// For a client that is configured to use WINS, a computer name is registered only once a server
+/// has accepted it. A claim by broadcast does not let other subnets find the host.
+pub(super) fn unregistered_name(nbt: &NbtClient) -> Option<(NetbiosName, NameState)> {
+    let uses_wins = nbt.node_type() != NodeType::B && nbt.current_server().is_some();
+    let found = nbt.owned_names().find(|own| match own.state {
+        NameState::Registered { by: Registrar::Wins(_) } => false,
+        NameState::Registered { by: Registrar::Broadcast } => {
+            uses_wins
+                && own.kind == NameUse::Unique
+                && Suffix::OF_COMPUTER.contains(&own.name.suffix())
+        }
+        NameState::Registering | NameState::Conflict | NameState::Released => true,
+    });
+    found.map(|own| (own.name, own.state))
 }

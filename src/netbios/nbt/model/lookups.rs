@@ -74,7 +74,8 @@ pub(super) static PROBES: &[Keyword<Probe>] = &[
         key(
             "registered",
             Hosts,
-            "Samples the percentage of these hosts that have registered all their names.",
+            "Samples the percentage of these hosts that have registered all their names, with a \
+             WINS server if they use one.",
         ),
         "The share of computers that can be found under all their names, for example after a \
          morning boot storm.",

@@ -13,8 +13,8 @@ use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 metrics! {
     REGISTER_TIME = each "client.register_time", "Name registration time", "s", Less, has_nbt,
-        "The time from the start of a host's services until all of its names were registered. If \
-         they never were, the time until the host went down or the run ended.";
+        "The time from the start of a host's services until all of its names were registered, with \
+         a WINS server if the host has one. If they never were, the time until the host went down or the run ended.";
     NAMES_REGISTERED = "client.names_registered", "Name registrations", "1", Neither, has_nbt,
         "The number of times that a host registered a name.";
     NAMES_IN_CONFLICT = "client.names_in_conflict", "Names in conflict", "1", Less, has_nbt, Cost,
@@ -32,7 +32,9 @@ fn has_nbt(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
 /// The event that ends the measurement of a host's name registration time. Emitted when all the
 /// host's names are registered, or when the run ends before they are.
 #[derive(Clone, Debug)]
-pub(super) struct RegistrationWaitEnded;
+pub(super) struct RegistrationWaitEnded {
+    pub is_registered: bool,
+}
 
 impl ProtocolEvent for RegistrationWaitEnded {}
 
@@ -59,6 +61,8 @@ impl Collector for NbtClientCollector {
         let host = HostRef(host.0);
         if matches!(what, HostEventKind::Up) && self.plan.nbt_of(host).is_some() {
             self.booted[host.index()] = Some(*at);
+        } else if let Some(RegistrationWaitEnded { is_registered: false }) = what.protocol_event() {
+            self.register_time.record_pending(at.since(self.booted[host.index()].take()?));
         } else if matches!(what, HostEventKind::Down(_))
             || what.protocol_event::<RegistrationWaitEnded>().is_some()
         {

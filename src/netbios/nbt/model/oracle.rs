@@ -2,13 +2,13 @@
 //! of each lookup.
 
 use super::NbtProtocolEvent;
-use super::ground_truth::NameGroundTruth;
+use super::ground_truth::{NameGroundTruth, unregistered_name};
 use super::holders::UniqueNameHolders;
 use super::metrics::RegistrationWaitEnded;
 use super::possible_holders::LookupTarget;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::{NameState, NameUse, NbtClient};
-use crate::wins::model::current::wins_at;
+use crate::nbt::{NameState, NameUse, Registrar};
+use crate::wins::model::current::running_wins_at;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::{NameKnown, WinsProtocolEvent};
 use std::net::Ipv4Addr;
@@ -69,6 +69,9 @@ impl Oracle for NbtOracle {
             (_, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)) => {
                 self.update_all(self.held.names().collect(), world, out);
             }
+            (HostEventKind::Paused(_), _) if self.plan.server_on(host).is_some() => {
+                self.update_all(self.held.names().collect(), world, out);
+            }
             _ => {}
         }
     }
@@ -80,8 +83,9 @@ impl Oracle for NbtOracle {
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
         for host in self.plan.host_refs() {
-            if world.host(host.id()).nbt().is_some_and(lacks_a_name) {
-                out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
+            if world.host(host.id()).nbt().and_then(unregistered_name).is_some() {
+                let ended = RegistrationWaitEnded { is_registered: false };
+                out.emit(host, HostEventKind::from_protocol_event(&ended));
             }
         }
         Vec::new()
@@ -139,8 +143,9 @@ impl NbtOracle {
                     self.held.hold(host, name);
                     self.update_known(&name, world, out);
                 }
-                if !lacks_a_name(nbt) {
-                    out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
+                if unregistered_name(nbt).is_none() {
+                    let ended = RegistrationWaitEnded { is_registered: true };
+                    out.emit(host, HostEventKind::from_protocol_event(&ended));
                 }
             }
             NbtProtocolEvent::Name(name, NameState::Conflict | NameState::Released) => {
@@ -179,11 +184,19 @@ impl NbtOracle {
         let known = holder.is_none_or(|holder| {
             let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
             let scope = world.host(holder.id()).netbios_scope();
-            let running = self.servers.iter().filter_map(|one| wins_at(*one, &self.plan, world));
+            let running =
+                self.servers.iter().filter_map(|one| running_wins_at(*one, &self.plan, world));
             let records = running.map(|wins| wins.core().names.get(name, &scope));
             let mut records = records.peekable();
-            records.peek().is_none()
-                || records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
+            if records.peek().is_none() {
+                let mut own =
+                    world.host(holder.id()).nbt().into_iter().flat_map(|it| it.owned_names());
+                let is_granted =
+                    |state| matches!(state, NameState::Registered { by: Registrar::Wins(_) });
+                return !self.unknown.contains(name)
+                    && own.any(|own| own.name == *name && is_granted(own.state));
+            }
+            records.flatten().any(|r| r.is_active() && r.addresses().any(leads))
         });
         let has_changed =
             if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
@@ -191,10 +204,6 @@ impl NbtOracle {
             out.emit(first, HostEventKind::from_protocol_event(&NameKnown(*name, known)));
         }
     }
-}
-
-fn lacks_a_name(nbt: &NbtClient) -> bool {
-    nbt.owned_names().any(|own| !matches!(own.state, NameState::Registered { .. }))
 }
 
 /// Describes the result of a lookup by `host`.

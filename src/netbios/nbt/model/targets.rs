@@ -1,14 +1,11 @@
 //! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
-use super::possible_holders::{Holders, LookupTarget, NameHoldersExt};
+use super::possible_holders::{LookupTarget, NameHoldersExt};
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_scenario::diagnose::{Diagnostic, listed, nearest};
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
 use winstorm_scenario::{HostRef, PlanBuilder};
 use winstorm_wire::{NetbiosName, Suffix};
-
-/// The maximum number of group names in one warning.
-const GROUPS_LISTED: usize = 8;
 
 /// A reference to a name in the scenario file, recorded while the file is read.
 #[derive(Debug)]
@@ -64,7 +61,6 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
     }
     let names: SortedSet<NetbiosName> = asked.keys().copied().collect();
     let holders = builder.plan.holders(&names);
-    warn_groups_without_hosts(builder, &holders, &asked);
     let unheld = holders.into_iter().filter(|(_, who)| who.is_never_held());
     let in_order = SortedSet::from_iter(unheld.map(|(name, _)| (asked[&name], name)));
     let held = if in_order.is_empty() { SortedSet::new() } else { builder.plan.held_names() };
@@ -111,32 +107,6 @@ pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
             _ => warning,
         });
     }
-}
-
-/// Warns about groups whose only members are manually added addresses that belong to no host.
-fn warn_groups_without_hosts(
-    builder: &mut PlanBuilder<'_>,
-    holders: &SortedMap<NetbiosName, Holders>,
-    asked: &SortedMap<NetbiosName, Span>,
-) {
-    let mut groups = SortedSet::new();
-    for (name, who) in holders {
-        let is_host = |address| builder.plan.hosts.iter().any(|host| host.has_address(address));
-        let is_manual = !who.is_never_held() && who.hosts.is_empty();
-        if who.requires_live_holder(name)
-            && is_manual
-            && !who.addresses.iter().any(|it| is_host(it.address))
-        {
-            groups.insert((asked[name], format!("`{}`", scenario_syntax(name))));
-        }
-    }
-    let Some(&(span, _)) = groups.first() else { return };
-    let names = listed(None, groups.iter().map(|(_, name)| name.as_str()), GROUPS_LISTED);
-    let any = if groups.len() > 1 { "any of " } else { "" };
-    let message = format!("no host in this scenario is a member of {any}{names}");
-    let note = "lookups return the static addresses, but count as stale answers, because no host \
-                has those addresses";
-    builder.out.warn(Diagnostic::new(span, message).note(note));
 }
 
 fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {

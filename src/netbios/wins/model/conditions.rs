@@ -1,7 +1,7 @@
 //! Scenario conditions about WINS servers and their databases.
 
 use super::RecordChanged;
-use super::current::{record_count, wins_at};
+use super::current::{record_count, running_wins_at};
 use super::descriptions::{describe_servers, name_of_address};
 use super::events::{RecordView, WinsProtocolEvent};
 use super::metrics::WinsCollector;
@@ -91,7 +91,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let who = describe_servers(&builder.describer(), &servers);
             let description = format!("there is no active record of {name}{in_scope} on {who}");
             let lacks = |record: Option<&NameRecord>| record.is_none_or(|it| !it.is_active());
-            Some(record_condition(builder, description, servers, (name, scope), false, lacks))
+            let all = servers.clone();
+            let condition =
+                record_condition(builder, description, servers, (name, scope), false, lacks);
+            Some(condition.only_while(move |view| all_run(&all, view)))
         },
     ),
     table_keyword(
@@ -255,6 +258,10 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
     servers.iter().flat_map(|server| plan.server_hosts(server)).copied().collect()
 }
 
+fn all_run(servers: &[HostRef], view: &View<'_>) -> bool {
+    servers.iter().all(|server| running_wins_at(*server, view.plan, view.world).is_some())
+}
+
 /// Builds a condition that holds if the record for `key` satisfies `fits` on every server.
 ///
 /// Set `put` to `true` if the record is expected to exist, or to `false` if it is expected to be
@@ -293,10 +300,10 @@ fn count_condition(
     found: impl Fn(String, u64) -> String + Send + Sync + 'static,
 ) -> Condition {
     let (about, all) = (hosts_of(&servers, &builder.plan), servers.clone());
-    let count = move |at, view: &View<'_>| wins_at(at, view.plan, view.world).map_or(0, count);
+    let count =
+        move |at, view: &View<'_>| running_wins_at(at, view.plan, view.world).map_or(0, count);
     let now = move |view: &View<'_>| {
-        let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
-        all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
+        all_run(&all, view).then(|| all.iter().all(|server| within.holds(count(*server, view))))
     };
     Condition::level(description, about, affects_records, now, move |view| {
         let server = first_mismatch(&servers, |server| within.holds(count(server, view)))?;
@@ -357,16 +364,21 @@ fn record_at<'a>(
     (name, scope): &(NetbiosName, ScopeId),
     view: &View<'a>,
 ) -> Option<Cow<'a, NameRecord>> {
-    wins_at(server, view.plan, view.world)?.core().names.get(name, scope)
+    running_wins_at(server, view.plan, view.world)?.core().names.get(name, scope)
 }
 
 /// Compares the database of the first server in `servers` with each other server's database, and
 /// describes the first record that differs, in name order. Returns `None` if all the databases
 /// agree.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
+    let is_stopped = |it: &&HostRef| running_wins_at(**it, view.plan, view.world).is_none();
+    if let Some(stopped) = servers.iter().find(is_stopped) {
+        return Some(format!("WINS is not running on {}", view.plan.server_name(*stopped)));
+    }
     // A released record is compared in its active form, which is what partners still see.
     let fingerprints = |server: HostRef| -> SortedMap<(NetbiosName, ScopeId), u64> {
-        let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
+        let names =
+            running_wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let entry = |record: Cow<'_, NameRecord>| {
             let fingerprint = RecordView::of(&record).fingerprint()?;
             Some(((record.name, record.scope.clone()), fingerprint))
@@ -389,7 +401,7 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
 fn describe_record(server: HostRef, name: &(NetbiosName, ScopeId), view: &View<'_>) -> String {
     let View { plan, world, .. } = view;
     let own = plan.server_name(server);
-    if wins_at(server, plan, world).is_none() {
+    if running_wins_at(server, plan, world).is_none() {
         return format!("WINS is not running on {own}");
     }
     let Some(record) = record_at(server, name, view) else {

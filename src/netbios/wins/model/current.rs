@@ -26,6 +26,17 @@ pub(crate) fn wins_at<'a>(
     world.host(current_host(server, plan, world)).wins()
 }
 
+/// Returns the state machine of `server`, or `None` if it is not running or its host is paused.
+pub(crate) fn running_wins_at<'a>(
+    server: HostRef,
+    plan: &WorldPlan,
+    world: &'a World,
+) -> Option<&'a WinsServer> {
+    // A paused node keeps its instance after another node has taken over the server.
+    let hosts = plan.server_hosts(&server).iter().map(|host| world.host(host.id()));
+    hosts.filter(|host| host.is_running()).find_map(NetbiosHostExt::wins)
+}
+
 /// Counts a server's records, optionally only those with the given owner and state.
 pub(super) fn record_count(
     wins: &WinsServer,

@@ -2,14 +2,15 @@
 
 use super::events::{DatabaseFingerprint, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
-use crate::wins::{Observation, Owner, RequestKind, VersionId};
+use crate::wins::{Observation, Owner, RequestKind};
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::convergence::Convergence;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
-use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::losses::LostNames;
 use winstorm_scenario::metrics::{Collector, Counts, Heading, Metric, Readings};
 use winstorm_scenario::{HostRef, Plan};
@@ -71,16 +72,19 @@ const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
 /// A fact about a WINS server that the oracle has read directly from the simulated world.
 #[derive(Clone, Debug)]
 pub(super) enum ServerFinding {
-    /// The server has started with this database.
+    /// The server has started or resumed with this database.
     Opened(DatabaseFingerprint),
+    /// The host of the server was paused.
+    Paused,
     /// The number of requests to change a name record that are queued for the server's processor,
     /// or NaN while the host is off.
     Waiting(f64),
     /// The peak queue length, reported at the end of the run.
     LongestQueue(u64),
-    /// At the end of the run, the server lacks the record with this owner and version, although
-    /// replication should have delivered it, directly or through other partners.
-    Lacks(Owner, VersionId),
+    /// At the end of the run, the server lacks these versions of `owner`, although replication
+    /// should have delivered them, directly or through other partners. `is_stalled` is `true` if the
+    /// server or the owner is not running.
+    Lacks { owner: Owner, versions: RangeInclusive<u64>, is_stalled: bool },
 }
 
 /// An event that reports whether WINS still knows a name. The flag is `false` if the name is lost.
@@ -196,9 +200,8 @@ impl Collector for WinsCollector {
         }
     }
 
-    fn after_fault(&self, label: &str, healed: SimTime) -> Option<Metric> {
-        let at = self.convergence.first_agreement(healed).filter(|_| self.servers.len() > 1)?;
-        Some(CONVERGENCE_TIME.count(&[label], at.since(healed).as_secs_f64()))
+    fn after_fault(&self, label: &str, fault: Period, end: SimTime) -> Option<Metric> {
+        self.convergence.after_fault(label, fault, end)
     }
 }
 
@@ -207,7 +210,7 @@ impl WinsCollector {
         match *event {
             // The oracle reports which records the server starts with.
             WinsProtocolEvent::Up => self.servers[s].started = at,
-            WinsProtocolEvent::Down => self.convergence.set_server_state(s, None, at),
+            WinsProtocolEvent::Down => self.convergence.set_running(s, false, at),
             WinsProtocolEvent::Record { .. } => {}
             WinsProtocolEvent::Changed(by) => {
                 self.convergence.record_changed(s, by.hash, by.active, at)
@@ -220,12 +223,13 @@ impl WinsCollector {
     fn on_finding(&mut self, s: usize, found: &ServerFinding, at: SimTime) {
         match *found {
             ServerFinding::Opened(all) => {
-                self.convergence.set_server_state(s, Some((all.hash, all.active as u64)), at)
+                self.convergence.server_started(s, all.hash, all.active, at)
             }
+            ServerFinding::Paused => self.convergence.set_running(s, false, at),
             ServerFinding::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
             ServerFinding::LongestQueue(length) => self.servers[s].counts.add(&QUEUE_PEAK, length),
-            ServerFinding::Lacks(of, version) => {
-                self.convergence.replica_applied(s, of.0, version.0, at)
+            ServerFinding::Lacks { owner, ref versions, is_stalled } => {
+                self.convergence.replicas_missing(s, (owner.0, versions.clone()), is_stalled, at)
             }
         }
     }

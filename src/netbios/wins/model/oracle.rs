@@ -1,16 +1,16 @@
 //! The WINS oracle, which reports ground truth: which servers run and with which database, their
 //! queue lengths, and the records they lack at the end of the run.
 
-use super::current::{current_host, queue_length, wins_at};
+use super::current::{current_host, queue_length, running_wins_at, wins_at};
 use super::events::{DatabaseFingerprint, WinsProtocolEvent};
 use super::formatter::record_of;
 use super::metrics::{ServerFinding, ServerIndex};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::wins::{NameKind, Observation, RecordState, VersionId};
+use crate::wins::{NameKind, Observation, Owner, RecordState, VersionId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedSet};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::cpu::NAME_CHANGES;
@@ -25,13 +25,23 @@ struct WinsOracle {
     /// The index of the server whose queue length was most recently sampled while handling the
     /// current event, if any.
     seen: Option<u32>,
+    /// The highest version that each server has of each owner, by server index. It is recorded
+    /// during the run, because the database of a stopped server cannot be inspected.
+    known: SortedMap<(u32, Owner), VersionId>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let servers: Vec<HostRef> = plan.wins_servers().collect();
     let waiting = vec![f64::NAN; servers.len()];
     let places = ServerIndex::of(plan, &servers)?;
-    Some(Box::new(WinsOracle { plan: plan.clone(), servers, places, waiting, seen: None }))
+    Some(Box::new(WinsOracle {
+        plan: plan.clone(),
+        servers,
+        places,
+        waiting,
+        seen: None,
+        known: SortedMap::new(),
+    }))
 }
 
 impl Oracle for WinsOracle {
@@ -44,15 +54,27 @@ impl Oracle for WinsOracle {
             }
             self.settled(host_event.at, Some(host), world, out);
         }
+        if matches!(host_event.kind, HostEventKind::Paused(_))
+            && world.host(host.id()).wins().is_some()
+        {
+            report(host, ServerFinding::Paused, out);
+            self.report_running_instance(place, world, out);
+        }
+        if let Some(&WinsProtocolEvent::Observed(Observation::CaughtUp { owner, version })) =
+            host_event.kind.protocol_event()
+        {
+            self.known.insert((place, owner), version);
+        }
         match host_event.kind.protocol_event() {
-            Some(WinsProtocolEvent::Up) => opened(host, world, out),
-            Some(WinsProtocolEvent::Down) => {
-                // Another node may have taken over the server before this node noticed.
-                let node = HostRef(current_host(self.servers[place as usize], &self.plan, world).0);
-                if node != host {
-                    opened(node, world, out);
+            Some(WinsProtocolEvent::Up) => {
+                opened(host, world, out);
+                let Some(wins) = world.host(host.id()).wins() else { return };
+                for owner in self.servers.iter().map(|it| Owner(self.plan.server_address(*it))) {
+                    self.known.insert((place, owner), wins.core().names.maximum(owner));
                 }
             }
+            // Another node may have taken over the server before this node noticed.
+            Some(WinsProtocolEvent::Down) => self.report_running_instance(place, world, out),
             Some(&WinsProtocolEvent::Observed(Observation::Conflict { name, incoming, kept })) => {
                 let record = world.host(host.id()).wins().and_then(|wins| record_of(wins, name));
                 // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
@@ -96,22 +118,13 @@ impl Oracle for WinsOracle {
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
-        for server in &self.servers {
+        for (place, server) in (0..).zip(&self.servers) {
             let hosts = self.plan.server_hosts(server).iter();
             let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
             let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
             report(*server, ServerFinding::LongestQueue(longest.unwrap_or(0) as u64), out);
-            // The records of a stopped server cannot be inspected.
-            let Some(there) = wins_at(*server, &self.plan, world) else { continue };
-            let sources = self.sources_of(*server).into_iter();
-            for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
-                let (owner, names) = (source.core().own, &source.core().names);
-                let next = there.core().names.maximum(owner).next();
-                for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
-                    if record.state != RecordState::Released && !record.is_empty_group() {
-                        report(*server, ServerFinding::Lacks(owner, record.version), out);
-                    }
-                }
+            for source in self.sources_of(*server) {
+                self.report_missing(place, source, world, out);
             }
         }
         Vec::new()
@@ -142,6 +155,34 @@ impl Oracle for WinsOracle {
 }
 
 impl WinsOracle {
+    /// Reports the database of the server `place`, if a host that is not paused runs the server.
+    fn report_running_instance(&self, place: u32, world: &World, out: &mut dyn OracleSink) {
+        let server = self.servers[place as usize];
+        if let Some(wins) = running_wins_at(server, &self.plan, world) {
+            report(server, ServerFinding::Opened(DatabaseFingerprint::of(&wins.core().names)), out);
+        }
+    }
+
+    /// Reports the versions of `source` that the server `place` has not received.
+    fn report_missing(&self, place: u32, source: HostRef, world: &World, out: &mut dyn OracleSink) {
+        let (server, owner) =
+            (self.servers[place as usize], Owner(self.plan.server_address(source)));
+        let running = |server| running_wins_at(server, &self.plan, world);
+        let latest = |server| running(server).or_else(|| wins_at(server, &self.plan, world));
+        let known = latest(server).map(|wins| wins.core().names.maximum(owner));
+        let next =
+            known.or(self.known.get(&(place, owner)).copied()).unwrap_or(VersionId(0)).next();
+        let is_stalled = running(server).is_none() || running(source).is_none();
+        let mut lacks =
+            |versions| report(server, ServerFinding::Lacks { owner, versions, is_stalled }, out);
+        let Some(wins) = latest(source) else { return lacks(next.0..=u64::MAX) };
+        for record in wins.core().names.of_owner(owner, next..=VersionId(u64::MAX)) {
+            if record.state != RecordState::Released && !record.is_empty_group() {
+                lacks(record.version.0..=record.version.0);
+            }
+        }
+    }
+
     fn sample_queue(&mut self, place: usize, world: &World, out: &mut dyn OracleSink) {
         let server = self.servers[place];
         let now = queue_length(world.host(current_host(server, &self.plan, world)));

@@ -1,0 +1,159 @@
+//! Runs random scenarios. None may panic or be nondeterministic, and their metrics must follow the
+//! rules in `docs/results.md`.
+//!
+//! `WINSTORM_RANDOM_SCENARIOS=500` sets the number of scenarios for each test. A failure prints the
+//! scenario, which `winstorm run` accepts as it is.
+
+mod generator;
+
+use crate::lab::run;
+use generator::{DURATION_S, Generator, SETTLED_S, fault};
+use winstorm_base::SortedMap;
+use winstorm_scenario::metrics::{Metric, RunResult};
+
+const DOWNTIME: &str = "cluster.app.downtime";
+const LAG: &str = "replication.lag";
+const CONVERGENCE: &str = "fault.out.convergence_time";
+const SUCCESS: &str = "lookup.success";
+
+/// Returns the generators for one test: `default` of them, unless the environment asks for more.
+fn generators(default: u64) -> impl Iterator<Item = Generator> {
+    let count = std::env::var("WINSTORM_RANDOM_SCENARIOS").map(|it| it.parse().expect("a number"));
+    (1..=count.unwrap_or(default)).map(Generator::new)
+}
+
+fn find<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
+    result.metrics.iter().find(|it| it.name == name)
+}
+
+/// Returns the harm that a metric measures, which is 0 if the metric is absent.
+fn harm(result: &RunResult, name: &str) -> f64 {
+    find(result, name).map_or(0.0, |it| if name == SUCCESS { 100.0 - it.max } else { it.max })
+}
+
+/// Counts how often a property was checked on a run in which it could have failed.
+#[derive(Default, Debug)]
+struct Coverage(SortedMap<&'static str, u64>);
+
+impl Coverage {
+    fn count(&mut self, what: &'static str, is_exercised: bool) {
+        *self.0.entry(what).or_default() += u64::from(is_exercised);
+    }
+
+    fn assert_at_least(&self, least: u64) {
+        println!("{self:?}");
+        assert!(!self.0.is_empty() && self.0.values().all(|&n| n >= least), "{self:?}");
+    }
+}
+
+#[test]
+fn every_scenario_loads_and_runs_the_same_way_twice() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(16) {
+        let text = random.network.clone() + &random.steps() + &random.faults();
+        // The output is shown if the run panics.
+        println!("{text}");
+        let (first, second) = (run(&text), run(&text));
+        assert_eq!((first.digest, &first.metrics), (second.digest, &second.metrics));
+        assert_eq!(first.first_failure(), None, "an invariant is violated");
+        for name in [LAG, "dhcp.leases", "dns.updates", "browser.elections", "cluster.formed"] {
+            coverage.count(name, harm(&first, name) > 0.0);
+        }
+    }
+    coverage.assert_at_least(3);
+}
+
+#[test]
+fn an_outage_that_never_ends_is_no_better_than_one_that_ends_at_the_last_moment() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(24) {
+        let (at, action) = (random.between(SETTLED_S, 600), random.outage());
+        let text = |lasts| random.network.clone() + &fault("out", at, lasts, &action);
+        let (endless, ending) = (run(&text(None)), run(&text(Some(DURATION_S - at - 1))));
+        // The runs differ in their last second, in which a lookup may complete.
+        let one_lookup = 200.0 / harm(&ending, "lookup.count");
+        for (name, slack) in
+            [(DOWNTIME, 0.0), (LAG, 1.0), (CONVERGENCE, 1.0), (SUCCESS, one_lookup)]
+        {
+            let (bad, reference) = (harm(&endless, name), harm(&ending, name));
+            assert!(bad >= reference - slack, "{name}: {bad} < {reference} in\n{}", text(None));
+            let is_open = |result| find(result, name).is_some_and(|it| it.is_lower_bound);
+            assert!(is_open(&endless) || !is_open(&ending), "{name} is exact in\n{}", text(None));
+            coverage.count(name, reference > 0.0 && (name != LAG || is_open(&ending)));
+        }
+    }
+    coverage.assert_at_least(2);
+}
+
+#[test]
+fn a_paused_server_counts_as_down() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(24) {
+        let (at, host) = (random.between(SETTLED_S, 600), random.server());
+        let text =
+            |how| random.network.clone() + &fault("out", at, None, &format!("{how} = '{host}'"));
+        let (paused, crashed) = (run(&text("pause")), run(&text("crash")));
+        for name in [DOWNTIME, LAG, CONVERGENCE, SUCCESS] {
+            // The histories differ, for example because a paused node keeps its disks reserved.
+            let (bad, reference) = (harm(&paused, name), harm(&crashed, name));
+            let slack = if name == SUCCESS { 5.0 } else { reference / 3.0 };
+            assert!(bad >= reference - slack, "{name}: {bad} < {reference} in\n{}", text("pause"));
+            coverage.count(name, reference > slack);
+        }
+    }
+    coverage.assert_at_least(2);
+}
+
+#[test]
+fn a_fault_without_effect_costs_nothing() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(24) {
+        let (at, outage) = (random.between(SETTLED_S, 600), random.outage());
+        let harmless =
+            random.pick(&["crash = 'spare'", "crash = 'idle'", "partition = ['late-1', 'spare']"]);
+        let text = random.network.clone()
+            + &fault("harmless", at - 60, Some(400), &harmless)
+            + &fault("out", at, Some(300), &outage);
+        let result = run(&text);
+        let is_cost = |it: &&&Metric| it.max > 0.0 && !it.name.ends_with("packets_sent");
+        assert_eq!(result.fault_metrics()[0].iter().find(is_cost), None, "{text}");
+        let harmless = &result.faults[0];
+        let mut charged =
+            result.interruptions.iter().map(|it| it.caused_by(harmless, &result.faults));
+        assert!(harmless.harmed_lookups == 0 && charged.all(|it| it.is_empty()), "{text}");
+        for name in [DOWNTIME, CONVERGENCE, "fault.out.failed_lookups"] {
+            coverage.count(name, harm(&result, name) > 0.0);
+        }
+    }
+    coverage.assert_at_least(2);
+}
+
+#[test]
+fn the_costs_of_separate_faults_add_up_to_no_more_than_the_total() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(24) {
+        let mut text = random.network.clone();
+        for (label, at) in [("a", SETTLED_S), ("b", 700), ("c", 1100)] {
+            text += &fault(label, at, Some(random.between(100, 300)), &random.outage());
+        }
+        let result = run(&text);
+        for (what, total) in
+            [("failed_lookups", "lookup.failed"), ("stale_answers", "loss.stale_answers")]
+        {
+            let costs =
+                ["a", "b", "c"].map(|label| harm(&result, &format!("fault.{label}.{what}")));
+            assert!(
+                costs.iter().sum::<f64>() <= harm(&result, total),
+                "{what}: {costs:?} in\n{text}"
+            );
+            coverage.count("lookups", costs[1] + costs[2] > 0.0);
+        }
+        for all in &result.interruptions {
+            let charged = result.faults.iter().map(|it| all.caused_by(it, &result.faults).len());
+            let charged: usize = charged.sum();
+            assert!(charged <= all.periods.len(), "{} in\n{text}", all.title);
+            coverage.count("interruptions", charged > 0);
+        }
+    }
+    coverage.assert_at_least(4);
+}
