@@ -15,7 +15,7 @@ use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Reachable, is_silent_change};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, FailedLookup,
-    HostRef, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
+    HostRef, Level, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -155,7 +155,7 @@ impl Evaluator {
                 (ConditionEvaluation::Level(level), what)
                     if (level.concerns)(what) || is_silent_change(what) =>
                 {
-                    (level.now)(view)
+                    value_of(level, plan, view)
                 }
                 _ => continue,
             };
@@ -217,7 +217,7 @@ impl Evaluator {
         for Expectation { plan, tracking, members, good, .. } in &mut self.expectations {
             let Tracking::Signal(signal) = tracking else { continue };
             signal.set_first(match &plan.condition.evaluation {
-                ConditionEvaluation::Level(level) => (level.now)(view),
+                ConditionEvaluation::Level(level) => value_of(level, plan, view),
                 ConditionEvaluation::Each(each) => {
                     for &host in &each.hosts {
                         let holds = (each.holds)(host, view);
@@ -256,7 +256,7 @@ impl Evaluator {
             if evaluated.0 == Verdict::Pass && !one.awaits.is_empty() {
                 // The state before the step says nothing about the time after it.
                 evaluated = (Verdict::Inconclusive, "the step never took effect".into());
-            } else if evaluated.0 == Verdict::Pass && never_on {
+            } else if evaluated.0 != Verdict::Fail && never_on {
                 let hosts = hosts_by_name(&self.plan, about);
                 evaluated = (Verdict::Inconclusive, format!("never powered on: {hosts}"));
             }
@@ -284,6 +284,14 @@ impl Evaluator {
         };
         self.expectations.iter().map(result).collect()
     }
+}
+
+/// Returns the current value of the `level` of `expect`, or `None` if it has no subject.
+fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool> {
+    // A condition that holds for lack of a subject must still violate a `never` expectation.
+    let is_never = matches!(expect.kind, ExpectKind::Never(_));
+    let is_vacuous = !is_never && expect.condition.has_subject.as_ref().is_some_and(|it| !it(view));
+    if is_vacuous { None } else { (level.now)(view) }
 }
 
 /// Describes the event that made a condition true or false.

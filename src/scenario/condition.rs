@@ -27,6 +27,9 @@ pub struct Condition {
     pub facts: Facts,
     /// Returns `true` if the given step directly sets the value that this condition checks.
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
+    /// For a [`Level`] that would hold merely because there is nothing to check, returns whether
+    /// there is something. Otherwise, the level cannot make an expectation pass.
+    pub has_subject: Option<ViewFn<bool>>,
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
     pub final_state: Option<ViewFn<String>>,
@@ -176,6 +179,7 @@ impl Condition {
             about,
             facts: Facts::default(),
             echoes: Box::new(|_| false),
+            has_subject: None,
             final_state: None,
             first_violation: None,
         }
@@ -194,22 +198,12 @@ impl Condition {
         Condition::new(description, about, ConditionEvaluation::Level(level))
     }
 
-    /// Makes the condition neither true nor false while `has_subject` returns `false`, so that it
-    /// cannot hold merely because there is nothing to check.
-    ///
-    /// # Panics
-    ///
-    /// Panics unless the condition was created by [`Condition::level`].
+    /// Sets [`Condition::has_subject`].
     pub fn only_while(
         self,
         has_subject: impl Fn(&View<'_>) -> bool + Send + Sync + 'static,
     ) -> Condition {
-        let ConditionEvaluation::Level(level) = self.evaluation else {
-            panic!("only a level can lack a subject")
-        };
-        let inner = level.now;
-        let now = Box::new(move |view: &View<'_>| has_subject(view).then(|| inner(view))?);
-        Condition { evaluation: ConditionEvaluation::Level(Level { now, ..level }), ..self }
+        Condition { has_subject: Some(Box::new(has_subject)), ..self }
     }
 
     /// Attaches a typed fact to the condition.

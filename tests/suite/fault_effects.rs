@@ -170,6 +170,11 @@ fn pause_is_silence_without_forgetting() {
 always = "wins-a has its database open"
 server_knows = { server = "wins-a", name = "files" }
 from = "10min"
+[[expect]]
+goal = "wins-a has forgotten nothing"
+server_knows = { server = "wins-a", name = "files" }
+after = "1h 10min"
+within = "1s"
 "#;
     let base = expecting(SITES, expects);
     let (calm, paused) = without_and_with(&base, "at = '1h'\nlasts = '10min'\npause = 'wins-a'");
@@ -177,7 +182,9 @@ from = "10min"
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
     assert!(figure(&paused, "client.server_switches") >= 6.0);
     assert!(holds(&calm, "wins-a has its database open"));
-    assert!(holds(&paused, "wins-a has its database open"));
+    assert!(!holds(&paused, "wins-a has its database open"));
+    assert!(holds(&paused, "wins-a has forgotten nothing"));
+    assert!(!holds(&cut, "wins-a has forgotten nothing"));
     assert!(!holds(&cut, "wins-a has its database open"));
 }
 

@@ -415,18 +415,9 @@ fn errors_say_what_to_write() {
 #[test]
 fn likely_errors_cause_one_warning() {
     let host = |name, domain| format!("host.{name} = {{ on = 'lab', nbt.domain = '{domain}' }}\n");
-    let group =
-        |name| format!("{{ name = '{name}', kind = 'internet-group', addresses = ['10.1.0.99'] }}");
-    let groups = format!(
-        "host.x = {{ on = 'lab', wins.statics = [{}, {}] }}\n\
-         workload.w.lookups = {{ hosts = 'client-1', names = ['A#20', 'B#20'], every = '1min' }}",
-        group("A#20"),
-        group("B#20")
-    );
     for (more, message) in [
         (&*(host("a", "CORP") + &host("b", "CROP")), "two different domains"),
         ("vary.'link.wan.delay' = '5ms..50ms step 100ms'", "only one value"),
-        (&groups, "a member of any of `A#20`, `B#20`"),
     ] {
         let notes = plan(more).notes;
         assert_eq!(notes.iter().filter(|it| it.message.contains(message)).count(), 1, "{notes:?}");

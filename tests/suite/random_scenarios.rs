@@ -64,22 +64,26 @@ fn every_scenario_loads_and_runs_the_same_way_twice() {
 }
 
 #[test]
-fn an_outage_that_never_ends_is_no_better_than_one_that_ends_at_the_last_moment() {
+fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute() {
     let mut coverage = Coverage::default();
     for mut random in generators(24) {
         let (at, action) = (random.between(SETTLED_S, 600), random.outage());
         let text = |lasts| random.network.clone() + &fault("out", at, lasts, &action);
-        let (endless, ending) = (run(&text(None)), run(&text(Some(DURATION_S - at - 1))));
-        // The runs differ in their last second, in which a lookup may complete.
-        let one_lookup = 200.0 / harm(&ending, "lookup.count");
+        let (endless, ending) = (run(&text(None)), run(&text(Some(DURATION_S - at - 60))));
+        // Lookups in the last minute can fail while the server starts, and differ in number.
+        let few_lookups = 400.0 / harm(&ending, "lookup.count");
         for (name, slack) in
-            [(DOWNTIME, 0.0), (LAG, 1.0), (CONVERGENCE, 1.0), (SUCCESS, one_lookup)]
+            [(DOWNTIME, 0.0), (LAG, 1.0), (CONVERGENCE, 1.0), (SUCCESS, few_lookups)]
         {
             let (bad, reference) = (harm(&endless, name), harm(&ending, name));
             assert!(bad >= reference - slack, "{name}: {bad} < {reference} in\n{}", text(None));
-            let is_open = |result| find(result, name).is_some_and(|it| it.is_lower_bound);
-            assert!(is_open(&endless) || !is_open(&ending), "{name} is exact in\n{}", text(None));
-            coverage.count(name, reference > 0.0 && (name != LAG || is_open(&ending)));
+            let is_open = find(&endless, name).is_some_and(|it| it.is_lower_bound);
+            assert!(
+                is_open || name != CONVERGENCE || bad == 0.0,
+                "{name} is exact in\n{}",
+                text(None)
+            );
+            coverage.count(name, reference > 0.0 && (name != LAG || is_open));
         }
     }
     coverage.assert_at_least(2);

@@ -102,7 +102,7 @@ fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
         ("cluster/failover", &["Group \"files\" offline: 27.4 s", "8.97 s and 27.4 s"][..]),
         ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
         ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
-        ("cluster/swarm-four-nodes", &["costliest faults", "Overlapping", "Lost registry changes"]),
+        ("cluster/swarm-four-nodes", &["costliest faults", "Shared with", "Lost registry changes"]),
     ] {
         let text = output_of(0, &["run", &format!("scenarios/{scenario}.toml")]);
         assert_contains(&text, parts);

@@ -521,8 +521,10 @@ fn put_record_invents_and_check_consistency_finds_out() {
 #[test]
 fn stop_wins_and_start_wins_leave_the_host_alone() {
     let stop = "at = '1h'\nstop_wins = 'wins'";
-    let silent = "from = '30min'\nserver_lacks = { server = 'wins', name = 'wins' }";
-    step_decides(ONE_SERVER, stop, silent);
+    let serves = "[[expect]]\nalways = 'it'\nfrom = '30min'\n\
+                  server_knows = { server = 'wins', name = 'wins' }";
+    let (without, with) = without_and_with(&format!("{ONE_SERVER}{serves}"), stop);
+    assert!(holds(&without, "it") && !holds(&with, "it"));
     let back = "from = '1h 10min'\nrecord_count = { server = 'wins', at_least = 5 }";
     let stopped = format!("{ONE_SERVER}\n[[step]]\n{stop}\n");
     step_decides(&stopped, "at = '2h'\nstart_wins = 'wins'", back);

@@ -10,8 +10,8 @@
 //! *Lost registrations.* A running host believes that its server name (suffix `<20>`) is
 //! registered, but no running name server has an active record of it with the host's address.
 //! While no server is running, a name that a server had granted keeps its status, and the surviving
-//! database is evaluated when a server runs again; any other name is lost. A name that reappears within
-//! `LOST_AFTER` is considered to have been in transit.
+//! database is evaluated when a server runs again; any other name is lost. A name that reappears
+//! within `LOST_AFTER` is considered to have been in transit.
 
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};

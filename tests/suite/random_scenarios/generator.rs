@@ -18,14 +18,14 @@ pub(super) struct Generator {
     subnets: Vec<String>,
     /// The fault that separates two of the subnets, if there are several.
     backbone_fault: Option<String>,
-    pub wins_servers: Vec<String>,
+    wins_servers: Vec<String>,
     /// The hosts that look up names.
     clients: Vec<String>,
     /// The DHCP and DNS servers.
     other_servers: Vec<String>,
     has_browsers: bool,
     /// Whether there is a cluster `c`, with the nodes `node-1` and `node-2` and the group `app`.
-    pub has_cluster: bool,
+    has_cluster: bool,
 }
 
 impl Generator {
@@ -100,30 +100,32 @@ impl Generator {
         let host = self.server();
         let mut all =
             ["crash", "power_cut", "pause"].map(|how| format!("{how} = '{host}'")).to_vec();
-        all.push(format!("partition = ['{host}', {:?}]", self.hosts_except(&host)));
+        let side = if self.wins_servers.contains(&host) { &host } else { "node-*" };
+        let mut others = self.hosts();
+        others.retain(|it| it != side && !(side == "node-*" && it.starts_with("node-")));
+        all.push(format!("partition = ['{side}', {others:?}]"));
         all.extend(self.backbone_fault.clone());
         self.pick(&all)
     }
 
-    /// Returns a WINS server or a cluster node.
+    /// Returns a WINS server, or the cluster node that owns the group when a fault begins.
     pub(super) fn server(&mut self) -> String {
-        match self.has_cluster && self.between(0, 2) > 0 {
-            true => self.pick(&["node-1", "node-2"]),
+        match self.has_cluster && self.between(0, 5) > 0 {
+            true => "owner-of app".into(),
             false => self.pick(&self.wins_servers.clone()),
         }
     }
 
-    /// Returns the hosts that boot, except `host`.
-    fn hosts_except(&self, host: &str) -> Vec<String> {
+    /// Returns the hosts that boot at the start.
+    fn hosts(&self) -> Vec<String> {
         let nodes = ["node-1", "node-2"].into_iter().filter(|_| self.has_cluster);
         let fixed = nodes.chain(["files", "idle"]).map(String::from);
         let all = [&self.wins_servers[..], &self.other_servers, &self.clients].concat();
-        all.into_iter().chain(fixed).filter(|it| it != host).collect()
+        all.into_iter().chain(fixed).collect()
     }
 
     fn fault_action(&mut self) -> String {
-        let (host, server) =
-            (self.pick(&self.hosts_except("")), self.pick(&self.wins_servers.clone()));
+        let (host, server) = (self.pick(&self.hosts()), self.pick(&self.wins_servers.clone()));
         let (subnet, odds) = (self.subnet(), self.between(1, 100));
         let mut all = vec![
             self.outage(),
@@ -141,7 +143,6 @@ impl Generator {
             all.push(format!("cut_network = '{}'", self.pick(&["s1", "heart"])));
             all.push(format!("cable_pulled = '{}'", self.pick(&["node-1", "node-2"])));
             all.push(format!("disk_failed = '{}'", self.pick(&["quorum", "data"])));
-            all.push("pause = 'owner-of app'".into());
         }
         self.pick(&all)
     }
