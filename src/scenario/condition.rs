@@ -27,6 +27,9 @@ pub struct Condition {
     pub facts: Facts,
     /// Returns `true` if the given step directly sets the value that this condition checks.
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
+    /// For a [`Level`] that would hold merely because there is nothing to check, returns whether
+    /// there is something. Otherwise, the level cannot make an expectation pass.
+    pub has_subject: Option<ViewFn<bool>>,
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
     pub final_state: Option<ViewFn<String>>,
@@ -63,7 +66,8 @@ pub type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
 
 /// A state predicate that is true or false at every instant.
 pub struct Level {
-    /// Returns `true` for host events that may change the predicate's value.
+    /// Returns `true` for host events that may change the predicate's value. The predicate is also
+    /// evaluated after every [silent change](crate::serving::is_silent_change).
     pub concerns: Box<dyn Fn(&HostEventKind) -> bool + Send + Sync>,
     /// Evaluates the predicate now. Returns `None` while there is no host to which it could apply.
     pub now: ViewFn<Option<bool>>,
@@ -135,8 +139,9 @@ impl MetricCondition {
 pub struct IntervalCondition {
     /// Returns whether the condition held in the interval, and a description of what was found.
     pub evaluate: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
-    /// Returns the reason why the condition cannot be evaluated, if there is one.
-    pub inconclusive_reason: ViewFn<Option<&'static str>>,
+    /// Returns the reason why the result for the interval would be meaningless, if there is one.
+    pub inconclusive_reason:
+        Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<&'static str> + Send + Sync>,
     /// Returns `true` if the condition's result can no longer change. The argument is whether the
     /// condition holds now.
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
@@ -174,6 +179,7 @@ impl Condition {
             about,
             facts: Facts::default(),
             echoes: Box::new(|_| false),
+            has_subject: None,
             final_state: None,
             first_violation: None,
         }
@@ -190,6 +196,14 @@ impl Condition {
         let level =
             Level { concerns: Box::new(concerns), now: Box::new(now), found: Box::new(found) };
         Condition::new(description, about, ConditionEvaluation::Level(level))
+    }
+
+    /// Sets [`Condition::has_subject`].
+    pub fn only_while(
+        self,
+        has_subject: impl Fn(&View<'_>) -> bool + Send + Sync + 'static,
+    ) -> Condition {
+        Condition { has_subject: Some(Box::new(has_subject)), ..self }
     }
 
     /// Attaches a typed fact to the condition.

@@ -102,7 +102,7 @@ fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
         ("cluster/failover", &["Group \"files\" offline: 2", "8.97 s and 2"][..]),
         ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
         ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
-        ("cluster/swarm-four-nodes", &["costliest faults", "Overlapping", "Lost registry changes"]),
+        ("cluster/swarm-four-nodes", &["costliest faults", "Shared with", "Lost registry changes"]),
     ] {
         let text = output_of(0, &["run", &format!("scenarios/{scenario}.toml")]);
         assert_contains(&text, parts);
@@ -124,7 +124,10 @@ fn slow_lookups_are_counted_and_do_not_read_as_an_outage() {
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5min' } }
 fault = [{ at = '30min', lasts = '10min', power_cut = 'wins' }]";
     let text = short(&run(&text));
-    assert_contains(&text, &["Failed lookups: 0", "Wait for a name", lookups::SLOW.title]);
+    assert_contains(
+        &text,
+        &["Failed lookups: 0", "Time with slow or failed lookups", lookups::SLOW.title],
+    );
     assert!(!text.contains(winstorm_scenario::metrics::faults::RECOVERY_TIME.title), "{text}");
 }
 
@@ -133,9 +136,9 @@ fn databases_that_never_converge_are_reported() {
     let text = OFFICE.replace("wins = {}", "wins = { partners = ['b'], pull_interval = '5h' }")
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5h' } }
 host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
-fault = [{ at = '20min', lasts = '10min', crash = 'spare' }]";
+fault = [{ at = '20min', lasts = '10min', crash = 'b' }]";
     let never = "Convergence time: not reached by the end (at least 1 h 30 min)";
-    assert_contains(&short(&run(&text)), &[never, "still divergent at the end"]);
+    assert_contains(&short(&run(&text)), &[never, "  at least 1 h"]);
 }
 
 #[test]

@@ -83,6 +83,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             let holds = move |host: &Host| runs(host, &wanted);
             let found = move |host: &Host, name: &str| match runs(host, &program) {
                 true => format!("{program} is running on {name}"),
+                false if !host.is_running() => format!("{name} is paused"),
                 false => format!("{program} is not running on {name}"),
             };
             Some(host_condition(description, hosts, concerns, holds, found))
@@ -242,7 +243,7 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 
 /// Returns whether a service or program is running on `host`.
 fn runs(host: &Host, program: &str) -> bool {
-    host.is_up() && host.process_state(program) == ProgramState::Running
+    host.is_running() && host.process_state(program) == ProgramState::Running
 }
 
 /// Creates a condition that is true when `holds` returns `true` for every currently targeted host.
