@@ -107,7 +107,7 @@ pub mod diagnosis {
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
         FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
-        LeaseOption, MissingAddress, MissingName, Unreachable,
+        LeaseOption, MissingAddress, MissingName, UnexpectedEvent, Unreachable,
     };
 }
 

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run,
+    Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
     run_keeping_world, threads,
 };
 use winstorm_report::{SummaryExtras, render_all};
@@ -118,7 +118,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     };
     let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(report_fatal)?;
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
-    if arguments.twice || result.first_failure().is_some() {
+    if arguments.twice || result.first_failure().is_some() || result.impact.is_some() {
         drop(world);
     } else {
         std::mem::forget(world);
@@ -131,10 +131,11 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let wall_s = Some(started.elapsed().as_secs_f64());
 
     let stopped = || signals.received().is_some();
+    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
     let failure = result.first_failure();
     let diagnosis = failure.and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
     // If the user interrupts the diagnosis, the result is still printed.
-    result.why = diagnosis.and_then(|diagnosis| diagnosis.why().ok());
+    result.why = diagnosis.and_then(|diagnosis| diagnosis.quick().why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().collect::<Result<_, _>>()?;
         folder.replace(&[render_all(&result, Some(&plan), wall_s), exported].concat(), pending)

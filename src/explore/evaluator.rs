@@ -116,14 +116,7 @@ impl Evaluator {
             if may_violate && suspect_lookups.last().is_none_or(|last| last.0 < at) {
                 suspect_lookups.truncate(OBSERVATIONS_MAX);
                 let what = describe_lookup(ended).description;
-                let lookup = FailedLookup {
-                    client: host,
-                    name: ended.name,
-                    started: ended.lookup.started,
-                    result: ended.lookup.answer,
-                    found: ended.found.to_vec(),
-                    method: ended.method,
-                };
+                let lookup = FailedLookup::from(ended);
                 suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host)), lookup));
             }
         }

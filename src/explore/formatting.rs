@@ -5,8 +5,8 @@ use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
-use winstorm_scenario::metrics::PacketDescription;
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{Incident, PacketDescription};
 use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Plan};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{HostEvent, HostEventKind, World};
@@ -105,4 +105,9 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
     Annotation::new(kind, description, vec![name.to_string()])
+}
+
+/// Returns whether `incident` was made by [`describe_lookup`].
+pub(super) fn is_lookup_result(incident: &Incident) -> bool {
+    ["fails to resolve ", "resolves "].iter().any(|verb| incident.description.starts_with(verb))
 }

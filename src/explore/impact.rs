@@ -235,6 +235,7 @@ impl TrackedNeed {
             first_ns: hosts.iter().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
             last_ns: latest.last.0,
             way: latest.method.description().into(),
+            cause: None,
         })
     }
 }

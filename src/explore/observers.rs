@@ -5,6 +5,7 @@ use super::collectors::Collectors;
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::formatting::describe_lookup;
+use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::probes::Probes;
 use super::run_metrics::RunMetrics;
@@ -13,8 +14,7 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{
-    CompletedLookup, EventFormatter, HostRef, Investigator, Occurrence, Oracle, OracleSink, Plan,
-    View,
+    CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -28,8 +28,8 @@ pub(super) struct RunObservers {
     oracles: Vec<Box<dyn Oracle>>,
     /// The event formatters; empty unless tracing is on.
     pub(super) formatters: Vec<Box<dyn EventFormatter>>,
-    /// The investigators; empty unless a failure is being diagnosed.
-    pub(super) investigators: Vec<Box<dyn Investigator>>,
+    /// The investigation; `None` unless a failure is being diagnosed.
+    pub(super) investigation: Option<Box<Investigation>>,
     pub(super) metrics: RunMetrics,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
@@ -52,7 +52,7 @@ impl RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
-            investigators: Vec::new(),
+            investigation: None,
             lanes: LaneRecorder::default(),
             metrics: RunMetrics::new(plan.clone(), occurrences, has_spare_core),
             timeline: Timeline::new(plan.clone()),
@@ -97,16 +97,24 @@ impl RunObservers {
                 oracle.on_event(&host_event, world, out)
             });
             self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
-            if !self.investigators.is_empty() {
-                let mut investigators = std::mem::take(&mut self.investigators);
-                self.with_evaluator(world, |_, view| {
-                    investigators.iter_mut().for_each(|it| it.on_event(&host_event, view));
-                });
-                self.investigators = investigators;
-            }
+            self.investigate(world, |it, view| it.on_event(&host_event, view));
         }
         self.for_each_oracle(now, driver, |oracle, out| oracle.settled(now, worked, world, out));
         self.lanes.settle(now, world);
+        self.investigate(world, |it, view| it.settle(now, view, &driver.occurrences));
+    }
+
+    /// Calls `act` with the investigation, if there is one, and a view of the current state.
+    #[inline]
+    pub(super) fn investigate(
+        &mut self,
+        world: &World,
+        act: impl FnOnce(&mut Investigation, &View<'_>),
+    ) {
+        if let Some(mut investigation) = self.investigation.take() {
+            self.with_evaluator(world, |_, view| act(&mut investigation, view));
+            self.investigation = Some(investigation);
+        }
     }
 
     /// Ends the run and returns the invariant violations that the oracles found.
@@ -130,7 +138,9 @@ impl RunObservers {
         mut call: impl FnMut(&mut dyn Oracle, &mut dyn OracleSink),
     ) {
         let RunObservers { oracles, metrics, timeline, probes, lanes, evaluator, .. } = self;
-        let mut sink = ObserverSink { at, driver, metrics, timeline, probes, lanes, evaluator };
+        let investigation = self.investigation.as_deref_mut();
+        let mut sink =
+            ObserverSink { at, driver, metrics, timeline, probes, lanes, evaluator, investigation };
         oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
     }
 }
@@ -144,6 +154,7 @@ struct ObserverSink<'a> {
     probes: &'a mut Probes,
     lanes: &'a mut LaneRecorder,
     evaluator: &'a mut Evaluator,
+    investigation: Option<&'a mut Investigation>,
 }
 
 impl OracleSink for ObserverSink<'_> {
@@ -170,6 +181,7 @@ impl OracleSink for ObserverSink<'_> {
         self.probes.looked_up(ended);
         self.lanes.looked_up(&ended.lookup);
         self.evaluator.looked_up(ended);
+        self.investigation.iter_mut().for_each(|it| it.looked_up(ended));
     }
 
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool) {

@@ -4,14 +4,16 @@ use super::collectors::Collectors;
 use super::driver::Driver;
 use super::faults::occurrences;
 use super::formatting::formatters;
+use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::observers::RunObservers;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
+use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{Readings, RunResult};
-use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Investigator, Occurrence, Plan, View};
+use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
@@ -49,9 +51,8 @@ pub struct RunOptions<'a> {
     pub drawn: Option<&'a mut DrawnActions>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
-    /// If set, the plugins' investigators observe the run, and are passed to this function at its
-    /// end.
-    pub investigate: Option<&'a mut dyn FnMut(&View<'_>, &[Box<dyn Investigator>])>,
+    /// An investigation that observes the run and receives the findings.
+    pub investigation: Option<&'a mut Investigation>,
 }
 
 /// The complete state of a run, to which the kernel dispatches events.
@@ -100,8 +101,8 @@ impl kernel::Actors for RunState {
     }
 }
 
-/// The number of progress reports per run.
-const PROGRESS_STEPS: u64 = 200;
+/// The number of slices in which a run is executed. Progress is reported after each.
+const SLICES: u64 = 200;
 
 /// Runs a plan once.
 ///
@@ -177,11 +178,8 @@ fn run_observed<O: Observer>(
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences);
     }
-    if options.investigate.is_some() {
-        let plugins = plan.plugins().iter();
-        observers.investigators =
-            plugins.filter_map(|plugin| (plugin.reporting.investigator)(plan)).collect();
-    }
+    observers.investigation =
+        options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
     observers.timeline.operator = actors.operator;
     let mut driver = Driver::new(plan.clone(), streams, actors, occurrences);
     driver.without = options.without;
@@ -194,11 +192,8 @@ fn run_observed<O: Observer>(
     options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
-    let step = match options.progress {
-        Some(_) => SimDuration((end.0 / PROGRESS_STEPS).max(1)),
-        None => SimDuration(end.0.max(1)),
-    };
-    let mut at = SimTime::ZERO;
+    let step = SimDuration((end.0 / SLICES).max(1));
+    let (mut at, mut events_by_time) = (SimTime::ZERO, Vec::new());
     while at < end {
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
@@ -208,6 +203,7 @@ fn run_observed<O: Observer>(
             let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
             kernel.run_until(at, &mut TracedRun { state: &mut state, tracers, names });
         }
+        events_by_time.push((at, kernel.events_dispatched()));
         if let Some(progress) = &mut options.progress
             && !progress(at)
         {
@@ -217,9 +213,11 @@ fn run_observed<O: Observer>(
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);
     }
-    if let Some(investigate) = &mut options.investigate {
-        let investigators = std::mem::take(&mut state.observers.investigators);
-        state.observers.with_evaluator(&state.world, |_, view| investigate(view, &investigators));
+    state
+        .observers
+        .investigate(&state.world, |it, view| it.end(at, view, &state.driver.occurrences));
+    if let Some((wanted, done)) = options.investigation.zip(state.observers.investigation.take()) {
+        *wanted = *done;
     }
     // Dropping the capture signals that no more frames will follow.
     drop(state.world.net.set_capture(None));
@@ -233,6 +231,7 @@ fn run_observed<O: Observer>(
         seed,
         digest: kernel.digest(),
         events: kernel.events_dispatched(),
+        events_by_time,
         missing: end.since(at),
         ends_early: at < planned,
         host_digests: actor_names.into_iter().zip(digests).collect(),
@@ -295,6 +294,10 @@ fn evaluate(
         sim_time: end.since(SimTime::ZERO),
         expectations,
         metrics,
+        evaluated_lookups: EVALUATED_RESULTS
+            .map(|it| observers.metrics.lookups.total(it))
+            .iter()
+            .sum(),
         expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
         labels,
         series,

@@ -1,6 +1,7 @@
 //! Runs a sweep: every combination of varied values with every seed, each run independent of the
 //! others.
 
+use super::diagnosis::explain_impact;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
 use std::fmt;
@@ -14,6 +15,10 @@ use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
 use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
+
+/// The number of seeds of each combination whose impact is investigated, which takes a replay each.
+/// They are the first seeds, so that the causes do not depend on how the sweep is divided.
+const IMPACT_SEEDS_EXPLAINED: u64 = 3;
 
 /// The options that select and control the runs of a sweep.
 pub struct SweepOptions<'a> {
@@ -279,6 +284,11 @@ fn run_one(
         RunOptions { seed: Some(seed), progress: Some(&mut progress), ..RunOptions::default() };
     let mut result = run(options.scenario, &plan, run_options)
         .map_err(|error| SweepError::Build(error.to_string()))?;
+    if on && seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED {
+        explain_impact(&plan, &mut result, &options.stopped)
+            .map_err(|error| SweepError::Build(error.to_string()))?;
+        on = result.impact.is_none() || !(options.stopped)();
+    }
     if !on {
         return Ok(None);
     }
@@ -289,7 +299,7 @@ fn run_one(
     };
     // Drop the bulky parts, because the result may wait in a queue before it becomes a row.
     (result.series, result.histograms) = (Vec::new(), Vec::new());
-    result.interruptions = Vec::new();
+    (result.interruptions, result.events_by_time) = (Vec::new(), Vec::new());
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }

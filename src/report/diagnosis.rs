@@ -1,5 +1,6 @@
 //! The output of the `why`, `diff` and `when` commands.
 
+use super::causes;
 use super::chart::{Chart, ChartLine};
 use super::command::failure_command;
 use super::format::title_of;
@@ -26,23 +27,26 @@ fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> St
     format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
 }
 
-/// Formats the explanation of a failure for the terminal. A three-line summary of the cause is
-/// followed by the chain of events that led to the failure. If `full` is set, all recorded events
-/// are listed instead of the chain.
+/// Formats the explanation of a failure for the terminal: the causes, the chain of events that led
+/// to the failure, and last the fix. If `full` is set, all recorded events are listed instead of
+/// the chain.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = headline(result, &why.failure, style);
     heading(&mut out, "cause", style);
-    for cause in &why.findings.causes {
-        out.push_str(&format!("  {}\n", hanging(&cause.summary, 2, style.width.max(WIDTH_MIN))));
+    causes::text(&mut out, why, true, style);
+    if !why.findings.causes.is_empty() && !why.brief.is_empty() {
+        heading(&mut out, "most relevant events", style);
+        reasons(&mut out, &why.brief, style);
     }
-    if !why.findings.fix.is_empty() {
-        out.push_str(&format!("  --set {}\n", why.findings.fix.join(" --set ")));
-    }
-    reasons(&mut out, &why.brief, style);
     for warning in &why.warnings {
         out.push_str(&format!("  ({})\n", hanging(warning, 3, style.width.max(WIDTH_MIN))));
     }
-    let chain = if full { &why.all } else { &why.chain };
+    let chain = match (full, why.findings.fix.is_empty()) {
+        (true, _) => &why.all,
+        (false, true) => &why.chain,
+        // A confirmed fix leaves nothing to search for among the events.
+        (false, false) => &why.brief,
+    };
     if chain.len() > why.brief.len() {
         heading(&mut out, &format!("causal chain, backward from {}", why.at), style);
         reasons(&mut out, chain, style);
@@ -51,6 +55,10 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
     out.push('\n');
     for (label, verb) in [("compare", "diff"), ("onset  ", "when"), ("shrink ", "shrink")] {
         labelled(&mut out, label, &failure_command(verb, result, &why.failure), style);
+    }
+    if !why.findings.fix.is_empty() {
+        out.push('\n');
+        causes::fix(&mut out, result, why, style);
     }
     out
 }
@@ -67,6 +75,8 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "causes": why.findings.causes,
         "ruled_out": why.findings.ruled_out,
         "fix": why.findings.fix,
+        "fix_effect": why.findings.fix_effect,
+        "notes": why.notes,
         "brief": list(&why.brief),
         "chain": list(if full { &why.all } else { &why.chain }),
         "remarks": why.warnings,

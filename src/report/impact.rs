@@ -8,8 +8,7 @@ use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
-use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
-use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, NameNeed};
 
 /// The maximum number of rows per setting on the page. `impact.csv` has all rows.
 const PAGE_ROWS_MAX: usize = 300;
@@ -50,6 +49,9 @@ pub(super) struct ImpactLine {
     lookup_after_s: Option<f64>,
     lookup_before_s: Option<f64>,
     cause: String,
+    /// The investigated cause, as data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    root_cause: Option<ImpactCause>,
 }
 
 fn seconds(nanos: u64) -> f64 {
@@ -73,7 +75,8 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
                 last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
                 lookup_after_s: need.after.took_ns.map(seconds),
                 lookup_before_s: need.before.took_ns.map(seconds),
-                cause: explanation(effect, &[need]),
+                cause: explanation(effect, &[need]) + &root_cause(&[need]),
+                root_cause: need.cause().cloned(),
             }));
         }
     }
@@ -134,9 +137,16 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
             format!("still resolved by {now}, but after a timeout")
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
-        ImpactKind::NotFound | ImpactKind::Interrupted => {
-            format!("{was}; now {now}{}", LookupOutcome::hint(&was, now))
-        }
+        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now {now}"),
+    }
+}
+
+/// Returns the sentences that follow the [`explanation`] of `needs`, which share a kind of cause.
+fn root_cause(needs: &[&NameNeed]) -> String {
+    let Some(cause) = needs[0].cause() else { return String::new() };
+    match needs.iter().all(|need| need.cause().is_some_and(|it| it.summary == cause.summary)) {
+        true => format!(". {}", cause.summary),
+        false => format!(". For example: {}", cause.summary),
     }
 }
 
@@ -158,7 +168,8 @@ fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
     for (kind, needs) in impact.findings() {
         let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));
-        let key = (kind, needs[0].is_of_domain, hosts, explanation(kind, &needs));
+        let code = needs[0].cause().map(|it| &it.code);
+        let key = (kind, needs[0].is_of_domain, hosts, explanation(kind, &needs), code);
         match *places.entry(key).or_insert(joined.len()) {
             place if place < joined.len() => joined[place].1.push(needs),
             _ => joined.push((kind, vec![needs])),
@@ -198,7 +209,7 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
         if needs.len() > 1 { format!("{} ({hosts})", pluralize(count, "host")) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
-        explanation(kind, needs),
+        explanation(kind, needs) + &root_cause(&names.concat()),
     ]
 }
 

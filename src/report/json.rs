@@ -11,7 +11,8 @@ use super::timeline::{TimelineEntry, entries};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
-    ExpectationResult, FaultSpan, Metric, Note, PacketsHit, Reason, RunResult, SwarmResult, Verdict,
+    ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit, Reason, RunResult,
+    SwarmResult, Verdict,
 };
 
 #[derive(Serialize)]
@@ -38,6 +39,12 @@ struct RunSummary<'a> {
     warnings: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     why: Vec<Value>,
+    /// The causes of the first failure, what was ruled out, and the fix. Absent if nothing failed.
+    #[serde(flatten)]
+    findings: Option<&'a Findings>,
+    /// What the explanation of the first failure adds to its causes, and what it did not try.
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    remarks: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]
     swarm: Option<&'a SwarmResult>,
     /// The rows of the impact table, if the scenario requests it.
@@ -109,6 +116,8 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         warnings: &result.warnings,
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
+        findings: result.why.as_ref().map(|why| &why.findings),
+        remarks: result.why.as_ref().map_or(&[], |why| &why.warnings),
     }
 }
 

@@ -8,6 +8,7 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod canvas;
+mod causes;
 mod chart;
 mod command;
 mod diagnosis;

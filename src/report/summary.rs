@@ -101,10 +101,11 @@ fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Sty
         out.push_str(&format!("      {}\n", hanging(&swarm.describe(), 6, style.width)));
     }
     expectations(&mut out, result, limits, style);
-    if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
+    if let Some(why) = &result.why {
         let title = hanging(&format!("why: {}", why.failure.title()), 5, style.width);
         heading(&mut out, &title, style);
-        reasons(&mut out, &why.brief, style);
+        super::causes::text(&mut out, why, false, style);
+        super::causes::fix(&mut out, result, why, style);
     }
     if !result.warnings.is_empty() {
         heading(&mut out, "warnings", style);

@@ -161,6 +161,7 @@ pub(crate) fn bare_value(node: &Item) -> String {
     match &node.value {
         Toml::Text(text)
             if matches!(&override_value(0, 0, text).value, Toml::Text(same) if same == text)
+                && !text.is_empty()
                 && !text.contains([',', '"', '[', '{']) =>
         {
             text.clone()

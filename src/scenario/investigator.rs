@@ -10,8 +10,11 @@
 //! [`FailedInvariant`].
 
 use super::condition::View;
+use super::occurrence::Occurrence;
 use super::types::HostRef;
 use super::types::Port;
+use crate::amounts::clock;
+use crate::document::write_value;
 use crate::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -43,6 +46,7 @@ pub struct Inquiry<'a> {
     /// `true` if the condition should have held, and `false` if it should not have (`never`).
     pub is_wanted: bool,
     investigators: &'a [Box<dyn Investigator>],
+    occurrences: &'a [Occurrence],
     depth: u32,
     findings: Findings,
 }
@@ -55,7 +59,28 @@ impl<'a> Inquiry<'a> {
         is_wanted: bool,
         investigators: &'a [Box<dyn Investigator>],
     ) -> Inquiry<'a> {
-        Inquiry { view, at, is_wanted, investigators, depth: 0, findings: Findings::default() }
+        let (occurrences, depth, findings) = Default::default();
+        Inquiry { view, at, is_wanted, investigators, occurrences, depth, findings }
+    }
+
+    /// Supplies the fault occurrences of the run, in order of their start.
+    pub fn with_faults(self, occurrences: &'a [Occurrence]) -> Inquiry<'a> {
+        Inquiry { occurrences, ..self }
+    }
+
+    /// Returns the fault occurrences that have begun and had an effect, in order of their start.
+    pub fn faults(&self) -> impl DoubleEndedIterator<Item = &'a Occurrence> + use<'a> {
+        self.occurrences.iter().filter(|it| it.took_effect())
+    }
+
+    /// Returns a noun phrase for a fault occurrence with its label, description and times.
+    pub fn describe_fault(&self, fault: &Occurrence) -> String {
+        let what = &self.view.plan.faults[fault.fault.index()].what.description;
+        let time = match fault.until {
+            Some(until) => format!("from {} to {}", clock(fault.from), clock(until)),
+            None => format!("at {}", clock(fault.from)),
+        };
+        format!("the fault `{}` {time} ({what})", fault.label)
     }
 
     /// Puts `question` to the investigators until one finds a cause. Returns the first cause found,
@@ -90,8 +115,7 @@ impl<'a> Inquiry<'a> {
         summary: String,
     ) -> &mut Cause {
         let (host, path) = (self.name(host).into(), std::mem::take(&mut self.findings.ruled_out));
-        let (settings, candidates) = Default::default();
-        self.findings.causes.push(Cause { code, kind, host, summary, path, settings, candidates });
+        self.findings.causes.push(Cause { path, ..Cause::new(code, kind, host, summary) });
         self.findings.causes.last_mut().expect("a cause was just added")
     }
 
@@ -113,6 +137,13 @@ impl<'a> Inquiry<'a> {
         BlamedSetting { path, value, origin }
     }
 
+    /// Describes the setting at `path` as the scenario writes it, or as a default without a value
+    /// if the scenario does not set it.
+    pub fn setting_in_file(&self, path: String) -> BlamedSetting {
+        let value = self.view.plan.source.get(&path).map(write_value);
+        self.setting(path, value, Origin::Default)
+    }
+
     /// Ends the inquiry and returns what it found.
     pub fn finish(self) -> Findings {
         self.findings
@@ -124,6 +155,9 @@ pub struct FailedMetric(pub String);
 
 /// The question why the invariant with this name was violated.
 pub struct FailedInvariant(pub String);
+
+/// The question why the event with this ID has just been logged, although it must not be.
+pub struct UnexpectedEvent(pub u32);
 
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.

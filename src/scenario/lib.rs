@@ -28,6 +28,7 @@
 mod action_context;
 pub mod actions;
 mod cascading_errors;
+mod causes;
 pub mod check;
 mod condition;
 pub mod defaults;
@@ -71,6 +72,7 @@ mod required_plugins;
 mod schema;
 mod setup;
 mod source;
+mod source_paths;
 mod sources;
 mod step;
 mod swarm;
@@ -106,7 +108,7 @@ pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 pub use investigator::{
     FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator, LeaseOption,
-    MissingAddress, MissingName, Unreachable,
+    MissingAddress, MissingName, UnexpectedEvent, Unreachable,
 };
 pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
@@ -128,6 +130,7 @@ pub use setup::{
     WorldBuilder,
 };
 pub use source::ScenarioSource;
+pub use source_paths::{is_replaced, path_of};
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,

@@ -10,6 +10,7 @@ use super::overrides::apply_options;
 use super::plan::Plan;
 use super::required_plugins::check_required_plugins;
 use super::source::ScenarioSource;
+use super::source_paths::is_replaced;
 use super::variants::VariantChecker;
 use super::vary::{Axis, axes, base, combinations, combined};
 use crate::plugins::Plugins;
@@ -87,6 +88,7 @@ fn load_checked(
 
 impl Plan {
     /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.
+    /// A new override replaces an earlier one of the same path.
     ///
     /// # Errors
     ///
@@ -100,7 +102,8 @@ impl Plan {
             let found = texts.included.iter().find(|(path, _)| path == file).ok_or_else(unknown)?;
             Ok((file.into(), found.1.text.clone()))
         };
-        let overrides = [&texts.overrides[..], picks, overrides].concat();
+        let kept = texts.overrides.iter().chain(picks).filter(|old| !is_replaced(old, overrides));
+        let overrides = Vec::from_iter(kept.chain(overrides).cloned());
         let (path, text) = (&texts.scenario.path, &texts.scenario.text);
         load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)
             .map(|(plan, ..)| plan)

@@ -46,8 +46,8 @@ pub struct Occurrence {
     pub no_effect_reason: Option<&'static str>,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(super) sent: Option<CounterSpan>,
-    rules: Vec<RuleId>,
-    broken: Vec<Carrier>,
+    pub(super) rules: Vec<RuleId>,
+    pub(super) broken: Vec<Carrier>,
     /// The count of packets that the affected hosts missed. Set only for faults that stop hosts
     /// from receiving packets.
     missed: Option<CounterSpan>,

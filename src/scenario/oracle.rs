@@ -7,7 +7,7 @@
 
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
-use crate::metrics::lookups::Lookup;
+use crate::metrics::lookups::{FailedLookup, Lookup};
 use crate::metrics::{ExpectationResult, IncidentKind};
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -101,6 +101,19 @@ pub struct CompletedLookup<'a> {
     pub found: &'a [Ipv4Addr],
     /// The resolution method that produced the addresses.
     pub method: LookupOutcome,
+}
+
+impl From<&CompletedLookup<'_>> for FailedLookup {
+    fn from(ended: &CompletedLookup<'_>) -> FailedLookup {
+        FailedLookup {
+            client: HostRef(ended.lookup.client),
+            name: ended.name,
+            started: ended.lookup.started,
+            result: ended.lookup.answer,
+            found: ended.found.to_vec(),
+            method: ended.method,
+        }
+    }
 }
 
 /// Receives the findings of an oracle. Every call refers to the current simulated time.

@@ -1,12 +1,12 @@
 //! Command-line overrides: `--set path=value` and `--vary path=value,value`.
 //!
-//! Overrides modify the document before validation, so an error in one is reported like an error in
+//! `--set path=` removes a key. Overrides modify the document before validation, so an error in one is reported like an error in
 //! the file, but points at the override.
 
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Table, override_value, span_of};
 use super::normalize::Normalizer;
-use super::paths::{set, split_assignment, split_path};
+use super::paths::{remove_gaps, set, split_assignment, split_path, take};
 use super::vary::{apply_vary, check_options, choose, pin};
 use crate::grammar::Vocabulary;
 use crate::plugins::Plugins;
@@ -56,8 +56,10 @@ fn apply_override(
     let node = override_value(n, path.len() + 1, value);
     let segments = split_path(n, current).into_iter().zip(split_path(n, path));
     let segments = Vec::from_iter(segments.map(|((key, _), (_, span))| (key, span)));
-    choose(vocabulary, root, current, value, whole)
-        .unwrap_or_else(|| set(vocabulary, root, &segments, node))
+    choose(vocabulary, root, current, value, whole).unwrap_or_else(|| match value {
+        "" => take(root, current, whole).map(|()| remove_gaps(root)),
+        _ => set(vocabulary, root, &segments, node),
+    })
 }
 
 /// Applies a `--vary` argument of the form `path=v1,v2`. The given values replace any values that

@@ -372,7 +372,9 @@ pub(crate) fn check_options(
     };
     let span = |n: usize, text: &str| span_of(n as u32 + 1, 0..text.find('=').unwrap_or(0));
     for (n, text) in overrides.iter().enumerate() {
-        let Some(name) = path(n) else { continue };
+        // A removal states that it undoes the earlier options.
+        let is_removal = text.split_once('=').is_some_and(|(_, value)| value.is_empty());
+        let Some(name) = path(n).filter(|_| !is_removal) else { continue };
         let lost = (0..n).filter_map(path).find(|p| is_within(p, name));
         if let Some(lost) = lost {
             let message = match lost == name {

@@ -293,9 +293,14 @@ impl WorldPlan {
     /// Returns an iterator over the host groups. Each item holds the reference to the group's first
     /// host and the plans of all hosts in the group.
     pub fn by_group(&self) -> impl Iterator<Item = (HostRef, &[HostPlan])> {
-        self.hosts.chunk_by(|a, b| a.group == b.group).scan(0, |next, hosts| {
-            let first = std::mem::replace(next, *next + hosts.len() as u32);
-            Some((HostRef(first), hosts))
+        let mut next = 0;
+        // The hosts of a group are adjacent, so a search finds its end without visiting them.
+        std::iter::from_fn(move || {
+            let (first, rest) = (HostRef(next as u32), &self.hosts[next..]);
+            let group = rest.first()?.group;
+            let count = rest.partition_point(|host| host.group == group);
+            next += count;
+            Some((first, &rest[..count]))
         })
     }
 

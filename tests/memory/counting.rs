@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 pub(crate) struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
+static PEAK: AtomicI64 = AtomicI64::new(0);
 static ALLOCATIONS: AtomicU64 = AtomicU64::new(0);
 
 /// Returns the number of bytes currently allocated.
@@ -22,8 +23,17 @@ pub(crate) fn allocations() -> u64 {
     ALLOCATIONS.load(Ordering::Relaxed)
 }
 
+/// Returns the largest number of bytes that were allocated at once since the previous call.
+pub(crate) fn take_peak() -> i64 {
+    PEAK.swap(live(), Ordering::Relaxed)
+}
+
 fn count(bytes: usize, sign: i64) {
-    LIVE.fetch_add(sign * bytes as i64, Ordering::Relaxed);
+    let change = sign * bytes as i64;
+    let live = LIVE.fetch_add(change, Ordering::Relaxed) + change;
+    if live > PEAK.load(Ordering::Relaxed) {
+        PEAK.store(live, Ordering::Relaxed);
+    }
     ALLOCATIONS.fetch_add(u64::from(sign > 0), Ordering::Relaxed);
 }
 

@@ -1,6 +1,7 @@
 //! Memory usage tests. They are a separate binary because they install a counting allocator.
 
 mod counting;
+mod diagnosis;
 mod hosts;
 mod records;
 mod replicas;

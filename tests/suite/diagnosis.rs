@@ -78,7 +78,7 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     );
     assert_contains_all(
         &ask(1, &["run"], &[OUTAGE, FINDS]),
-        &brief.lines().chain(["winstorm why"]).collect::<Vec<_>>(),
+        &["the fault `power_cut wins`", "winstorm why"],
     );
 }
 
@@ -115,14 +115,11 @@ fn the_verb_of_a_fault_agrees_with_the_number_of_hosts() {
 }
 
 #[test]
-fn a_goal_says_what_it_was_waiting_for() {
+fn a_goal_is_not_repeated_among_the_events() {
     let goal = r#"expect = [{ goal = "known", server_knows = { server = "wins", name = "printer" }, within = "5min" }]"#;
     let apart = r#"fault = [{ at = "10s", lasts = "9min", partition = ["wins", "printer"] }]"#;
     let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
-    assert_contains_all(
-        brief.lines().next().expect("a line"),
-        &["the expectation requires that", "wins", "PRINTER<20>"],
-    );
+    assert!(!brief.contains("requires that"), "{brief}");
     assert_contains_all(&brief, &["partition", "without this fault, the failure does not occur"]);
 }
 

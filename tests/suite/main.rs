@@ -13,6 +13,7 @@ mod audit_files;
 mod can_fail;
 mod captures;
 mod cascading_errors;
+mod causes;
 mod cli;
 mod client_commands;
 mod cluster_losses;

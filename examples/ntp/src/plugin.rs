@@ -1,5 +1,6 @@
 //! The plugin: a host key, a fault, a metric and an invariant.
 
+use crate::investigator::TimeInvestigator;
 use crate::machine::{Config, PORT, describe};
 use crate::service::{Synchronized, TimeService};
 use std::sync::Arc;
@@ -33,6 +34,7 @@ pub static NTP: Plugin = Plugin {
             let label = describe(bytes).filter(|_| header.has_port(PORT))?;
             Some(PacketDescription::new(label, format!("a {label}")))
         },
+        investigator: |plan| is_used(plan).then(|| Box::new(TimeInvestigator::default()) as _),
         ..Reporting::EMPTY
     },
     ..Plugin::named("ntp")

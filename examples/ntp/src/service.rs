@@ -15,7 +15,7 @@ impl ProtocolEvent for Synchronized {}
 
 #[derive(Debug)]
 pub(crate) struct TimeService {
-    config: Config,
+    pub config: Config,
     /// The state in memory; `None` while the host is down.
     node: Option<Node>,
     /// Whether the reference clock works. The clock is hardware, so its state survives a reboot.

@@ -39,6 +39,20 @@ fn run_passes_and_why_explains_the_injected_bug() {
 }
 
 #[test]
+fn why_follows_the_plugins_path_and_searches_its_settings() {
+    let why = |sets: &[&str], part| {
+        let sets = sets.iter().flat_map(|set| ["--set", set]);
+        assert_prints(&Vec::from_iter(["why", FILE].into_iter().chain(sets)), 0, part);
+    };
+    let uninstalled = ["fault=", "host.clock.ntp="];
+    why(&uninstalled, "cause\n  client-1 polls clock, which has no time service.");
+    why(&uninstalled, "host.clock.ntp={}");
+    why(&["fault=[{ at = '0s', block = { to = 'clock', ports = [123] } }]"], "UDP port 123");
+    // The investigator knows nothing about `poll`.
+    why(&["host.client-{1..3}.ntp.poll=1h"], "does not occur without host.client-{1..3}.ntp.poll");
+}
+
+#[test]
 fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     let out = directory("sweep");
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");

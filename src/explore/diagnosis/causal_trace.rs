@@ -11,9 +11,8 @@ use winstorm_scenario::{Plan, StepRef};
 use winstorm_sim::kind;
 use winstorm_sim::net::PacketEvent;
 
-/// The maximum number of actions kept in a causal trace. When the limit is exceeded, the older half
-/// of the actions is discarded. Faults and steps are never discarded.
-const ACTIONS_MAX: usize = 1_000_000;
+/// The number of object names that take about as much memory as the rest of an action.
+const NAMES_PER_ACTION: usize = 8;
 
 /// A fault occurrence or step that can be disabled to test whether it caused a failure.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -30,6 +29,8 @@ pub(super) struct TracedAction {
     /// description is a noun phrase such as `a query for FILES<20>`.
     pub incident: Incident,
     pub message: Option<MessageDelivery>,
+    /// Whether the action is the sending of a broadcast.
+    pub is_broadcast: bool,
     pub suspect: Option<Suspect>,
     pub trigger: ActionTrigger,
 }
@@ -50,6 +51,12 @@ pub(super) struct CausalTrace {
     actors: Vec<String>,
     /// The start of the full trace. Before this time, only faults and steps are kept.
     pub from: SimTime,
+    /// The end of the trace.
+    pub until: SimTime,
+    /// The maximum size of the trace, in actions. When the limit is exceeded, the older half of the
+    /// actions is discarded. Faults and steps are never discarded.
+    pub size_max: usize,
+    size: usize,
     /// The times of the steps, and of the start and end of each fault.
     pub marked: SortedSet<SimTime>,
     /// The recorded actions, in chronological order.
@@ -61,8 +68,9 @@ pub(super) struct CausalTrace {
 impl CausalTrace {
     pub(super) fn new(plan: Arc<Plan>, from: SimTime) -> CausalTrace {
         let marked = plan.steps.iter().map(|step| step.at).collect();
-        let (actors, actions, message_indices) = Default::default();
-        CausalTrace { plan, actors, from, marked, actions, message_indices }
+        let (actors, actions, message_indices, size) = Default::default();
+        let (until, size_max) = (SimTime::MAX, usize::MAX);
+        CausalTrace { plan, actors, from, until, size_max, size, marked, actions, message_indices }
     }
 
     /// Returns the name of `actor`.
@@ -125,7 +133,8 @@ impl CausalTrace {
         };
         for incident in line.incidents.iter().cloned() {
             let (trigger, suspect) = (trigger_of(incident.actor), suspect.take());
-            self.actions.push(TracedAction { incident, message: None, suspect, trigger });
+            let (message, is_broadcast) = (None, false);
+            self.actions.push(TracedAction { incident, message, is_broadcast, suspect, trigger });
         }
         for mark in line.packet_events {
             match *mark {
@@ -139,7 +148,17 @@ impl CausalTrace {
                     let message =
                         Some(MessageDelivery { number, label, transaction, to, taken, lost });
                     self.message_indices.insert(number, self.actions.len());
-                    self.actions.push(TracedAction { incident, message, suspect: None, trigger });
+                    let (address, suspect) = (*header.destination.ip(), None);
+                    let mut subnets = self.plan.subnets.iter().filter(|_| to.is_none());
+                    let is_broadcast = address.is_broadcast()
+                        || subnets.any(|it| it.prefix.broadcast() == address);
+                    self.actions.push(TracedAction {
+                        incident,
+                        message,
+                        is_broadcast,
+                        suspect,
+                        trigger,
+                    });
                 }
                 PacketEvent::Taken { message, by } => {
                     self.message_mut(message).into_iter().for_each(|it| it.taken.push((by, at)));
@@ -159,11 +178,19 @@ impl CausalTrace {
     }
 
     fn forget_half(&mut self) {
-        self.from = self.actions[ACTIONS_MAX / 2].incident.at;
-        self.actions.extract_if(..ACTIONS_MAX / 2, |it| it.suspect.is_none()).for_each(drop);
+        let half = self.actions.len() / 2;
+        self.from = self.from.max(self.actions[half].incident.at);
+        self.actions.extract_if(..half, |it| it.suspect.is_none()).for_each(drop);
+        self.size = size_of_actions(&self.actions);
         let numbers = self.actions.iter().map(|action| action.message.as_ref().map(|it| it.number));
         self.message_indices = numbers.zip(0..).filter_map(|(n, at)| Some((n?, at))).collect();
     }
+}
+
+/// Returns the size of those of `actions` that may be discarded.
+fn size_of_actions(actions: &[TracedAction]) -> usize {
+    let own = actions.iter().filter(|it| it.suspect.is_none());
+    own.map(|it| 1 + it.incident.about.len() / NAMES_PER_ACTION).sum()
 }
 
 impl Tracer for CausalTrace {
@@ -174,12 +201,14 @@ impl Tracer for CausalTrace {
     }
 
     fn wants(&mut self, now: SimTime) -> bool {
-        now >= self.from || self.marked.contains(&now)
+        now <= self.until && (now >= self.from || self.marked.contains(&now))
     }
 
     fn line(&mut self, line: &TraceLine<'_>) {
+        let known = self.actions.len();
         self.add(line);
-        if self.actions.len() > ACTIONS_MAX {
+        self.size += size_of_actions(&self.actions[known..]);
+        if self.size > self.size_max {
             self.forget_half();
         }
     }

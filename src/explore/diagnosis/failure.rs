@@ -4,13 +4,24 @@ use super::causal_trace::{CausalTrace, Suspect};
 use crate::run::{RunOptions, run};
 use crate::world_builder::BuildError;
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
 /// The approximate number of simulation events that are traced in detail, counting back from the
 /// failure.
-const TRACED_EVENTS: u64 = 600_000;
+const TRACED_EVENTS: u64 = 300_000;
+/// The time before the failure that is traced however many events it has.
+const TRACED_TIME_MIN: SimDuration = SimDuration::from_secs(10);
+
+/// The number of simulation events to spend on each kind of trial.
+const TRIAL_EVENTS: u64 = 4_000_000;
+const QUICK_TRIAL_EVENTS: u64 = 400_000;
+
+/// The number of events above which a quick diagnosis makes no trials and traces only one event in
+/// `QUICK_TRACED_SHARE`, so that it costs little more than one replay.
+const QUICK_EVENTS_MAX: u64 = 50_000;
+const QUICK_TRACED_SHARE: u64 = 40;
 
 /// A failed run under diagnosis.
 pub struct Diagnosis<'a> {
@@ -18,6 +29,10 @@ pub struct Diagnosis<'a> {
     pub(super) result: &'a RunResult,
     pub(super) failure: &'a ExpectationResult,
     pub(super) violation: &'a Violation,
+    /// Whether the diagnosis keeps to the smaller budget of [`Diagnosis::quick`].
+    pub(super) is_quick: bool,
+    /// The fault occurrences that were disabled in the run.
+    pub(super) skipped: Vec<usize>,
     stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
@@ -46,20 +61,46 @@ impl<'a> Diagnosis<'a> {
         failure: &'a ExpectationResult,
         stopped: &'a (dyn Fn() -> bool + Sync),
     ) -> Option<Diagnosis<'a>> {
-        Some(Diagnosis { plan, result, failure, violation: failure.violation.as_ref()?, stopped })
+        let (violation, skipped) = (failure.violation.as_ref()?, Vec::new());
+        Some(Diagnosis { plan, result, failure, violation, is_quick: false, skipped, stopped })
+    }
+
+    /// Reduces the budget, so that explaining a large run costs little more than repeating it once.
+    #[must_use]
+    pub fn quick(self) -> Diagnosis<'a> {
+        Diagnosis { is_quick: true, ..self }
+    }
+
+    /// Returns a diagnosis of the same expectation in a run of another plan, if it fails there too.
+    pub(super) fn of_other_run<'o>(
+        &'o self,
+        plan: &'o Arc<Plan>,
+        result: &'o RunResult,
+    ) -> Option<Diagnosis<'o>> {
+        self.violation_in(result)?;
+        Diagnosis::new(plan, result, self.outcome_in(result)?, self.stopped)
     }
 
     /// Returns the failed expectation, or `None` if a built-in invariant failed.
-    pub(super) fn expectation(&self) -> Option<&ExpectPlan> {
-        self.plan.expects.get(self.failure_index()?).map(|expect| &**expect)
+    pub(super) fn expectation(&self) -> Option<&Arc<ExpectPlan>> {
+        self.plan.expects.get(self.failure_index()?)
     }
 
-    fn failure_index(&self) -> Option<usize> {
+    pub(super) fn failure_index(&self) -> Option<usize> {
         self.result.expectations.iter().position(|one| one == self.failure)
     }
 
     /// Replays the run with the same seed and end time, unless `options` overrides them.
     pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
+        self.run_plan(self.plan, options)
+    }
+
+    /// Like [`Diagnosis::rerun`], but for a variation of the plan.
+    pub(super) fn run_plan(
+        &self,
+        plan: &Arc<Plan>,
+        options: RunOptions<'_>,
+    ) -> Result<RunResult, DiagnosisError> {
         let mut proceed = |_| !(self.stopped)();
         let options = RunOptions {
             seed: options.seed.or(Some(self.result.seed)),
@@ -67,12 +108,12 @@ impl<'a> Diagnosis<'a> {
             progress: Some(&mut proceed),
             tracers: options.tracers.into_iter().map(|tracer| tracer as _).collect(),
             without: options.without,
-            skipped: options.skipped,
+            skipped: if self.skipped.is_empty() { options.skipped } else { self.skipped.clone() },
             fork: options.fork,
-            investigate: options.investigate.map(|it| it as _),
+            investigation: options.investigation,
             ..RunOptions::default()
         };
-        let result = run(&self.result.scenario, self.plan, options)?;
+        let result = run(&self.result.scenario, plan, options)?;
         if (self.stopped)() { Err(DiagnosisError::Stopped) } else { Ok(result) }
     }
 
@@ -100,18 +141,37 @@ impl<'a> Diagnosis<'a> {
         (events / self.result.events.max(1)) as usize
     }
 
-    /// Replays the run with `options` and returns its causal trace up to `until`.
+    /// Returns how many replays may be spent on one kind of trial.
+    pub(super) fn trial_runs(&self) -> usize {
+        match self.is_quick {
+            true if self.result.events > QUICK_EVENTS_MAX => 0,
+            true => self.runs_within(QUICK_TRIAL_EVENTS),
+            false => self.runs_within(TRIAL_EVENTS),
+        }
+    }
+
+    /// Replays the run with `options` and returns its causal trace up to `until`. The replay ends
+    /// there too, unless `options` gives another end.
     pub(super) fn causal_trace(
         &self,
         until: SimTime,
         options: RunOptions<'_>,
     ) -> Result<CausalTrace, DiagnosisError> {
-        let share = u128::from(self.result.sim_time.0) * u128::from(TRACED_EVENTS);
-        let span = u64::try_from(share / u128::from(self.result.events.max(1))).unwrap_or(u64::MAX);
-        let mut trace = CausalTrace::new(self.plan.clone(), SimTime(until.0.saturating_sub(span)));
-        let RunOptions { seed, without, skipped, .. } = options;
-        let (until, tracers) = (Some(until), vec![&mut trace as _]);
-        self.rerun(RunOptions { seed, without, skipped, until, tracers, ..Default::default() })?;
+        let (events, slices) = (self.result.events, &self.result.events_by_time);
+        let traced = match self.is_quick && events > QUICK_EVENTS_MAX {
+            true => TRACED_EVENTS.min(events / QUICK_TRACED_SHARE),
+            false => TRACED_EVENTS,
+        };
+        let earlier = &slices[..slices.partition_point(|&(end, _)| end <= until)];
+        let skipped = earlier.last().map_or(0, |&(_, events)| events.saturating_sub(traced));
+        let from = earlier.iter().find(|&&(_, events)| skipped > 0 && events >= skipped);
+        let from = from.map_or(0, |(end, _)| end.0.min(until.0.saturating_sub(TRACED_TIME_MIN.0)));
+        let mut trace = CausalTrace::new(self.plan.clone(), SimTime(from));
+        (trace.until, trace.size_max) = (until, traced as usize * 3);
+        let RunOptions { seed, without, skipped, investigation, .. } = options;
+        let (until, tracers) = (options.until.or(Some(until)), vec![&mut trace as _]);
+        let rest = RunOptions::default();
+        self.rerun(RunOptions { seed, without, skipped, until, tracers, investigation, ..rest })?;
         Ok(trace)
     }
 }

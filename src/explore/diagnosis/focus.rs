@@ -5,6 +5,7 @@
 
 use super::causal_trace::{CausalTrace, TracedAction};
 use super::failure::Diagnosis;
+use crate::formatting::is_lookup_result;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
 
@@ -49,6 +50,12 @@ pub(super) struct Focus {
     /// The hosts that have lost a message to an involved host after `quiet_since`. They may have
     /// had to take over from that host, so their actions help explain why they did not.
     survivors: SortedSet<ActorId>,
+    /// Whether an expectation of the scenario failed, rather than an invariant.
+    pub is_expectation: bool,
+    /// The client and start of the lookup that violated the expectation, if one did.
+    lookup: Option<(ActorId, SimTime)>,
+    /// The other hosts that looked up the same name. Their lookups do not explain this one.
+    other_clients: SortedSet<ActorId>,
 }
 
 impl Focus {
@@ -84,7 +91,20 @@ impl Focus {
             survivors: SortedSet::new(),
             description: what.into(),
             at,
+            is_expectation: diagnosis.violation.invariant.is_none(),
+            lookup: None,
+            other_clients: SortedSet::new(),
         };
+        if let Some(lookup) = &diagnosis.violation.lookup {
+            let (client, name) = (ActorId(lookup.client.0), lookup.name.to_string());
+            let incidents = trace.actions.iter().map(|action| &action.incident);
+            let lookups = incidents.filter(|it| it.about.contains(&name) && is_lookup_result(it));
+            // A server may perform lookups too, but its actions are part of the path.
+            let is_client = |it: &ActorId| !diagnosis.plan.hosts[it.0 as usize].has_server;
+            let others = lookups.map(|it| it.actor).filter(|it| *it != client && is_client(it));
+            (focus.lookup, focus.other_clients) =
+                (Some((client, lookup.started)), others.collect());
+        }
         if focus.objects.is_empty() {
             // The failure names no object, so use the objects of the message that triggered it.
             let mut last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
@@ -114,6 +134,35 @@ impl Focus {
     pub(crate) fn is_on_topic(&self, action: &TracedAction) -> bool {
         self.objects.is_empty()
             && stems(&action.incident.description).any(|stem| self.topics.contains(stem))
+    }
+
+    /// Returns the hosts that the failure names or involves.
+    pub(super) fn parties(&self) -> impl Iterator<Item = ActorId> + '_ {
+        self.hosts.iter().chain(&self.involved).copied()
+    }
+
+    /// Returns whether `action` is merely the start or the end of the lookup that failed.
+    pub(super) fn is_the_lookup(&self, action: &TracedAction) -> bool {
+        let incident = &action.incident;
+        self.lookup.is_some_and(|(client, started)| {
+            let is_start = incident.at == started && incident.kind == IncidentKind::Routine;
+            incident.actor == client
+                && action.message.is_none()
+                && (is_start || incident.at == self.at)
+        })
+    }
+
+    /// Returns whether `action` belongs to another client's lookup of the same name.
+    pub(super) fn is_of_other_client(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
+        let actors = [Some(action), trace.triggered_by(action)].into_iter().flatten();
+        let mut ends = actors.flat_map(|it| {
+            it.message
+                .as_ref()
+                .and_then(|message| message.to)
+                .into_iter()
+                .chain([it.incident.actor])
+        });
+        ends.any(|host| self.other_clients.contains(&host))
     }
 
     /// Returns whether the failure names `host`.
@@ -162,7 +211,7 @@ impl Focus {
     /// affects the network.
     pub(crate) fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
         let incident = &action.incident;
-        let hosts = self.hosts.iter().chain(&self.involved).map(|&host| trace.name(host));
+        let hosts = self.parties().map(|host| trace.name(host));
         let mut names = hosts.chain(self.objects.iter().map(String::as_str));
         incident.kind == IncidentKind::Fault && incident.about.is_empty()
             || names.any(|name| {

@@ -1,13 +1,31 @@
-//! Asks the plugins' investigators for the cause of a failure, and tests the fixes that they
-//! suggest.
+//! Asks the plugins' investigators for the cause of a failure, or of the rows of an impact table.
 
 use super::failure::{Diagnosis, DiagnosisError};
+use crate::investigation::{Investigation, LookupSelector};
 use crate::run::{RunOptions, run};
+use crate::world_builder::BuildError;
 use std::sync::Arc;
-use winstorm_scenario::metrics::{ExpectationKind, Findings, Verdict};
-use winstorm_scenario::{
-    ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, Investigator, View,
+use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::impact::{ImpactCause, NOTICED_NS};
+use winstorm_scenario::metrics::lookups::LookupResult::{self, Failed, Ghost, Right, Stale, Wrong};
+use winstorm_scenario::metrics::{
+    Cause, CauseKind, ExpectationKind, Findings, RunResult, Violation,
 };
+use winstorm_scenario::{
+    CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric, HostRef,
+    HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
+};
+
+/// The number of candidates for the representative lookup that are all investigated. Beyond it,
+/// ever fewer are, so that the cost grows with the logarithm of their number.
+const CANDIDATES_IN_FULL: u64 = 32;
+
+/// The maximum number of entries of an impact analysis that are investigated, most urgent first.
+const IMPACT_NEEDS_MAX: usize = 300;
+
+/// The maximum number of hosts that are examined when an event was not logged.
+const SILENT_HOSTS_MAX: usize = 4;
 
 impl Diagnosis<'_> {
     /// Returns the causes of the failure, at the cost of one replay. No fix is tested.
@@ -16,48 +34,206 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
     pub fn causes(&self) -> Result<Findings, DiagnosisError> {
-        let (at, mut findings) = (self.violation.at, Findings::default());
-        let is_wanted = self.failure.kind != ExpectationKind::Never;
-        let mut investigate = |view: &View<'_>, investigators: &[Box<dyn Investigator>]| {
-            let collectors = &|| (view.collectors)();
-            let view =
-                View { plan: view.plan, world: view.world, oracles: view.oracles, collectors };
-            let mut inquiry = Inquiry::new(view, at, is_wanted, investigators);
-            self.ask_first_questions(&mut inquiry);
-            findings = inquiry.finish();
-        };
-        let investigate = Some(&mut investigate as _);
-        self.rerun(RunOptions { until: Some(at), investigate, ..RunOptions::default() })?;
+        let ((), findings) = self.investigating(|options| self.rerun(options).map(drop))?;
         Ok(findings)
     }
 
-    fn ask_first_questions(&self, inquiry: &mut Inquiry<'_>) {
-        if let Some(lookup) = &self.violation.lookup {
-            inquiry.ask(lookup);
-        } else if let Some(invariant) = &self.violation.invariant {
-            inquiry.ask(&FailedInvariant(invariant.clone()));
-        } else if let Some(expect) = self.expectation() {
-            for fact in expect.condition.facts.iter() {
-                inquiry.ask(fact);
-            }
-            if let ConditionEvaluation::Metric(metric) = &expect.condition.evaluation {
+    /// Calls `replay` with the options of a replay that investigates the failure.
+    pub(super) fn investigating<T>(
+        &self,
+        replay: impl FnOnce(RunOptions<'_>) -> Result<T, DiagnosisError>,
+    ) -> Result<(T, Findings), DiagnosisError> {
+        let (expect, violation) = (self.expectation().cloned(), self.violation.clone());
+        let is_wanted = self.failure.kind != ExpectationKind::Never;
+        let needs_lookup = violation.lookup.is_none() && violation.invariant.is_none();
+        let select = expect.clone().filter(|_| needs_lookup).map(representative_lookup);
+        let mut investigation = Investigation::new(self.plan, select);
+        investigation.last_questions = Some(Box::new(move |inquiry| {
+            inquiry.is_wanted = is_wanted;
+            ask_first_questions(&violation, expect.as_deref(), inquiry);
+        }));
+        let (until, attached) = (Some(self.violation.at), Some(&mut investigation));
+        let value = replay(RunOptions { until, investigation: attached, ..RunOptions::default() })?;
+        let of_lookup = investigation.of_lookups.remove(&0);
+        let mut findings = match of_lookup {
+            Some(findings) if investigation.at_end.causes.is_empty() => findings,
+            _ => investigation.at_end,
+        };
+        tidy(&mut findings.causes, self.plan);
+        let hops = findings.ruled_out.iter_mut();
+        hops.for_each(|hop| self.plan.code_page.decode_escapes(&mut hop.description));
+        Ok((value, findings))
+    }
+}
+
+/// Finds the cause of the last affected lookup for each row of the impact analysis of `result`, in
+/// one replay. Does nothing if no lookup was affected. `stopped` is polled to decide whether to
+/// give up.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`run`].
+pub fn explain_impact(
+    plan: &Arc<Plan>,
+    result: &mut RunResult,
+    stopped: &dyn Fn() -> bool,
+) -> Result<(), BuildError> {
+    let Some(impact) = &mut result.impact else { return Ok(()) };
+    let needs = impact.needs.iter().enumerate();
+    let mut harmed = Vec::from_iter(needs.filter_map(|(n, it)| Some((n, it, it.worst.as_ref()?))));
+    sort_by_key(&mut harmed, |(_, need, worst)| (worst.harm, !need.is_of_domain));
+    let mut wanted: SortedMap<SimTime, Vec<_>> = SortedMap::new();
+    for (index, need, worst) in harmed.into_iter().take(IMPACT_NEEDS_MAX) {
+        let row = (index, need.who.clone(), need.name.clone(), worst.named.clone());
+        wanted.entry(SimTime(worst.last_ns)).or_default().push(row);
+    }
+    if wanted.is_empty() {
+        return Ok(());
+    }
+    let same = plan.clone();
+    let select = move |ended: &CompletedLookup<'_>| {
+        let (rows, client) = (wanted.get(&ended.lookup.started)?, HostRef(ended.lookup.client));
+        let mut asked = ended.name.to_string();
+        same.code_page.decode_escapes(&mut asked);
+        let row = rows.iter().find(|(_, who, name, hosts)| {
+            let is_named = hosts.is_empty() || hosts.iter().any(|it| it == same.name_of(client));
+            *who == same.group_of(client).name && *name == asked && is_named
+        });
+        row.map(|row| row.0).filter(|_| ended.lookup.answer != Right || is_slow(ended))
+    };
+    let mut investigation = Investigation::new(plan, Some(Box::new(select)));
+    let options = RunOptions {
+        seed: Some(result.seed),
+        until: Some(SimTime::ZERO + result.sim_time),
+        progress: Some(&mut |_| !stopped()),
+        investigation: Some(&mut investigation),
+        ..RunOptions::default()
+    };
+    run(&result.scenario, plan, options)?;
+    for (index, mut findings) in investigation.of_lookups {
+        tidy(&mut findings.causes, plan);
+        let worst = impact.needs[index].worst.as_mut().expect("only harmed needs are selected");
+        worst.cause = findings.causes.into_iter().next().map(|cause| {
+            let Cause { code, host, summary, settings, .. } = cause;
+            ImpactCause { code: code.into(), host, summary, settings }
+        });
+    }
+    Ok(())
+}
+
+/// Removes repeated causes, decodes the names in the others, and moves settings and timers ahead
+/// of events, which are often no more than the occasion of a failure.
+fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
+    sort_by_key(causes, |cause| cause.kind == CauseKind::Event);
+    causes.dedup_by(|a, b| a.summary == b.summary);
+    for Cause { summary, path, .. } in causes {
+        let texts = path.iter_mut().map(|hop| &mut hop.description).chain([summary]);
+        texts.for_each(|text| plan.code_page.decode_escapes(text));
+    }
+}
+
+fn ask_first_questions(
+    violation: &Violation,
+    expect: Option<&ExpectPlan>,
+    inquiry: &mut Inquiry<'_>,
+) {
+    if let Some(lookup) = &violation.lookup {
+        inquiry.ask(lookup);
+    } else if let Some(invariant) = &violation.invariant {
+        inquiry.ask(&FailedInvariant(invariant.clone()));
+    } else if let Some(expect) = expect {
+        for fact in expect.condition.facts.iter() {
+            inquiry.ask(fact);
+        }
+        match &expect.condition.evaluation {
+            ConditionEvaluation::Metric(metric) => {
                 inquiry.ask(&FailedMetric(metric.name.clone()));
             }
-        }
-    }
-
-    /// Returns the causes of the failure, and the first candidate fix with which the run passes.
-    pub(super) fn causes_and_fix(&self) -> Result<Findings, DiagnosisError> {
-        let mut findings = self.causes()?;
-        for candidate in findings.causes.iter().flat_map(|cause| &cause.candidates) {
-            let Ok(plan) = self.plan.with_overrides(candidate) else { continue };
-            let options = RunOptions { seed: Some(self.result.seed), ..RunOptions::default() };
-            let result = run(&self.result.scenario, &Arc::new(plan), options)?;
-            if self.outcome_in(&result).is_some_and(|it| it.verdict == Verdict::Pass) {
-                findings.fix = candidate.clone();
-                break;
+            ConditionEvaluation::Event(_, id) if !inquiry.is_wanted => {
+                inquiry.ask(&UnexpectedEvent(*id));
             }
+            ConditionEvaluation::Event(hosts, id) if hosts.len() <= SILENT_HOSTS_MAX => {
+                for &host in hosts {
+                    if inquiry.ask(&HostUnavailable(host)).is_none() {
+                        let name = inquiry.name(host);
+                        inquiry.passed(host, format!("{name} runs, but has not logged event {id}"));
+                    }
+                }
+            }
+            _ => {}
         }
-        Ok(findings)
     }
+}
+
+/// Returns a selector for the lookup that best represents the failure of an expectation that no
+/// single lookup has violated: the latest of the worst lookups.
+fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
+    let (mut worst, mut count, mut next) = (SimDuration::ZERO, 0, 1);
+    let is_wanted = expect.kind.keyword() != ExpectationKind::Never;
+    Box::new(move |ended| {
+        let severity = match &expect.condition.evaluation {
+            ConditionEvaluation::Lookup(test) if is_wanted => {
+                (test(ended) == Some(false)).then_some(SimDuration::ZERO)
+            }
+            ConditionEvaluation::Tally(tally) if is_wanted => {
+                let (is_hit, counts) = (tally.counts)(ended.lookup.answer);
+                let is_bad = counts && !(tally.holds)(is_hit.into(), 1);
+                let is_counted = HostRef(ended.lookup.client).index_in(&tally.hosts).is_some();
+                (is_bad && is_counted).then_some(SimDuration::ZERO)
+            }
+            ConditionEvaluation::Metric(metric) => severity_for(metric, is_wanted, ended),
+            _ => None,
+        };
+        let severity = severity.filter(|&severity| severity >= worst)?;
+        count += 1;
+        let is_due = count >= next || severity > worst * 2;
+        worst = severity;
+        is_due.then(|| {
+            next = count + 1 + count / CANDIDATES_IN_FULL;
+            0
+        })
+    })
+}
+
+/// Returns how much a lookup worsens a metric, or `None` if it does not. The result is the lookup's
+/// duration for a metric of durations, and otherwise zero.
+fn severity_for(
+    metric: &MetricCondition,
+    is_wanted: bool,
+    ended: &CompletedLookup<'_>,
+) -> Option<SimDuration> {
+    let definition = metric.definition?;
+    // A bad lookup explains nothing if the expectation fails because the metric is too good.
+    let limit = match (definition.better, is_wanted) {
+        (Better::Less, true) | (Better::More, false) => &metric.limit.at_most,
+        (Better::More, true) | (Better::Less, false) => &metric.limit.at_least,
+        (Better::Neither, _) => return None,
+    };
+    limit.as_ref()?;
+    let is = |results: &[LookupResult]| results.contains(&ended.lookup.answer);
+    let worsens = match definition.name {
+        "lookup.time" => return Some(ended.lookup.ended.since(ended.lookup.started)),
+        "lookup.slow" | "impact.slowed" => is(&[Right]) && is_slow(ended),
+        "lookup.failed" | "fault.LABEL.failed_lookups" => is(&[Failed]),
+        "lookup.stale" => is(&[Stale, Ghost]),
+        "lookup.wrong" => is(&[Wrong]),
+        "lookup.host_down" => is(&[Ghost]),
+        "loss.stale_answers" | "fault.LABEL.stale_answers" => is(&[Stale, Wrong, Ghost]),
+        "lookup.success" | "impact.cut_off" => is(&[Failed, Stale, Wrong]),
+        "lookup.within_1s"
+        | "name.still_unresolved"
+        | "name.unresolved_time"
+        | "loss.unresolved_time"
+        | "fault.LABEL.unresolved_time"
+        | "fault.LABEL.recovery_time"
+        | "fault.LABEL.not_recovered" => {
+            is(&[Failed, Stale, Wrong]) || is(&[Right]) && is_slow(ended)
+        }
+        _ => false,
+    };
+    worsens.then_some(SimDuration::ZERO)
+}
+
+fn is_slow(ended: &CompletedLookup<'_>) -> bool {
+    ended.lookup.ended.since(ended.lookup.started).nanos() >= NOTICED_NS
 }

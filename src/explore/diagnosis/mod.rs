@@ -7,6 +7,7 @@ mod causal_trace;
 mod diff;
 mod excerpts;
 mod failure;
+mod fixes;
 mod focus;
 mod investigate;
 mod reasons;
@@ -15,3 +16,4 @@ mod why;
 
 pub use excerpts::ExcerptRecorder;
 pub use failure::{Diagnosis, DiagnosisError};
+pub use investigate::explain_impact;

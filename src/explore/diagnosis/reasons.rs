@@ -52,6 +52,7 @@ struct Repeated {
 pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
     let of_hosts =
         trace.actions.iter().enumerate().rev().filter(|(_, action)| is_significant(action));
+    let of_hosts = of_hosts.filter(|(_, action)| !focus.is_of_other_client(action, trace));
     let near: Vec<(usize, &TracedAction, Relevance)> = of_hosts
         .filter_map(|(index, action)| Some((index, action, focus.relevance(action)?)))
         .collect();
@@ -78,7 +79,12 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
-        description.extend(describe_trigger(action, earlier, trace));
+        let trigger = describe_trigger(action, earlier, trace);
+        // The failed lookup is the failure itself. Only what it was waiting for is informative.
+        if focus.is_the_lookup(action) && trigger.is_none() {
+            continue;
+        }
+        description.extend(trigger);
         let own = weight_of(action)
             + weight_at(relevance)
             + ON_TOPIC * usize::from(focus.is_on_topic(action));
@@ -93,7 +99,12 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         let is_echo = at == focus.at
             && restated == Some(&action.incident.description)
             && action.incident.kind == IncidentKind::Notable;
-        let weight = match (is_echo, is_named) {
+        // A refusal lasts until something changes, so its age does not matter either.
+        let is_refusal = focus.is_expectation
+            && action.message.is_none()
+            && action.incident.kind >= IncidentKind::Change
+            && action.incident.description.contains("refuse");
+        let weight = match (is_echo, is_named || is_refusal) {
             (true, _) => 0,
             (_, true) => own as i32 + 2,
             _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
@@ -174,6 +185,7 @@ fn describe_action(action: &TracedAction, trace: &CausalTrace) -> String {
     let fate = fate(action, delivery, trace).map_or(String::new(), |it| format!(", which {it}"));
     match delivery.to {
         Some(to) => format!("sends {} {message}{fate}", trace.name(to)),
+        None if action.is_broadcast => format!("broadcasts {message}{fate}"),
         None => format!("sends {message}{fate}"),
     }
 }

@@ -2,30 +2,31 @@
 //!
 //! The run is replayed with tracing, and the host actions that concern the failure's hosts and
 //! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
-//! step is to blame is tested rather than guessed: the run is replayed without it.
+//! step is to blame is tested rather than guessed: the run is replayed without it. The same replay
+//! serves the investigators, whose causes are shown above the ranked actions.
 
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::{Diagnosis, DiagnosisError, without};
+use super::fixes::Trials;
 use super::focus::Focus;
 use super::reasons::{Clue, clues, is_lost, without_numbers};
 use crate::run::RunOptions;
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
-use winstorm_scenario::ConditionEvaluation;
 use winstorm_scenario::metrics::{
-    ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
+    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, Verdict,
+    Violation, mentions,
 };
+use winstorm_scenario::{ConditionEvaluation, PerformsLookups, amounts, path_of};
 
 /// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;
 /// The approximate number of reasons listed in the long explanation.
 const CHAIN: usize = 14;
 
-/// The total number of simulation events to spend on replays that test whether a fault or step
-/// caused the failure. Each such replay omits one fault or step. `TRIALS_MAX` limits the number of
-/// replays.
-const TRIAL_EVENTS: u64 = 4_000_000;
+/// The maximum number of replays that test whether a fault or step caused the failure. Each such
+/// replay omits one fault or step.
 const TRIALS_MAX: usize = 16;
 
 /// The number of rows that the message diagram shows before the failure.
@@ -54,10 +55,15 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if a replay is interrupted or cannot be built.
     pub fn why(&self) -> Result<Explanation, DiagnosisError> {
-        let (at, trace, focus) = self.failure_context()?;
-        let mut warnings = Vec::new();
+        let ((at, trace, focus), mut findings) = self.investigating(|it| self.context_with(it))?;
+        let (mut warnings, mut sufficient) = (Vec::new(), SortedSet::new());
+        if !self.failure.detail.contains(&self.violation.description)
+            && self.violation.lookup.is_none()
+        {
+            warnings.push(format!("at the time of the failure, {}", self.violation.description));
+        }
         let mut clues = clues(&trace, &focus);
-        let suspects = self.suspects(&trace, &focus, &mut warnings)?;
+        let suspects = self.suspects(&trace, &focus, &mut sufficient, &mut warnings)?;
         if trace.from > SimTime::ZERO {
             let only = "only faults and steps were analyzed";
             warnings.push(format!(
@@ -73,12 +79,11 @@ impl Diagnosis<'_> {
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
             lost.weight = NEEDED;
         }
-        let waiting = self.waiting(at);
-        let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
+        let room = BRIEF - usize::from(root.is_some());
         let reported = |mut chosen: Vec<&Clue>| {
             sort_by_key(&mut chosen, |clue| Reverse(clue.index));
             chosen.dedup_by_key(|clue| clue.index);
-            Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
+            Vec::from_iter(chosen.iter().map(|clue| clue.reason.clone()))
         };
         sort_by_key(&mut clues, |clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
@@ -91,17 +96,79 @@ impl Diagnosis<'_> {
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
             around.chain([trace.excerpt(trace.actions.len(), ROWS_BEFORE, 0)]).flatten().collect();
-        let findings = self.causes_and_fix()?;
+        // The ranked actions explain a violated invariant better than the fault that exposed it.
+        if findings.causes.is_empty() && self.violation.invariant.is_none() {
+            let root = root.filter(|root| sufficient.contains(&root.index));
+            findings.causes.extend(root.map(|root| self.cause_from(&trace.actions[root.index])));
+        }
+        let hosts = self.hosts_involved(&findings, &focus, &trace);
+        drop(trace);
+        let is_involved = |name: &str| hosts.contains(name) || mentions(&focus.description, name);
+        warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
         Ok(Explanation {
             failure: self.failure.clone(),
             at,
             findings,
+            notes: self.notes_about(&hosts),
             brief,
             chain,
             all,
             warnings,
             excerpts,
         })
+    }
+
+    /// Returns the fault or step in `action`, without which the run passes, as a cause.
+    fn cause_from(&self, action: &TracedAction) -> Cause {
+        let suspect = action.suspect.expect("the action is a fault or step");
+        let (code, noun, label) = match suspect {
+            Suspect::Fault(index) => ("trial.fault", "fault", &self.result.faults[index].name),
+            Suspect::Step(step) => ("trial.step", "step", &self.plan.steps[step.index()].label),
+        };
+        let summary = format!(
+            "Found by trial: the failure does not occur without the {noun} `{label}` at {} ({}).",
+            amounts::clock(action.incident.at),
+            self.describe_suspect(action, suspect)
+        );
+        let host = action.incident.about.first().cloned().unwrap_or_default();
+        Cause::new(code, CauseKind::Event, host, summary)
+    }
+
+    /// Returns the names of the hosts that the failure involves, and of their templates.
+    fn hosts_involved(
+        &self,
+        findings: &Findings,
+        focus: &Focus,
+        trace: &CausalTrace,
+    ) -> SortedSet<String> {
+        let hops = findings.causes.iter().flat_map(|it| &it.path).chain(&findings.ruled_out);
+        let found = hops.map(|hop| &*hop.host).chain(findings.causes.iter().map(|it| &*it.host));
+        let names = SortedSet::from_iter(found.chain(focus.parties().map(|it| trace.name(it))));
+        let hosts = self.plan.host_refs().filter(|&host| names.contains(self.plan.name_of(host)));
+        let both =
+            |host| [self.plan.name_of(host).into(), self.plan.group_of(host).template.clone()];
+        hosts.flat_map(both).collect()
+    }
+
+    /// Returns the loader's warnings that mention one of `hosts`, or point at one of their settings
+    /// or at the failed expectation.
+    fn notes_about(&self, hosts: &SortedSet<String>) -> Vec<Note> {
+        let (source, index) =
+            (&self.plan.source, self.failure_index().map(|it| (it + 1).to_string()));
+        let is_related = |keys: &[String]| match keys {
+            [top, name, ..] if top == "host" => hosts.contains(name),
+            [top, number, ..] => top == "expect" && Some(number) == index.as_ref(),
+            _ => false,
+        };
+        let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };
+        let own = settings.iter().filter(|(keys, _)| is_related(keys));
+        let places = Vec::from_iter(own.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
+        let concerns = |note: &&Note| {
+            let asked = self.violation.lookup.as_ref().map(|it| it.name.to_string());
+            places.contains(&Origin::File { file: note.file.clone(), line: note.line })
+                || hosts.iter().chain(&asked).any(|name| mentions(&note.message, name))
+        };
+        self.plan.notes.iter().filter(concerns).cloned().collect()
     }
 
     /// Returns the clue for the last message lost while the fault `root` was active. That message
@@ -130,8 +197,16 @@ impl Diagnosis<'_> {
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
     /// failure.
     pub(super) fn failure_context(&self) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
+        self.context_with(RunOptions::default())
+    }
+
+    /// Like [`Diagnosis::failure_context`], with the `options` of the traced replay.
+    fn context_with(
+        &self,
+        options: RunOptions<'_>,
+    ) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
         let at = self.failure_time()?;
-        let trace = self.causal_trace(at, RunOptions::default())?;
+        let trace = self.causal_trace(at, options)?;
         let mut what = self.violation.description.clone();
         if at < self.violation.at {
             // A metric names no host, so use the action that has just completed.
@@ -158,10 +233,7 @@ impl Diagnosis<'_> {
         };
         let evaluation = self.expectation().map(|it| &it.condition.evaluation);
         let is_metric = matches!(evaluation, Some(ConditionEvaluation::Metric(_)));
-        if is_metric
-            && self.runs_within(TRIAL_EVENTS) >= TRIALS_MAX
-            && fails_by(broken.saturating_sub(1))?
-        {
+        if is_metric && self.trial_runs() >= TRIALS_MAX && fails_by(broken.saturating_sub(1))? {
             while broken - valid > PRECISION {
                 let middle = valid.midpoint(broken);
                 *(if fails_by(middle)? { &mut broken } else { &mut valid }) = middle;
@@ -170,31 +242,22 @@ impl Diagnosis<'_> {
         Ok(SimTime(broken))
     }
 
-    /// Describes what a failed goal was waiting for. Returns `None` for other kinds of expectation.
-    fn waiting(&self, at: SimTime) -> Option<Reason> {
-        let is_goal = matches!(self.failure.kind, ExpectationKind::Goal | ExpectationKind::Reach);
-        let wanted = &self.expectation().filter(|_| is_goal)?.condition.description;
-        let mut description = format!("requires that {wanted}");
-        if !self.failure.detail.contains(&self.violation.description) {
-            description += &format!("; however, {}", self.violation.description);
-        }
-        Some(Reason { at, who: "the expectation".into(), description })
-    }
-
     /// Returns a clue for each fault and step that preceded the failure. As far as the budget
     /// allows, the run is replayed without each of them, and the clue states whether the failure
-    /// still occurred.
+    /// still occurred. `sufficient` receives the index of each action without which the
+    /// expectation passes.
     fn suspects(
         &self,
         trace: &CausalTrace,
         focus: &Focus,
+        sufficient: &mut SortedSet<usize>,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Clue>, DiagnosisError> {
         let actions = trace.actions.iter().enumerate().rev();
         let mut all: Vec<_> =
             actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
         sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
-        let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
+        let trials = self.trial_runs().min(TRIALS_MAX);
         let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
         let is_alike = |other: &Violation| {
             without_numbers(&other.description) == without_numbers(&self.violation.description)
@@ -238,6 +301,14 @@ impl Diagnosis<'_> {
                 }
                 Some(Some(_)) => (guess - 1, format!("; the failure also occurs without {this}")),
             };
+            // A step that performs a lookup reveals a failure, but does not cause it.
+            let is_lookup = matches!(suspect, Suspect::Step(step)
+                if self.plan.steps[step.index()].action.facts.of::<PerformsLookups>().next().is_some());
+            let weight =
+                if is_lookup && self.violation.lookup.is_some() { UNRELATED } else { weight };
+            if !is_lookup && trial.is_some_and(|it| self.effect_of(self.plan, &it).is_some()) {
+                sufficient.insert(index);
+            }
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
             let reason = Reason { at: action.incident.at, who, description };
@@ -246,7 +317,7 @@ impl Diagnosis<'_> {
         if self.violation.at == SimTime::ZERO {
             warnings
                 .push("the failure is present from the start, before any host has acted".into());
-        } else if !has_faults {
+        } else if !has_faults && !self.result.faults.is_empty() {
             warnings.push("no fault had started when the failure occurred".into());
         } else if fails_without_faults {
             warnings.push("the same failure occurs without any faults".into());

@@ -4,6 +4,7 @@
 mod lanes;
 mod messages;
 
+use super::causes;
 use super::chart::Placement;
 use super::command::{failure_command, replay_command};
 use super::format::{
@@ -40,7 +41,7 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     let mut page = Html::begin(verdict, title_of(result), &facts, missing(result));
     result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.describe()));
     result.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
-    result.why.iter().for_each(|why| cause(&mut page, why));
+    result.why.iter().for_each(|why| cause(&mut page, result, why));
     page.links_here();
     page.charts("Overview", charts, Placement::Lead);
     super::impact::section(&mut page, &result.impacts());
@@ -89,7 +90,7 @@ fn time_cell(seconds: f64, more: &str, text: &str) -> Markup {
     Markup(format!("<td class=\"t\">{}</td>", link(seconds, more, text)))
 }
 
-fn cause(page: &mut Html, why: &Explanation) {
+fn cause(page: &mut Html, result: &RunResult, why: &Explanation) {
     let row = |it: &Reason| {
         let time = time_cell(it.at.as_secs_f64(), "", &it.at.to_string());
         time + td("t", &it.who) + td("", &it.description)
@@ -98,8 +99,23 @@ fn cause(page: &mut Html, why: &Explanation) {
     page.markup(&format!(
         "<section class=\"card\" id=\"cause\"><b class=\"fail\">{title}</b>: {detail}"
     ));
-    page.markup("<h3>Causes, most recent first</h3>");
+    for cause in &why.findings.causes {
+        let (code, summary) = (escape(cause.code), escape(&cause.summary));
+        page.markup(&format!("<p data-cause=\"{code}\"><b>{summary}</b></p>"));
+    }
+    let details = causes::details(why, usize::MAX);
+    if !details.is_empty() {
+        page.table(&[], details.iter().map(|(label, text)| td("t", label) + td("", text)));
+    }
+    if let Some((effect, options)) = causes::fix_lines(result, why) {
+        page.paragraph("", &effect);
+        page.lines(&options);
+    }
+    page.markup("<h3>Most relevant events, latest first</h3>");
     page.table(&[], why.brief.iter().map(row));
+    if why.findings.causes.is_empty() {
+        page.paragraph("soft", causes::NO_CAUSE);
+    }
     why.warnings.iter().for_each(|warning| page.paragraph("soft", warning));
     page.markup("<details><summary>Show the full chain of causes</summary>");
     page.table(&[], why.chain.iter().map(row));

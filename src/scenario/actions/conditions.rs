@@ -1,5 +1,6 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
+use crate::causes::ServiceRuns;
 use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
 use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
@@ -74,6 +75,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             builder.require_program(&hosts.hosts, &program, service.span);
             let description =
                 format!("{program} is running on {}", builder.describer().target(&hosts));
+            let question = ServiceRuns(hosts.clone(), program.clone());
             let wanted = program.clone();
             let concerns = |what: &HostEventKind| {
                 matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
@@ -83,7 +85,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 true => format!("{program} is running on {name}"),
                 false => format!("{program} is not running on {name}"),
             };
-            Some(host_condition(description, hosts, concerns, holds, found))
+            Some(host_condition(description, hosts, concerns, holds, found).with_fact(question))
         },
     ),
 ];

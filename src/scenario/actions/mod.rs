@@ -6,7 +6,7 @@ mod registry;
 mod steps;
 mod workloads;
 
-use crate::{Instrumentation, Keywords, Plugin};
+use crate::{Instrumentation, Keywords, Plugin, Reporting};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
@@ -18,6 +18,7 @@ pub static COMMON: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
+    reporting: Reporting { investigator: crate::causes::investigator, ..Reporting::EMPTY },
     ..Plugin::named("common")
 };
 

@@ -1,6 +1,6 @@
 //! The root cause of a failure, as plain data.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The reason why something did not happen: the hop at which it stopped, and what stopped it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -10,7 +10,8 @@ pub struct Cause {
     pub code: &'static str,
     /// Whether an event, a timer or a setting is to blame.
     pub kind: CauseKind,
-    /// The name of the host at which the path stopped.
+    /// The name of the host at which the path stopped. Empty if the cause was found by trial and
+    /// belongs to no host.
     pub host: String,
     /// One or two sentences that state the cause without further context.
     pub summary: String,
@@ -46,7 +47,7 @@ pub struct Hop {
 }
 
 /// A setting that contributes to a [`Cause`].
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BlamedSetting {
     /// The path of the key, as `--set` accepts it.
     pub path: String,
@@ -58,7 +59,7 @@ pub struct BlamedSetting {
 }
 
 /// A source of a setting's value.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "source")]
 pub enum Origin {
     /// A line of a scenario file or of a file that it refers to.
@@ -107,6 +108,12 @@ impl std::fmt::Display for Origin {
 }
 
 impl Cause {
+    /// Creates a cause without a path, settings or candidates.
+    pub fn new(code: &'static str, kind: CauseKind, host: String, summary: String) -> Cause {
+        let (path, settings, candidates) = Default::default();
+        Cause { code, kind, host, summary, path, settings, candidates }
+    }
+
     /// Adds a setting that is to blame.
     pub fn blame(&mut self, setting: BlamedSetting) -> &mut Cause {
         self.settings.push(setting);
@@ -120,6 +127,18 @@ impl Cause {
     }
 }
 
+impl std::fmt::Display for BlamedSetting {
+    /// Formats the setting as `path = value (from ORIGIN)`.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let origin = Vec::from_iter(self.origin.iter().map(Origin::to_string)).join(", from ");
+        match &self.value {
+            Some(value) => write!(f, "{} = {value} (from {origin})", self.path),
+            None if self.origin == [Origin::Default] => write!(f, "{} is not set", self.path),
+            None => write!(f, "{} is not set (from {origin})", self.path),
+        }
+    }
+}
+
 /// What the investigators found out about a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Findings {
@@ -129,4 +148,6 @@ pub struct Findings {
     pub ruled_out: Vec<Hop>,
     /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.
     pub fix: Vec<String>,
+    /// What `fix` achieves, such as `the run passes`. Empty if there is no fix.
+    pub fix_effect: String,
 }

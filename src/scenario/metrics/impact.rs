@@ -5,6 +5,7 @@
 //! the scenario and each name. Lookups of a name whose owner was down are inconclusive and are
 //! excluded.
 
+use super::cause::BlamedSetting;
 use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -100,6 +101,22 @@ pub struct AdverseEffect {
     pub last_ns: u64,
     /// A description of how the name was resolved, or why it was not.
     pub way: String,
+    /// The cause of the last affected lookup, if it was investigated and found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<ImpactCause>,
+}
+
+/// The parts of a [`Cause`](super::Cause) that are stored with the results of a sweep.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ImpactCause {
+    /// The identifier of the reason.
+    pub code: String,
+    /// The name of the host at which the lookup stopped.
+    pub host: String,
+    /// One or two sentences that state the cause.
+    pub summary: String,
+    /// The settings that are to blame.
+    pub settings: Vec<BlamedSetting>,
 }
 
 /// The possible effects of a change on a name, most urgent first.
@@ -135,6 +152,11 @@ impl NameNeed {
         worst.or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
+    /// Returns the investigated cause of the worst effect, if there is one.
+    pub fn cause(&self) -> Option<&ImpactCause> {
+        self.worst.as_ref()?.cause.as_ref()
+    }
+
     /// Returns the number of hosts that suffered the worst effect ([`NameNeed::harm`]), or the
     /// total number of hosts if there was no harmful effect.
     pub fn hosts(&self) -> u64 {
@@ -155,6 +177,9 @@ impl NameNeed {
                 for same in both().filter(|it| it.harm == worst.harm) {
                     worst.first_ns = worst.first_ns.min(same.first_ns);
                     worst.last_ns = worst.last_ns.max(same.last_ns);
+                    if worst.cause.is_none() && same.way == worst.way {
+                        worst.cause.clone_from(&same.cause);
+                    }
                 }
                 worst
             });
@@ -203,7 +228,10 @@ impl Impact {
         let mut alike: SortedMap<_, Vec<&NameNeed>> = SortedMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
             let way = need.worst.as_ref().map(|it| &it.way);
-            alike.entry((harm, &need.name, way)).or_default().push(need);
+            alike
+                .entry((harm, &need.name, way, need.cause().map(|it| &it.code)))
+                .or_default()
+                .push(need);
         }
         let mut all = Vec::from_iter(alike.into_iter().map(|((harm, ..), needs)| (harm, needs)));
         all.iter_mut()

@@ -105,7 +105,9 @@ pub struct Explanation {
     pub at: SimTime,
     /// The root causes, and a fix if one was confirmed.
     pub findings: Findings,
-    /// The three most informative causes, latest first.
+    /// The warnings about the scenario that concern the hosts of the failure.
+    pub notes: Vec<Note>,
+    /// The three most informative events, latest first.
     pub brief: Vec<Reason>,
     /// A longer list of about a dozen causes of the failure, which includes those in `brief`.
     pub chain: Vec<Reason>,

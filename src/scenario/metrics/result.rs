@@ -8,7 +8,7 @@ use super::outcomes::{
 };
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::CodePage;
 
 /// The complete result of a finished run.
@@ -29,6 +29,10 @@ pub struct RunResult {
     pub digest: u64,
     /// The number of events dispatched.
     pub events: u64,
+    /// The number of events dispatched by the end of each of a few hundred slices of the run.
+    pub events_by_time: Vec<(SimTime, u64)>,
+    /// The number of lookups that could have succeeded.
+    pub evaluated_lookups: u64,
     /// The calendar time at the start of the run, in seconds since 1970 (UTC); 0 if unspecified.
     pub epoch_unix_s: u64,
     /// How much simulated time passed.

@@ -44,6 +44,24 @@ pub(super) fn scale(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
+/// Compares `run` of a scenario that passes with the same scenario under a limit that it exceeds.
+pub(super) fn failure(sh: &Shell) -> Result<()> {
+    let (winstorm, million) = (winstorm(sh, "release")?, sh.read_file(MILLION)?);
+    let file = "out/failure.toml";
+    table_head("clients | passes, s | fails, s | ratio | passes, MiB | fails, MiB | ratio");
+    for per_region in [625, 2500, 12_500] {
+        sh.write_file(file, million.replace("125000", &per_region.to_string()))?;
+        let run = || cmd!(sh, "{winstorm} run {file} --threads 1");
+        let passes = cost(run(), ANY_VERDICT)?;
+        let fails = cost(run().args(["--set", "expect.2.metric.at_most=1min"]), ANY_VERDICT)?;
+        let cells = |a: f64, b: f64, digits| format!("{a:.digits$} | {b:.digits$} | {:.1}", b / a);
+        let (time, memory) =
+            (cells(passes.cpu, fails.cpu, 2), cells(passes.memory, fails.memory, 0));
+        println!("| {} | {time} | {memory} |", 8 * per_region);
+    }
+    Ok(())
+}
+
 /// Scales the scenario of a million clients down to a tenth. Without `client_keys`, the servers
 /// have the default processor and disk; with them, each server is also a DHCP server.
 fn hundred_thousand(million: &str, client_keys: &str) -> Result<String> {

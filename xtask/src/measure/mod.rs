@@ -20,6 +20,7 @@ topics (see results/README.md):
   build COMMIT                 build and test times of HEAD against COMMIT, and then `speed`
   cluster [SEEDS]              what the cluster swarms find, and what they cover
   engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
+  failure                      the cost of a large run that fails, beside one that passes
   import [RECORDS]             an import from a live WINS server
   kernel | net | wins [ARG..]  the benchmark of that name
   page                         what --out costs, and how soon the page opens
@@ -43,6 +44,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         ["build", commit] => build::build(sh, commit)?,
         ["cluster"] => swarms::cluster(sh, None)?,
         ["cluster", seeds] => swarms::cluster(sh, Some(seeds.parse()?))?,
+        ["failure"] => cost::failure(sh)?,
         ["import"] => cost::import(sh, 100_000)?,
         ["import", records] => cost::import(sh, records.parse()?)?,
         [bench @ ("kernel" | "net" | "wins"), ref args @ ..] => {

@@ -135,7 +135,13 @@ impl WinsPlanExt for WorldPlan {
     }
 
     fn wins_servers(&self) -> impl Iterator<Item = HostRef> + '_ {
-        self.host_refs().filter(|&h| self.wins_of(h).is_some())
+        // Skip whole groups, because this runs for each owner in each traced message.
+        let groups = self.by_group().map(|(first, hosts)| first.0..first.0 + hosts.len() as u32);
+        let groups = groups.filter(|hosts| {
+            let mut nodes = self.parts.of::<ClusteredWins>().iter().flat_map(|it| &it.hosts);
+            self.own_wins(HostRef(hosts.start)).is_some() || nodes.any(|it| hosts.contains(&it.0))
+        });
+        groups.flatten().map(HostRef).filter(|&host| self.wins_of(host).is_some())
     }
 
     fn wins_of(&self, server: HostRef) -> Option<&WinsPlan> {

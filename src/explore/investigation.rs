@@ -1,0 +1,77 @@
+//! The investigators of a replay, and the questions that are put to them during and after it.
+
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::Findings;
+use winstorm_scenario::{
+    CompletedLookup, FailedLookup, Inquiry, Investigator, Occurrence, Plan, View,
+};
+use winstorm_sim::HostEvent;
+
+/// Selects the lookups to investigate as they complete. It returns the number under which the
+/// findings are kept; later findings replace earlier ones with the same number.
+pub(super) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<usize>>;
+
+/// The investigation of one replay. The default value investigates nothing.
+#[derive(Default)]
+pub struct Investigation {
+    investigators: Vec<Box<dyn Investigator>>,
+    select: Option<LookupSelector>,
+    /// The selected lookups that completed during the current event.
+    pending: Vec<(usize, FailedLookup)>,
+    /// The findings about the selected lookups.
+    pub(super) of_lookups: SortedMap<usize, Findings>,
+    /// Asks the questions at the end of the replay.
+    pub(super) last_questions: Option<Box<dyn FnOnce(&mut Inquiry<'_>)>>,
+    /// The answers to `last_questions`.
+    pub(super) at_end: Findings,
+}
+
+impl Investigation {
+    pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
+        let investigators =
+            plan.plugins().iter().filter_map(|it| (it.reporting.investigator)(plan));
+        Investigation { investigators: investigators.collect(), select, ..Investigation::default() }
+    }
+
+    pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
+        self.investigators.iter_mut().for_each(|it| it.on_event(host_event, view));
+    }
+
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
+        if let Some(number) = self.select.as_mut().and_then(|select| select(ended)) {
+            self.pending.push((number, ended.into()));
+        }
+    }
+
+    /// Investigates the lookups that have just completed.
+    pub(super) fn settle(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
+        for (number, lookup) in std::mem::take(&mut self.pending) {
+            let findings = self.inquire(now, view, faults, |inquiry| _ = inquiry.ask(&lookup));
+            self.of_lookups.insert(number, findings);
+        }
+    }
+
+    /// Asks the last questions, and frees what the investigators have recorded.
+    pub(super) fn end(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
+        if let Some(ask) = self.last_questions.take() {
+            self.at_end = self.inquire(now, view, faults, ask);
+        }
+        self.investigators.clear();
+    }
+
+    fn inquire(
+        &self,
+        at: SimTime,
+        view: &View<'_>,
+        faults: &[Occurrence],
+        ask: impl FnOnce(&mut Inquiry<'_>),
+    ) -> Findings {
+        // `View` is invariant in its lifetime, so it is rebuilt with a shorter one.
+        let collectors = &|| (view.collectors)();
+        let view = View { plan: view.plan, world: view.world, oracles: view.oracles, collectors };
+        let mut inquiry = Inquiry::new(view, at, true, &self.investigators).with_faults(faults);
+        ask(&mut inquiry);
+        inquiry.finish()
+    }
+}

@@ -1,0 +1,79 @@
+//! The causes of a failure and its fix, as `why` and `run` print them.
+
+use super::command::shell_line;
+use super::format::unique_in_order;
+use super::summary::{Paint, Style, WIDTH_MIN, reasons};
+use winstorm_base::text::{hanging, one_line};
+use winstorm_scenario::is_replaced;
+use winstorm_scenario::metrics::{Explanation, Hop, RunResult};
+
+/// The number of hops that the summary of a run lists.
+const SHORT_HOPS_MAX: usize = 2;
+
+/// The statement that an explanation has events, but no cause.
+pub(super) const NO_CAUSE: &str = "no root cause was found; the events above are the best clues";
+
+/// Appends the causes with their settings and paths. Without a cause, appends the most relevant
+/// events and what was ruled out.
+pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style: Style) {
+    let (causes, width) = (&why.findings.causes, style.width.max(WIDTH_MIN));
+    for cause in causes {
+        // One line for each cause keeps all of them at the top.
+        let summary = match is_detailed && causes.len() > 1 {
+            true => one_line(&cause.summary),
+            false => hanging(&cause.summary, 2, width),
+        };
+        out.push_str(&format!("  {}\n", style.paint(Paint::Strong, &summary)));
+    }
+    if causes.is_empty() {
+        reasons(out, &why.brief, style);
+    }
+    for (label, text) in details(why, if is_detailed { usize::MAX } else { SHORT_HOPS_MAX }) {
+        let label = style.paint(Paint::Dim, &format!("{label:9}"));
+        out.push_str(&format!("  {label}  {}\n", hanging(&text, 13, width)));
+    }
+    if causes.is_empty() && (is_detailed || why.brief.is_empty()) {
+        let statement = if why.brief.is_empty() { "no root cause was found" } else { NO_CAUSE };
+        out.push_str(&format!("  ({statement})\n"));
+    }
+}
+
+/// Returns the labeled lines that follow the causes: the settings, the loader's warnings, and the
+/// last `hops_max` hops that worked.
+pub(super) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, String)> {
+    let causes = &why.findings.causes;
+    let settings = causes.iter().flat_map(|cause| &cause.settings);
+    let mut lines = Vec::from_iter(settings.map(|it| ("setting", it.to_string())));
+    let notes = why.notes.iter().take(hops_max);
+    lines.extend(notes.map(|it| ("warning", format!("{} ({}:{})", it.message, it.file, it.line))));
+    let (label, hops): (_, Vec<&Hop>) = match causes.iter().any(|it| !it.path.is_empty()) {
+        true => ("path", causes.iter().flat_map(|cause| &cause.path).collect()),
+        false => ("ruled out", why.findings.ruled_out.iter().collect()),
+    };
+    let shown = &hops[hops.len().saturating_sub(hops_max)..];
+    lines.extend(shown.iter().map(|hop| (label, hop.description.clone())));
+    unique_in_order(lines.into_iter())
+}
+
+/// Appends the confirmed fix, if there is one. The options are the last line.
+pub(super) fn fix(out: &mut String, result: &RunResult, why: &Explanation, style: Style) {
+    if let Some((effect, options)) = fix_lines(result, why) {
+        let effect = hanging(&effect, 2, style.width.max(WIDTH_MIN));
+        out.push_str(&format!("  {}\n  {options}\n", style.paint(Paint::Dim, &effect)));
+    }
+}
+
+/// Returns a sentence that says what the confirmed fix achieves, and the fix as options.
+pub(super) fn fix_lines(result: &RunResult, why: &Explanation) -> Option<(String, String)> {
+    let options = |overrides: &[String]| {
+        shell_line(&Vec::from_iter(overrides.iter().flat_map(|it| ["--set".into(), it.clone()])))
+    };
+    let (fix, mut replaced) = (&why.findings.fix, result.overrides.clone());
+    replaced.retain(|old| is_replaced(old, fix));
+    let instead = match replaced.is_empty() {
+        true => String::new(),
+        false => format!(" in place of {}", options(&replaced)),
+    };
+    let effect = format!("Tested: with this change{instead}, {}:", why.findings.fix_effect);
+    (!fix.is_empty()).then(|| (effect, options(fix)))
+}

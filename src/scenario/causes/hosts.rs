@@ -1,0 +1,221 @@
+//! Records when hosts went up and down, and explains why a host was not running.
+
+use super::{network, services};
+use crate::amounts::{clock, drawn};
+use crate::metrics::{CauseKind, Origin};
+use crate::{
+    Boot, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan, Port,
+    UnexpectedEvent, Unreachable, View,
+};
+use std::any::Any;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_sim::{HostEvent, HostEventKind, HostState, StopKind};
+
+/// How long before a log entry about a peer the network is examined.
+const LOGGED_WITHIN: SimDuration = SimDuration::from_mins(1);
+
+/// What the replay has shown about hosts, as far as the world does not keep it.
+#[derive(Default)]
+struct History {
+    /// The time at which each host first came up, indexed by host.
+    first_up: Vec<Option<SimTime>>,
+    /// The latest outage of each host that has had one.
+    outages: SortedMap<HostRef, Outage>,
+    /// The last time at which each host dropped a request because its queue was full.
+    overloaded: SortedMap<HostRef, SimTime>,
+    /// The last time at which each program stopped, by host and index.
+    stopped: SortedMap<(HostRef, usize), SimTime>,
+    /// The latest log entry with each ID that concerns a peer.
+    logged: SortedMap<u32, (SimTime, HostRef, Ipv4Addr)>,
+}
+
+/// A period in which a host was down or paused.
+struct Outage {
+    from: SimTime,
+    /// The end, or [`SimTime::MAX`] if the outage continues.
+    until: SimTime,
+    /// The way in which the host stopped; `None` if it was paused.
+    how: Option<StopKind>,
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "the signature of `Reporting::investigator`")]
+pub(crate) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
+    Some(Box::new(History { first_up: vec![None; plan.hosts.len()], ..History::default() }))
+}
+
+impl Investigator for History {
+    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
+        let host = HostRef(host.0);
+        let outage = |how| Outage { from: at, until: SimTime::MAX, how };
+        match kind {
+            HostEventKind::Up | HostEventKind::Paused(false) => {
+                self.first_up[host.index()].get_or_insert(at);
+                self.outages.entry(host).and_modify(|it| it.until = it.until.min(at));
+            }
+            HostEventKind::Down(how) => _ = self.outages.insert(host, outage(Some(how))),
+            HostEventKind::Paused(true) => _ = self.outages.insert(host, outage(None)),
+            HostEventKind::QueueFull => _ = self.overloaded.insert(host, at),
+            HostEventKind::Program { program, runs: false } => {
+                self.stopped.insert((host, program.into()), at);
+            }
+            HostEventKind::Logged(entry) => {
+                self.logged.extend(entry.peer.map(|peer| (entry.id.into(), (at, host, peer))));
+            }
+            _ => {}
+        }
+    }
+
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        if let Some(&HostUnavailable(host)) = question.downcast_ref() {
+            let now = (inquiry.at, inquiry.at);
+            _ = self.was_down(host, now, inquiry) || lacks_address(host, inquiry);
+        } else if let Some(question) = question.downcast_ref() {
+            self.unreachable(question, inquiry);
+        } else if let Some(question) = question.downcast_ref() {
+            services::not_running(question, &self.stopped, inquiry);
+        } else if let Some(UnexpectedEvent(id)) = question.downcast_ref()
+            && let Some(&(until, from, to)) = self.logged.get(id).filter(|it| it.0 == inquiry.at)
+        {
+            let since = SimTime(until.0.saturating_sub(LOGGED_WITHIN.0));
+            let port = Port::Tcp(network::UNKNOWN_PORT);
+            self.unreachable(&Unreachable { from, to, port, since, until }, inquiry);
+        }
+    }
+}
+
+impl History {
+    /// Follows a packet from its sender through the network to the queue of its receiver.
+    fn unreachable(&self, question: &Unreachable, inquiry: &mut Inquiry<'_>) {
+        let (&Unreachable { from, to, since, until, .. }, view) = (question, inquiry.view);
+        let holder = view.world.net.interface_at(to).map(|it| view.world.net.interface(it).2.0);
+        let planned =
+            || view.plan.host_refs().find(|it| view.plan.hosts[it.index()].has_address(to));
+        let receiver = holder.map(HostRef).or_else(planned).filter(|_| !to.is_unspecified());
+        let needs_address = !to.is_broadcast() && !to.is_link_local();
+        let is_stopped = self.was_down(from, (until, until), inquiry)
+            || needs_address && lacks_address(from, inquiry)
+            || receiver.is_some_and(|host| self.was_down(host, (until, until), inquiry))
+            || network::blocked(question, receiver, inquiry)
+            || receiver.is_some_and(|host| self.was_down(host, (since, until), inquiry))
+            || network::degraded(question, receiver, inquiry);
+        let Some(host) = receiver.filter(|_| !is_stopped) else { return };
+        let name = inquiry.name(host);
+        if let Some(&at) = self.overloaded.get(&host).filter(|&&at| at >= since) {
+            let summary = format!(
+                "{name} is overloaded: its queue was full, and it dropped requests until {}.",
+                clock(at)
+            );
+            let setting = inquiry.setting_in_file(inquiry.key_of(host, "cpu"));
+            inquiry.stopped(host, CauseKind::Setting, "host.overloaded", summary).blame(setting);
+        } else if host != from {
+            let sender = inquiry.name(from);
+            inquiry.passed(host, format!("{name} is running, and {sender} can reach it"));
+        }
+    }
+
+    /// Reports the cause and returns `true` if `host` was not running at some time in the period.
+    fn was_down(
+        &self,
+        host: HostRef,
+        (since, until): (SimTime, SimTime),
+        inquiry: &mut Inquiry<'_>,
+    ) -> bool {
+        let up = self.first_up[host.index()];
+        let outage = self.outages.get(&host).filter(|it| it.from <= until && since < it.until);
+        match outage {
+            Some(outage) => explain_outage(host, outage, inquiry),
+            // Every host is off at the start of a long period, so only its end counts.
+            None if up.is_none_or(|up| until < up) => explain_late_start(host, inquiry),
+            None => return false,
+        }
+        true
+    }
+}
+
+fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
+    let (code, verb) = match outage.how {
+        None => ("host.paused", "was paused"),
+        Some(StopKind::ShutDown) => ("host.shut-down", "was shut down"),
+        Some(StopKind::Crash) => ("host.crashed", "crashed"),
+        Some(StopKind::PowerCut) => ("host.power-cut", "lost power"),
+        Some(StopKind::Wipe) => ("host.wiped", "lost its disk"),
+    };
+    // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
+    let is_delayed = outage.how == Some(StopKind::ShutDown);
+    let fits = |at: SimTime| at == outage.from || is_delayed && at < outage.from;
+    let fault = inquiry.faults().rfind(|it| fits(it.from) && it.hosts.contains(&host));
+    let fault = fault.filter(|it| it.until.is_none_or(|until| until >= outage.from));
+    let steps = inquiry.view.plan.steps.iter();
+    let steps = steps.filter(|it| fits(it.at) && it.action.performed_by.contains(&host));
+    let step = steps.filter(|it| it.action.completion_check(inquiry.view.world).is_some());
+    let by = match (fault, step.max_by_key(|it| it.at)) {
+        (Some(fault), step) if step.is_none_or(|step| step.at < fault.from) => {
+            format!(" because of the fault `{}`", fault.label)
+        }
+        (_, Some(step)) => format!(" by the step `{}`", step.label),
+        _ => String::new(),
+    };
+    let end = match inquiry.view.world.host(host.id()).state() {
+        _ if outage.until <= inquiry.at => format!("was not running until {}", clock(outage.until)),
+        HostState::Booting => "is still booting".into(),
+        _ => "has not run since".into(),
+    };
+    let summary =
+        format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
+    inquiry.stopped(host, CauseKind::Event, code, summary);
+}
+
+/// Explains why a host had not yet come up for the first time.
+fn explain_late_start(host: HostRef, inquiry: &mut Inquiry<'_>) {
+    let (plan, name) = (inquiry.view.plan, inquiry.name(host));
+    let boot = inquiry.key_of(host, "boot");
+    let earlier = [format!("{boot}=00:00")];
+    let is_off = inquiry.view.world.host(host.id()).state() == HostState::Off;
+    let held_off = |it: &&crate::Occurrence| {
+        it.hosts.contains(&host) && it.until.is_none_or(|until| inquiry.at <= until)
+    };
+    let (code, summary) = match plan.hosts[host.index()].boot {
+        Boot::Off if is_off => ("host.off", format!("{name} is off: its `boot` is \"off\".")),
+        Boot::Between { low, high } if is_off && inquiry.at < high => {
+            let time = if low == high { "at" } else { "between" };
+            let last = if low == high { String::new() } else { format!(" and {}", clock(high)) };
+            let when = format!("{time} {}{last}", clock(low));
+            ("host.boots-later", format!("{name} is still off: it is powered on {when}."))
+        }
+        _ if is_off => {
+            let summary = match inquiry.faults().rfind(held_off) {
+                Some(fault) => format!("{name} is kept off by {}.", inquiry.describe_fault(fault)),
+                None => format!("{name} has not been powered on yet."),
+            };
+            inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary);
+            return;
+        }
+        _ => {
+            let takes = drawn(plan.group_of(host).boot_takes);
+            let summary = format!("{name} had not finished booting, which takes {takes}.");
+            let settings = ["boot", "boot_takes"].map(|key| inquiry.key_of(host, key));
+            let settings = settings.map(|path| inquiry.setting_in_file(path));
+            let cause = inquiry.stopped(host, CauseKind::Timer, "host.booting", summary);
+            cause.settings.extend(settings.into_iter().filter(|it| it.origin != [Origin::Default]));
+            return;
+        }
+    };
+    let setting = inquiry.setting_in_file(boot);
+    inquiry.stopped(host, CauseKind::Setting, code, summary).blame(setting).suggest(earlier);
+}
+
+/// Reports the cause and returns `true` if `host` has no address that other subnets can reach.
+fn lacks_address(host: HostRef, inquiry: &mut Inquiry<'_>) -> bool {
+    let address = inquiry.view.world.host(host.id()).address();
+    let is_assigned = !inquiry.view.plan.hosts[host.index()].address.is_unspecified();
+    if is_assigned || !(address.is_unspecified() || address.is_link_local()) {
+        return false;
+    }
+    if inquiry.ask(&MissingAddress(host)).is_none() {
+        let summary = format!("{} has not obtained an IP address.", inquiry.name(host));
+        inquiry.stopped(host, CauseKind::Event, "host.no-address", summary);
+    }
+    true
+}

@@ -1,0 +1,9 @@
+//! The built-in investigator, which explains what all protocols have in common: hosts that are not
+//! running, packets that do not arrive, services and event logs.
+
+mod hosts;
+mod network;
+mod services;
+
+pub(crate) use hosts::investigator;
+pub(crate) use services::ServiceRuns;

@@ -1,0 +1,101 @@
+//! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
+
+use super::document::Item;
+use super::lower::enclosing_template;
+use super::paths::split_path;
+use super::source::ScenarioSource;
+use crate::metrics::Origin;
+use std::iter::successors;
+
+impl ScenarioSource {
+    /// Returns the value that the scenario gives the key at `path`, or `None` if it gives none. A
+    /// host inherits the keys of its template.
+    pub fn get(&self, path: &str) -> Option<&Item> {
+        self.find(path).map(|(_, item)| item)
+    }
+
+    /// Returns the override that removes the key at `path`, or `None` if the scenario does not set
+    /// the key. An inherited key is removed from the template.
+    pub fn removal_of(&self, path: &str) -> Option<String> {
+        Some(path_of(&self.find(path)?.0) + "=")
+    }
+
+    /// Returns the path and value of every key that holds neither a table nor a list of tables, in
+    /// file order.
+    pub fn settings(&self) -> Vec<(Vec<String>, &Item)> {
+        let entries = self.root.entries.iter().rev();
+        let mut pending = Vec::from_iter(entries.map(|it| (vec![it.key.clone()], &it.node)));
+        let mut found = Vec::new();
+        while let Some((path, item)) = pending.pop() {
+            let child = |key: String, item| ([&path[..], &[key]].concat(), item);
+            if let Some(table) = item.table() {
+                pending
+                    .extend(table.entries.iter().rev().map(|it| child(it.key.clone(), &it.node)));
+            } else if item.items().iter().any(|it| it.table().is_some()) {
+                let items = item.items().iter().enumerate().rev();
+                pending.extend(items.map(|(index, it)| child((index + 1).to_string(), it)));
+            } else {
+                found.push((path, item));
+            }
+        }
+        found
+    }
+
+    /// Returns the keys of the path under which the scenario sets `path`, and the value.
+    fn find(&self, path: &str) -> Option<(Vec<String>, &Item)> {
+        let mut keys = keys_of(path);
+        let (top, rest) = keys.split_first()?;
+        if top == "host"
+            && let Some((name, rest)) = rest.split_first()
+        {
+            let hosts = self.root.inner("host");
+            let parent = |key: &&str| Some(&*hosts.entries[enclosing_template(hosts, key)?].key);
+            let (entry, item) = successors(Some(&**name), parent)
+                .find_map(|key| Some((key.to_string(), below(hosts.get(key)?, rest)?)))?;
+            keys[1] = entry;
+            return Some((keys, item));
+        }
+        let item = below(self.root.get(top)?, rest)?;
+        Some((keys, item))
+    }
+
+    /// Returns the place at which the scenario sets the key at `path`, or `None` if it does not.
+    pub fn origin_of(&self, path: &str) -> Option<Origin> {
+        let span = self.get(path)?.span;
+        Some(self.texts.sources.file(span.source).map_or(Origin::CommandLine, |file| {
+            Origin::File { file: file.path.clone(), line: self.texts.line_of(span) as u32 }
+        }))
+    }
+}
+
+/// Returns `true` if one of the overrides `new` assigns a value to the key of the override `old`, or
+/// to a table that contains the key. The two cannot be given on one command line.
+pub fn is_replaced(old: &str, new: &[String]) -> bool {
+    let old = keys_of(old.split_once('=').map_or(old, |(path, _)| path));
+    let mut assignments = new.iter().filter_map(|it| it.split_once('='));
+    assignments.any(|(path, value)| !value.is_empty() && old.starts_with(&keys_of(path)))
+}
+
+/// Joins `keys` into a path as `--set` accepts it.
+pub fn path_of(keys: &[String]) -> String {
+    let quoted = |key: &String| match keys_of(key).len() {
+        1 => key.clone(),
+        _ => format!("\"{key}\""),
+    };
+    Vec::from_iter(keys.iter().map(quoted)).join(".")
+}
+
+fn keys_of(path: &str) -> Vec<String> {
+    split_path(0, path).into_iter().map(|(key, _)| key).collect()
+}
+
+/// Follows `path` through the tables and lists in `item`.
+fn below<'a>(item: &'a Item, path: &[String]) -> Option<&'a Item> {
+    path.iter().try_fold(item, |item, key| match item.table() {
+        Some(table) => table.get(key),
+        None => {
+            let index = super::paths::entry_of(item.items(), key, item.span).ok()?;
+            item.items().get(index)
+        }
+    })
+}

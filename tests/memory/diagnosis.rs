@@ -1,0 +1,27 @@
+//! The cost of explaining a large run that fails, relative to the run itself.
+
+use crate::counting::{allocations, live, take_peak};
+use crate::{exclusive, lab};
+use winstorm_explore::{Diagnosis, RunOptions, run};
+
+#[test]
+fn the_explanation_of_a_large_run_costs_little_more_than_one_replay() {
+    let _turn = exclusive();
+    let million = include_str!("../../scenarios/storms/million.toml");
+    let plan = lab::plan(&million.replace("125000", "300").replace("\"47min\"", "\"1min\""));
+    let cost_since = |(bytes, count)| (take_peak() - bytes, allocations() - count);
+    take_peak();
+    let start = (live(), allocations());
+    let result = run("large.toml", &plan, RunOptions::default()).expect("a valid plan");
+    let (run_bytes, run_allocations) = cost_since(start);
+
+    let start = (start.0, allocations());
+    let failure = result.first_failure().expect("the limit is exceeded");
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    let why = diagnosis.quick().why().expect("the run can be repeated");
+    let (bytes, allocations) = cost_since(start);
+    assert!(why.warnings.iter().any(|it| it.contains("not tried")), "{:?}", why.warnings);
+    assert!(bytes <= 2 * run_bytes, "{bytes} bytes, against {run_bytes} for the run");
+    // Every formatted line allocates, and so does every further replay.
+    assert!(allocations <= 2 * run_allocations, "{allocations}, against {run_allocations}");
+}

@@ -1,0 +1,324 @@
+//! Tests the protocol-neutral part of `why`: the built-in investigator, the search for a fix, and
+//! the presentation of causes. A stub stands in for the investigators of the protocols.
+
+use crate::lab;
+use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::{expect_code, output_of};
+use crate::support::runs::{run_default, try_load};
+use serde_json::Value;
+use std::any::Any;
+use std::sync::Arc;
+use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Investigator, Unreachable};
+use winstorm::plugin::{Plugin, Port, Reporting};
+use winstorm_explore::{Diagnosis, explain_impact};
+use winstorm_scenario::metrics::impact::Impact;
+use winstorm_scenario::{Plan, Plugins};
+
+const SITES: &str = r#"
+title = "two sites"
+duration = "10min"
+subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
+link.wan.joins = ["a", "b"]
+host.wins = { on = "a", wins = true, address = "10.1.0.5" }
+host.pc = { on = "b", nbt = { servers = ["10.1.0.5"], node_type = "P" } }
+step = [{ at = "5min", lookup = { host = "pc", name = "files" } }]
+host.files = { on = "a", nbt.servers = ["10.1.0.5"] }
+expect = [{ always = "found", lookup_success.at_least = "100%" }]
+"#;
+
+const SERVICE: &str = r#"
+title = "a service"
+duration = "10min"
+subnet.a = "10.1.0.0/24"
+host.app = { on = "a", service.Orders = { automatic = true } }
+expect = [{ always = "runs", service_runs = { on = "app", service = "Orders" }, from = "5min" }]
+"#;
+
+/// Answers a failed lookup by asking why the client cannot reach 10.1.0.5.
+struct AsksTheNetwork;
+
+impl Investigator for AsksTheNetwork {
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        if let Some(&FailedLookup { client: from, started: since, .. }) = question.downcast_ref() {
+            let (to, port) = ([10, 1, 0, 5].into(), Port::Udp(137));
+            inquiry.ask(&Unreachable { from, to, port, since, until: inquiry.at });
+        }
+    }
+}
+
+static STUB: Plugin = Plugin {
+    reporting: Reporting { investigator: |_| Some(Box::new(AsksTheNetwork)), ..Reporting::EMPTY },
+    ..Plugin::named("stub")
+};
+
+/// Loads a scenario with the stub ahead of the built-in plugins.
+fn plan_with_stub(text: &str, overrides: &[&str]) -> Arc<Plan> {
+    let all = Vec::from_iter([&STUB].into_iter().chain(lab::plugins().iter()));
+    let (plugins, no_files) = (Plugins::new(&all).unwrap(), |_: &str| Err(String::new()));
+    let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
+    let plan = winstorm_scenario::load(&plugins, "case.toml", text, &overrides, &no_files);
+    Arc::new(plan.unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+fn findings(text: &str, overrides: &[&str]) -> Findings {
+    let plan = plan_with_stub(text, overrides);
+    let result = run_default(&plan);
+    let failure = result.first_failure().unwrap_or_else(|| panic!("{overrides:?} does not fail"));
+    Diagnosis::new(&plan, &result, failure, &|| false).unwrap().why().unwrap().findings
+}
+
+fn codes(findings: &Findings) -> Vec<&str> {
+    findings.causes.iter().map(|cause| cause.code).collect()
+}
+
+/// Runs a command on `text` and returns its standard output.
+fn output(code: i32, command: &[&str], text: &str) -> String {
+    let (_folder, file) = temp_file("case.toml", text);
+    expect_code(code, &[command, &[arg(&file)]].concat()).stdout
+}
+
+/// Checks cases of the form (overrides, code, words of the summary, fix).
+fn check(text: &str, cases: &[(&[&str], &str, &str, &str)]) {
+    for &(overrides, code, words, fix) in cases {
+        let found = findings(text, overrides);
+        assert_eq!(codes(&found), [code], "{overrides:?}: {found:#?}");
+        assert!(found.causes[0].summary.contains(words), "{overrides:?}: {found:#?}");
+        assert_eq!(found.fix.join(" "), fix, "{overrides:?}");
+    }
+}
+
+#[test]
+fn a_fault_is_named_with_its_label_and_time() {
+    for (fault, code, words) in [
+        ("block = { to = 'wins', ports = [137] }", "network.filter", "filter on UDP port 137"),
+        ("block = { to = 'pc', ports = [137] }", "network.filter", "drops the replies"),
+        ("partition = ['a', 'b']", "network.partition", "from pc to wins are dropped"),
+        ("partition = { from = 'a', to = 'b', one_way = true }", "network.partition", "replies"),
+        ("link_down = 'wan'", "network.link-down", "have no route"),
+        ("router_down = 'a-router'", "network.router-down", "have no route"),
+        ("loss = { on = 'wan', odds = '100%' }", "network.loss-fault", "are lost"),
+        ("delay = { on = 'wan', by = '9s' }", "network.delay-fault", "are late"),
+        ("crash = 'wins'", "host.crashed", "wins crashed at 00:02"),
+        ("power_cut = 'wins'", "host.power-cut", "has not run since"),
+        ("pause = 'wins'", "host.paused", "wins was paused"),
+        ("reboot = 'wins', lasts = '5min'", "host.shut-down", "wins was shut down"),
+    ] {
+        let decoy = "{ label = 'decoy', at = '3min', block = { to = 'wins', ports = [42] } }";
+        let faults = format!("fault=[{{ label = 'it', at = '2min', {fault} }}, {decoy}]");
+        check(SITES, &[(&[&faults], code, words, "")]);
+        let summary = &findings(SITES, &[&faults]).causes[0].summary;
+        assert!(summary.contains("the fault `it`") && summary.contains("00:02"), "{summary}");
+    }
+}
+
+#[test]
+fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
+    let router = r#"router.b-a={ on = ["b", "a"] }"#;
+    check(
+        SITES,
+        &[
+            (&["link="], "network.no-route", "no router or link joins b and a", router),
+            (&["link.wan.loss=100%"], "network.loss", "the link wan", "link.wan.loss="),
+            (&["link.wan.delay=9s"], "network.delay", "up to 9 s", "link.wan.delay="),
+            (&["host.wins.boot=off"], "host.off", "wins is off", "host.wins.boot=00:00"),
+            (&["host.wins.boot=8min"], "host.boots-later", "at 00:08", "host.wins.boot=00:00"),
+            (&["host.wins.boot_takes=8min"], "host.booting", "8 min", "host.wins.boot_takes="),
+        ],
+    );
+    let moved = findings(SITES, &["host.wins.address=10.1.0.6"]);
+    assert_eq!(codes(&moved), ["network.no-such-host"]);
+}
+
+#[test]
+fn a_service_that_does_not_run_is_explained() {
+    let set = |change: &str| format!("host.app.service.Orders.{change}");
+    for (change, code, words, fix) in [
+        ("automatic=false", "service.not-automatic", "never started", "automatic=true"),
+        ("starts_in=1h", "service.starting", "takes 1 h", "starts_in="),
+        ("start_fails=100%", "service.start-failed", "100%", "start_fails="),
+        ("crashes_every=10s", "service.crashes", "every 10 s", "crashes_every="),
+        ("needs=[{ key = 'Software', value = 'X' }]", "service.needs-value", "exists", "needs="),
+    ] {
+        check(SERVICE, &[(&[&set(change)], code, words, &set(fix))]);
+    }
+    let crash = "fault=[{ at = '2min', service_crash = { on = 'app', service = 'Orders' } }]";
+    let step = "step=[{ label = 'night', at = '2min', shut_down = 'app' }]";
+    check(SERVICE, &[(&[crash], "service.crashed", "00:02", "")]);
+    check(SERVICE, &[(&[step], "host.shut-down", "by the step `night`", "")]);
+}
+
+#[test]
+fn two_independent_causes_are_both_named() {
+    let both = findings(SITES, &["host.wins.boot=off", "link.wan.loss=100%"]);
+    assert_eq!(codes(&both), ["host.off", "network.loss"]);
+    assert_eq!(both.fix, ["host.wins.boot=00:00", "link.wan.loss="]);
+    let filter = "fault=[{ at = '2min', block = { to = 'wins', ports = [137] } }]";
+    let behind_setting = findings(SITES, &["host.wins.boot=off", filter]);
+    assert_eq!(
+        (codes(&behind_setting), behind_setting.fix.len()),
+        (vec!["host.off", "network.filter"], 0)
+    );
+    let behind_fault = findings(SITES, &["link.wan.loss=100%", filter]);
+    assert_eq!(codes(&behind_fault), ["network.loss", "network.filter"]);
+}
+
+#[test]
+fn a_metric_or_a_goal_about_lookups_leads_to_a_lookup() {
+    for condition in [
+        "always = 'x', metric = { name = 'lookup.success', at_least = '100%' }",
+        "always = 'x', metric = { name = 'lookup.failed', at_most = 0 }",
+        "always = 'x', metric = { name = 'lookup.time', at_most = '1s' }",
+        "goal = 'x', within = '9min', hosts_resolve = { hosts = 'pc', name = 'files' }",
+    ] {
+        let found =
+            findings(SITES, &["link.wan.loss=100%", &format!("expect=[{{ {condition} }}]")]);
+        assert_eq!(codes(&found), ["network.loss"], "{condition}");
+    }
+}
+
+#[test]
+fn a_fix_says_what_still_fails_and_breaks_nothing_else() {
+    let with = |other: &str| {
+        let text = SITES.replace("\"100%\" }]", &format!("\"100%\" }}, {other}]"));
+        findings(&text, &["host.wins.boot=off"])
+    };
+    let failing = with("{ always = 'busy', metric = { name = 'net.packets', at_least = 99999 } }");
+    assert_eq!(failing.fix_effect, "this expectation passes, but `busy` still cannot be met");
+    let broken = with("{ always = 'slow', metric = { name = 'lookup.time', at_least = '1s' } }");
+    assert_eq!((codes(&broken), broken.fix.len()), (vec!["host.off"], 0));
+}
+
+#[test]
+fn a_setting_that_prevents_recovery_comes_before_the_fault() {
+    let found = findings(SITES, &["host.pc.on=a", "fault=[{ at = '2min', crash = 'wins' }]"]);
+    assert_eq!(codes(&found), ["trial.setting", "host.crashed"]);
+    assert_eq!(found.fix, ["host.pc.nbt.node_type="]);
+}
+
+#[test]
+fn a_setting_that_only_shifts_a_race_is_not_blamed() {
+    let race = "expect=[{ always = 'x', metric = { name = 'net.dropped', at_most = 0 } }]";
+    let blamed = (1..=8).filter_map(|seed| {
+        let seed = format!("seed={seed}");
+        let overrides = [race, &seed, "link.wan.loss=3%", "link.wan.jitter=1ms"];
+        let fails = run_default(&plan_with_stub(SITES, &overrides)).first_failure().is_some();
+        fails.then(|| findings(SITES, &overrides).fix)
+    });
+    let blamed = Vec::from_iter(blamed);
+    assert!(!blamed.is_empty(), "no seed fails");
+    assert!(blamed.concat().iter().all(|fix| fix == "link.wan.loss="), "{blamed:?}");
+}
+
+#[test]
+fn a_step_without_which_the_run_passes_is_the_cause() {
+    let more = [
+        "step=[{ label = 'oops', at = '3min', boot = 'pc' }]",
+        "host.pc.boot=off",
+        "host.pc.nbt.node_type=",
+        "expect=[{ never = 'late', registered.hosts = ['files', 'pc'] }]",
+    ];
+    let found = findings(SITES, &more);
+    let step = found.causes.iter().find(|it| it.code == "trial.step").expect("the step is named");
+    assert!(step.summary.contains("the step `oops` at 00:03"), "{found:#?}");
+}
+
+#[test]
+fn the_cause_comes_first_and_the_tested_fix_last() {
+    let text = SERVICE.replace("automatic = true", "starts_in = \"1h\", automatic = true");
+    let fix = "--set host.app.service.Orders.starts_in=";
+    let why = output(0, &["why"], &text);
+    let lines = Vec::from_iter(why.lines().skip_while(|it| *it != "cause").map(str::trim));
+    assert_eq!(lines[1], "Orders on app is still starting, which takes 1 h.");
+    assert!(lines[2].contains("starts_in = \"1h\"") && why.contains("case.toml:5"), "{why}");
+    assert_eq!(lines.last(), Some(&fix));
+    output(0, &[&["run"], &fix.split(' ').collect::<Vec<_>>()[..]].concat(), &text);
+
+    let out = temp_dir();
+    let summary = output(1, &["run", "--out", arg(out.path())], &text);
+    let page = read_file(out.path().join("report.html"));
+    for part in [lines[1], fix] {
+        assert!(summary.contains(part) && page.contains(part), "{part}: {summary}");
+    }
+    for (code, command) in [(0, "why"), (1, "run")] {
+        let json = output(code, &[command, "--format", "json"], &text);
+        let json: Value = serde_json::from_str(&json).expect("JSON");
+        assert_eq!(json["causes"][0]["code"], "service.starting");
+        assert_eq!(json["causes"][0]["settings"][0]["origin"][0]["line"], 5);
+        assert_eq!(json["fix_effect"], "the run passes");
+    }
+}
+
+#[test]
+fn a_fix_replaces_an_earlier_option_for_the_same_key() {
+    let why = output(0, &["why", "--set", "host.app.service.Orders.automatic=false"], SERVICE);
+    assert!(why.contains("in place of --set host.app.service.Orders.automatic=false"), "{why}");
+}
+
+#[test]
+fn without_a_cause_why_says_so_and_what_it_ruled_out() {
+    let expect = "expect=[{ reach = 'x', event_logged = { id = 4319, hosts = 'pc' } }]";
+    let why = output(0, &["why", "--set", expect], SITES);
+    for part in ["no root cause was found", "pc runs, but has not logged event 4319", "in vain"] {
+        assert!(why.contains(part), "{part}: {why}");
+    }
+}
+
+#[test]
+fn a_warning_about_the_hosts_is_part_of_the_explanation() {
+    let text = SITES.replace("link.wan.joins = [\"a\", \"b\"]", "");
+    let json: Value =
+        serde_json::from_str(&output(0, &["why", "--format", "json"], &text)).unwrap();
+    let message = json["notes"][0]["message"].as_str().expect("a warning");
+    let why = output(0, &["why"], &text).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(why.contains(&format!("warning {message}")), "{why}");
+}
+
+#[test]
+fn the_events_omit_the_lookup_itself_and_other_clients() {
+    let text = SITES.replace("\"P\"", "\"B\"").replace(
+        "step = [",
+        "host.other = { on = 'b', nbt.node_type = 'B' }\n\
+         step = [{ at = '5min 1s', lookup = { host = 'other', name = 'files' } }, ",
+    );
+    let json: Value =
+        serde_json::from_str(&output(0, &["why", "--format", "json"], &text)).unwrap();
+    let brief = json["brief"].to_string();
+    assert!(brief.contains("broadcasts a name query"), "{brief}");
+    for noise in ["\"other\"", "operator", "fails to resolve"] {
+        assert!(!brief.contains(noise), "{noise}: {brief}");
+    }
+}
+
+#[test]
+fn an_empty_value_removes_a_key() {
+    assert!(try_load(SITES, &["link="]).unwrap().links.is_empty());
+    assert_eq!(try_load(SITES, &["title=\"\""]).unwrap().title, "");
+    let (_folder, file) = temp_file("case.toml", SITES);
+    let error = output_of(2, &["run", arg(&file), "--set", "host.pc.boot="]);
+    assert!(error.contains("cannot remove `boot`, because it does not exist"), "{error}");
+}
+
+#[test]
+fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
+    let plan = plan_with_stub(
+        SITES,
+        &[
+            "duration=2h",
+            "expect=",
+            "step=[{ label = 'retire', at = '30min', shut_down = 'wins' }]",
+            "workload={ day.lookups = { hosts = 'pc', names = 'files', every = '5min' } }",
+            "impact.since=30min",
+        ],
+    );
+    let mut result = run_default(&plan);
+    explain_impact(&plan, &mut result, &|| false).unwrap();
+    let json: Value = serde_json::from_str(&winstorm_report::json(&result, None)).unwrap();
+    assert_eq!(json["impact"][0]["root_cause"]["code"], "host.shut-down");
+    assert!(json["impact"][0]["cause"].as_str().unwrap().contains("by the step `retire`"));
+
+    let saved = serde_json::to_string(&result.impact).unwrap();
+    let unexplained = run_default(&plan).impact.unwrap();
+    let shards = [unexplained, serde_json::from_str(&saved).unwrap()];
+    let merged = Impact::worst_of(shards.iter()).unwrap();
+    assert_eq!(merged.needs[0].cause().map(|it| &*it.code), Some("host.shut-down"));
+}
