@@ -2,7 +2,7 @@
 
 use super::command::shell_line;
 use super::format::unique_in_order;
-use super::summary::{Paint, Style, WIDTH_MIN, reasons};
+use super::style::{Paint, Style, WIDTH_MIN, reasons};
 use winstorm_base::text::{hanging, one_line};
 use winstorm_scenario::is_replaced;
 use winstorm_scenario::metrics::{Explanation, Hop, RunResult};

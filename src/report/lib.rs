@@ -32,6 +32,7 @@ mod share;
 mod shell;
 mod state;
 mod strips;
+mod style;
 mod summary;
 mod sweep;
 mod ticks;

@@ -218,20 +218,6 @@ pub enum LookupOutcome {
 }
 
 impl LookupOutcome {
-    /// Returns a troubleshooting hint for a name that used to resolve and now fails, or an empty
-    /// string if there is no hint.
-    ///
-    /// `before` lists the sources that used to find the name. `now` is the reason for the current
-    /// failure. Both use the phrases that [`LookupOutcome::description`] returns.
-    pub fn hint(before: &str, now: &str) -> &'static str {
-        let had_it = before.split(' ').any(|word| word == LookupOutcome::Dns.description());
-        if had_it && now == LookupOutcome::NotInDns.description() {
-            " (did the DNS zone use WINS lookup?)"
-        } else {
-            ""
-        }
-    }
-
     /// Describes the outcome for use in a message. A success yields a phrase to follow "found by",
     /// such as `WINS`. A failure yields a phrase to follow "not found:", such as
     /// `no DNS server is set`.

@@ -113,11 +113,9 @@ fn a_fault_is_named_with_its_label_and_time() {
 
 #[test]
 fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
-    let router = r#"router.b-a={ on = ["b", "a"] }"#;
     check(
         SITES,
         &[
-            (&["link="], "network.no-route", "no router or link joins b and a", router),
             (&["link.wan.loss=100%"], "network.loss", "the link wan", "link.wan.loss="),
             (&["link.wan.delay=9s"], "network.delay", "up to 9 s", "link.wan.delay="),
             (&["host.wins.boot=off"], "host.off", "wins is off", "host.wins.boot=00:00"),
@@ -127,6 +125,10 @@ fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
     );
     let moved = findings(SITES, &["host.wins.address=10.1.0.6"]);
     assert_eq!(codes(&moved), ["network.no-such-host"]);
+    let apart = ["link=", "host.pc.nbt.servers=", "host.pc.nbt.node_type=B"];
+    let cause = &findings(SITES, &apart).causes[0];
+    assert!(cause.summary.contains("no router or link joins b and a"), "{cause:?}");
+    plan_with_stub(SITES, &[&apart[..], &[&cause.candidates[0][0]]].concat());
 }
 
 #[test]
@@ -164,15 +166,15 @@ fn two_independent_causes_are_both_named() {
 
 #[test]
 fn a_metric_or_a_goal_about_lookups_leads_to_a_lookup() {
+    let crash = "fault=[{ at = '2min', crash = 'wins' }]";
     for condition in [
         "always = 'x', metric = { name = 'lookup.success', at_least = '100%' }",
         "always = 'x', metric = { name = 'lookup.failed', at_most = 0 }",
         "always = 'x', metric = { name = 'lookup.time', at_most = '1s' }",
         "goal = 'x', within = '9min', hosts_resolve = { hosts = 'pc', name = 'files' }",
     ] {
-        let found =
-            findings(SITES, &["link.wan.loss=100%", &format!("expect=[{{ {condition} }}]")]);
-        assert_eq!(codes(&found), ["network.loss"], "{condition}");
+        let found = findings(SITES, &[crash, &format!("expect=[{{ {condition} }}]")]);
+        assert_eq!(codes(&found), ["host.crashed"], "{condition}");
     }
 }
 
@@ -184,7 +186,7 @@ fn a_fix_says_what_still_fails_and_breaks_nothing_else() {
     };
     let failing = with("{ always = 'busy', metric = { name = 'net.packets', at_least = 99999 } }");
     assert_eq!(failing.fix_effect, "this expectation passes, but `busy` still cannot be met");
-    let broken = with("{ always = 'slow', metric = { name = 'lookup.time', at_least = '1s' } }");
+    let broken = with("{ never = 'known', server_knows = { server = 'wins', name = 'pc' } }");
     assert_eq!((codes(&broken), broken.fix.len()), (vec!["host.off"], 0));
 }
 
@@ -258,14 +260,16 @@ fn a_fix_replaces_an_earlier_option_for_the_same_key() {
 fn without_a_cause_why_says_so_and_what_it_ruled_out() {
     let expect = "expect=[{ reach = 'x', event_logged = { id = 4319, hosts = 'pc' } }]";
     let why = output(0, &["why", "--set", expect], SITES);
-    for part in ["no root cause was found", "pc runs, but has not logged event 4319", "in vain"] {
+    for part in
+        ["no root cause was found", "pc runs, but has not logged event 4319", "none of them"]
+    {
         assert!(why.contains(part), "{part}: {why}");
     }
 }
 
 #[test]
 fn a_warning_about_the_hosts_is_part_of_the_explanation() {
-    let text = SITES.replace("link.wan.joins = [\"a\", \"b\"]", "");
+    let text = SITES.replace("name = \"files\"", "name = \"FILES#1C\"");
     let json: Value =
         serde_json::from_str(&output(0, &["why", "--format", "json"], &text)).unwrap();
     let message = json["notes"][0]["message"].as_str().expect("a warning");
@@ -291,7 +295,7 @@ fn the_events_omit_the_lookup_itself_and_other_clients() {
 
 #[test]
 fn an_empty_value_removes_a_key() {
-    assert!(try_load(SITES, &["link="]).unwrap().links.is_empty());
+    assert!(try_load(SITES, &["step.1=", "expect="]).unwrap().steps.is_empty());
     assert_eq!(try_load(SITES, &["title=\"\""]).unwrap().title, "");
     let (_folder, file) = temp_file("case.toml", SITES);
     let error = output_of(2, &["run", arg(&file), "--set", "host.pc.boot="]);
@@ -307,7 +311,7 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
             "expect=",
             "step=[{ label = 'retire', at = '30min', shut_down = 'wins' }]",
             "workload={ day.lookups = { hosts = 'pc', names = 'files', every = '5min' } }",
-            "impact.since=30min",
+            "impact={ since = '30min' }",
         ],
     );
     let mut result = run_default(&plan);

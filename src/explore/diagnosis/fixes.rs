@@ -220,7 +220,7 @@ impl<'a> Trials<'a> {
         }
         if tried > 0 && known.is_empty() {
             let count = pluralize(tried, "setting");
-            remarks.push(format!("tried removing or inverting {count}, one at a time, in vain"));
+            remarks.push(format!("removed or inverted {count}, one at a time; none of them helps"));
         }
         Ok(None)
     }
