@@ -42,6 +42,7 @@ mod loopback_safety;
 mod loopback_support;
 mod metrics;
 mod misleading_results;
+mod name_causes;
 mod net_faults;
 mod net_support;
 mod net_topology;

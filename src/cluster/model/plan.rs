@@ -117,6 +117,18 @@ impl ClusterPlan {
         name.unwrap_or_else(|| self.resource(resource).name.clone())
     }
 
+    /// Returns the path of the table that configures the WINS server, or an empty string if the
+    /// cluster has no WINS resource.
+    pub(crate) fn wins_path(&self) -> String {
+        let Some(resource) = self.wins_resource().map(|id| self.resource(id)) else {
+            return String::new();
+        };
+        let group = &self.config.groups[usize::from(resource.group.0)];
+        let [cluster, group, resource] = [&self.name, &group.name, &resource.name]
+            .map(|name| winstorm_scenario::document::quoted_key(name));
+        format!("cluster.{cluster}.group.{group}.resource.{resource}.server")
+    }
+
     /// Returns the first Network Name that `resource` depends on.
     pub(crate) fn name_below(&self, resource: ResourceId) -> Option<&str> {
         self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {

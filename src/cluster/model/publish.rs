@@ -34,6 +34,7 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
         cluster.wins = Some(servers.len());
         servers.push(ClusteredWins {
             name: cluster.wins_name(),
+            path: cluster.wins_path(),
             address: cluster.wins_address(),
             hosts: cluster.hosts.clone(),
             subnets: cluster.subnets.clone(),

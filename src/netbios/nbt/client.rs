@@ -225,6 +225,18 @@ impl NbtClient {
         self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
     }
 
+    /// Returns the time before which the client asks no server, which is [`SimTime::MAX`] if it has
+    /// stopped using servers for good.
+    pub(crate) fn servers_suspended_until(&self) -> SimTime {
+        if self.choice.given_up { SimTime::MAX } else { self.choice.down_until }
+    }
+
+    /// Returns when a server last granted the local `name`, and when its timer expires next.
+    pub(crate) fn timers_of(&self, name: &NetbiosName) -> (SimTime, SimTime) {
+        let held = self.find(name).map(|index| &self.names[index]);
+        held.map_or((SimTime::ZERO, SimTime::MAX), |held| (held.granted_at, held.timer))
+    }
+
     pub(super) fn find(&self, name: &NetbiosName) -> Option<usize> {
         self.names.iter().position(|held| held.name == *name)
     }
@@ -249,7 +261,7 @@ impl NbtClient {
     }
 
     /// Returns the node type whose procedure is used to look up `name`.
-    pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
+    pub(crate) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
         let stays_local = self.config.profile.master_names_by_broadcast
             && (name.suffix() == Suffix::LOCAL_MASTER || *name == NetbiosName::MSBROWSE);
         match self.node_type() {
@@ -287,7 +299,7 @@ impl NbtClient {
         }
     }
 
-    pub(super) fn has_address(&self, address: Ipv4Addr) -> bool {
+    pub(crate) fn has_address(&self, address: Ipv4Addr) -> bool {
         self.address == address || self.more_addresses.contains(&address)
     }
 

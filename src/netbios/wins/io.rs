@@ -5,7 +5,7 @@ use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{ByteRange, Outbox};
+use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_service::NamePacket;
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -386,6 +386,14 @@ pub enum Observation {
         owner: Owner,
         /// Number of records in the response.
         records: u32,
+    },
+    /// A scheduled or requested pull from a partner failed.
+    PullFailed {
+        partner: Ipv4Addr,
+        /// The number of retries that have failed so far.
+        retries: u32,
+        /// The time of the next pull, if this was the last retry and pulls are now suspended.
+        suspended_until: Option<SimTime>,
     },
     /// A replica clashed with the stored record.
     Conflict {

@@ -63,6 +63,7 @@ pub use lmhosts::{LmhostsEntry, LmhostsWarning, lmhosts_warnings, parse_lmhosts}
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
+pub(crate) use partners::owner_wanted;
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
 pub(crate) use profile::MulticastSettings;
 pub use profile::{

@@ -101,7 +101,7 @@ impl Partner {
 
 /// Returns whether `PersonaNonGrata` and `PersonaGrata` allow pulling the records of `owner`
 /// (Q135922, Q312964).
-pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
+pub(crate) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     match &profile.persona_grata {
         Some(only) => is_listed(only, owner.address(), profile.persona_unsorted),
         None => !is_listed(&profile.persona_non_grata, owner.address(), profile.persona_unsorted),

@@ -5,6 +5,7 @@
 //! first instance, or with the one at the address of its cluster.
 
 mod effects;
+mod investigator;
 pub mod operations;
 mod ports;
 pub mod scenario;

@@ -3,6 +3,7 @@
 //! NetBT and WINS form one service of a host, so they are read, explained and installed together.
 //! The scenario keys of each are defined with that protocol.
 
+use super::investigator::investigator;
 use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
 use crate::nbt::Identity;
@@ -28,7 +29,8 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, key};
 use winstorm_scenario::{
     Describer, EntityKind, ExplainSections, HostRef, IdleService, KeywordMatch, Keywords, Plan,
-    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
+    PlanBuilder, Plugin, Port, ReadPass, RegistryValues, Reporting, Setup, WorldBuilder, WorldPlan,
+    host_row,
 };
 use winstorm_wire::NameError;
 
@@ -109,6 +111,7 @@ pub static NAMES: Plugin = Plugin {
     },
     setup: Some(&NameSetup),
     checks: &[|builder| warn_about_clients(builder), |builder| warn_about_wins_servers(builder)],
+    reporting: Reporting { investigator, ..Reporting::EMPTY },
     ..Plugin::named("name-service")
 };
 

@@ -5,6 +5,7 @@ use super::client_config::querying_hosts;
 use super::ground_truth::has_all_names;
 use super::keywords::{QUERIED_NAME, QUERYING_HOSTS};
 use super::oracle::NbtOracle;
+use super::questions::{ExpectedAnswer, NameCondition};
 use super::targets::{held_name, lookup_target};
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::NameState;
@@ -45,10 +46,14 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let resolve = if hosts.len() == 1 { "resolves" } else { "resolve" };
             let description =
                 format!("{} {resolve} {name} to {right}", builder.describer().hosts(&hosts));
-            Some(lookup_condition(description, hosts, Some(name), move |ended| match address {
-                Some(address) => ended.found.first() == Some(&address),
-                None => ended.lookup.answer == LookupResult::Right,
-            }))
+            let condition =
+                lookup_condition(description, hosts, Some(name), move |ended| match address {
+                    Some(address) => ended.found.first() == Some(&address),
+                    None => ended.lookup.answer == LookupResult::Right,
+                });
+            let (contains, lacks, count) = Default::default();
+            let starts_with = Vec::from_iter(address);
+            Some(condition.with_fact(ExpectedAnswer { name, contains, lacks, starts_with, count }))
         },
     ),
     table_keyword(
@@ -159,13 +164,16 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 }
             };
             let description = format!("no two running hosts own {what}");
-            Some(Condition::level(description, Vec::new(), concerns, now, move |view| {
-                let held = &view.seen::<NbtOracle>()?.held;
-                let mut names =
-                    held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
-                let name = names.find(|name| held.is_contested(name, view.world))?;
-                Some(format!("{name} is owned by {}", hosts_by_name(view.plan, held.of(name))))
-            }))
+            Some(
+                Condition::level(description, Vec::new(), concerns, now, move |view| {
+                    let held = &view.seen::<NbtOracle>()?.held;
+                    let mut names =
+                        held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
+                    let name = names.find(|name| held.is_contested(name, view.world))?;
+                    Some(format!("{name} is owned by {}", hosts_by_name(view.plan, held.of(name))))
+                })
+                .with_fact(NameCondition::OneHolder(name)),
+            )
         },
     ),
     table_keyword(
@@ -200,14 +208,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 format!("{} uses {uses}", view.plan.name_of(host))
             };
             let verb = if hosts.len() == 1 { "uses" } else { "use" };
-            Some(per_host_condition(
-                format!("{who} {verb} {which}"),
-                hosts,
-                ALL,
-                concerns,
-                holds,
-                found,
-            ))
+            let question = NameCondition::CurrentServer { hosts: hosts.clone(), server };
+            let description = format!("{who} {verb} {which}");
+            Some(
+                per_host_condition(description, hosts, ALL, concerns, holds, found)
+                    .with_fact(question),
+            )
         },
     ),
     table_keyword(
@@ -234,7 +240,11 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 let first = describe_missing_names(host, view);
                 format!("{there} of {} have registered all their names; {first}", all.len())
             };
-            Some(per_host_condition(description, hosts, at_least, concerns, holds, found))
+            let question = NameCondition::Registered(hosts.clone());
+            Some(
+                per_host_condition(description, hosts, at_least, concerns, holds, found)
+                    .with_fact(question),
+            )
         },
     ),
     table_keyword(
@@ -451,13 +461,10 @@ fn answer(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         describer.hosts(&hosts),
         parts.join(", ")
     );
-    Some(lookup_condition(description, hosts, Some(name), move |ended| {
-        let found = ended.found;
-        contains.iter().all(|a| found.contains(a))
-            && !lacks.iter().any(|a| found.contains(a))
-            && found.starts_with(&starts_with)
-            && count.is_none_or(|n| found.len() == n)
-    }))
+    let expected = ExpectedAnswer { name, contains, lacks, starts_with, count };
+    let question = expected.clone();
+    let holds = move |ended: &CompletedLookup<'_>| expected.matches(ended.found);
+    Some(lookup_condition(description, hosts, Some(name), holds).with_fact(question))
 }
 
 fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {

@@ -266,7 +266,7 @@ fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
 }
 
 /// Returns whether `client` can currently reach `address` from any of its adapters.
-pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
+pub(crate) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
         world.adapters(client.id()).any(|(from, ..)| world.net.can_deliver(from, there, now))
     })
@@ -294,7 +294,8 @@ fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) 
     host_at(used, world).is_some_and(|host| Some(host) == host_at(address, world) && !own(host))
 }
 
-fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
+/// Returns the host that currently has `address`.
+pub(crate) fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
     Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
 }
 

@@ -7,7 +7,7 @@ mod controllers;
 mod events;
 pub mod explain;
 mod formatter;
-mod ground_truth;
+pub(crate) mod ground_truth;
 mod holders;
 mod invariants;
 pub mod keywords;

@@ -1,10 +1,12 @@
-//! The questions about NetBIOS names that the investigators of other protocols can ask.
+//! The questions about NetBIOS names that conditions and the investigators of other protocols ask.
 
-use winstorm_scenario::HostRef;
-use winstorm_wire::NetbiosName;
+use crate::wins::{NameRecord, RecordState};
+use std::net::Ipv4Addr;
+use winstorm_scenario::{CountRange, HostRef};
+use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The question why a host cannot resolve a NetBIOS name. The answer is based on the host's latest
-/// attempt, or on the current state if the host has made none.
+/// The question why a host cannot resolve a NetBIOS name. The answer is based on the current
+/// state.
 pub struct UnresolvedName {
     /// The host that needs the name.
     pub client: HostRef,
@@ -18,4 +20,57 @@ pub struct MissingRecord {
     pub server: HostRef,
     /// The name of the record.
     pub name: NetbiosName,
+}
+
+/// Tests a server's record of a name, which is `None` if there is no record.
+pub(crate) type RecordFilter = Box<dyn Fn(Option<&NameRecord>) -> bool + Send + Sync>;
+
+/// The question why a condition of NetBT or WINS does not hold. The fields are the condition's keys.
+pub(crate) enum NameCondition {
+    DatabasesAgree(Vec<HostRef>),
+    /// `server_knows` or `server_lacks`. `addresses` is empty unless the condition lists some.
+    Record {
+        servers: Vec<HostRef>,
+        name: NetbiosName,
+        scope: ScopeId,
+        fits: RecordFilter,
+        addresses: Vec<Ipv4Addr>,
+    },
+    RecordCount {
+        servers: Vec<HostRef>,
+        owner: Option<Ipv4Addr>,
+        state: Option<RecordState>,
+        within: CountRange,
+    },
+    OwnerKnown {
+        servers: Vec<HostRef>,
+        owner: Ipv4Addr,
+        within: CountRange,
+    },
+    OneHolder(Option<NetbiosName>),
+    CurrentServer {
+        hosts: Vec<HostRef>,
+        server: HostRef,
+    },
+    Registered(Vec<HostRef>),
+}
+
+/// The addresses that a condition expects from each lookup of a name.
+#[derive(Clone)]
+pub(crate) struct ExpectedAnswer {
+    pub name: NetbiosName,
+    pub contains: Vec<Ipv4Addr>,
+    pub lacks: Vec<Ipv4Addr>,
+    pub starts_with: Vec<Ipv4Addr>,
+    pub count: Option<usize>,
+}
+
+impl ExpectedAnswer {
+    /// Returns whether the addresses `found` are as expected.
+    pub(crate) fn matches(&self, found: &[Ipv4Addr]) -> bool {
+        self.contains.iter().all(|address| found.contains(address))
+            && !self.lacks.iter().any(|address| found.contains(address))
+            && found.starts_with(&self.starts_with)
+            && self.count.is_none_or(|count| found.len() == count)
+    }
 }

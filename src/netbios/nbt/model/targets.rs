@@ -202,7 +202,10 @@ fn target_of(builder: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
 }
 
 /// Returns the held name of which `name` is most likely a misspelling.
-fn nearest_held_name(name: &NetbiosName, held: &SortedSet<NetbiosName>) -> Option<String> {
+pub(crate) fn nearest_held_name(
+    name: &NetbiosName,
+    held: &SortedSet<NetbiosName>,
+) -> Option<String> {
     // Domain suffixes each have a distinct purpose, so they match only names with the same suffix.
     let is_special = |name: &NetbiosName| name.suffix().is_domain_suffix();
     let is_alike = |other: &&NetbiosName| {

@@ -9,6 +9,7 @@ use super::plan::WinsPlanExt;
 use super::server_config::{wins_host, wins_hosts};
 use crate::nbt::model::client_config::scope_of_name;
 use crate::nbt::model::keywords::{NAME_SCOPE, QUERIED_NAME, in_scope};
+use crate::nbt::model::questions::NameCondition;
 use crate::nbt::model::targets::lookup_target;
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType, WinsServer};
 use std::borrow::Cow;
@@ -56,7 +57,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 Some(view.seen::<WinsCollector>()?.convergence.agree(&places))
             };
             let about = hosts_of(&servers, &builder.plan);
-            let condition = Condition::level(description, about, affects_records, now, |_| None);
+            let condition = Condition::level(description, about, affects_records, now, |_| None)
+                .with_fact(NameCondition::DatabasesAgree(servers.clone()));
             Some(Condition {
                 final_state: Some(Box::new(move |view| {
                     let differs = difference(&servers, view);
@@ -91,7 +93,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let who = describe_servers(&builder.describer(), &servers);
             let description = format!("there is no active record of {name}{in_scope} on {who}");
             let lacks = |record: Option<&NameRecord>| record.is_none_or(|it| !it.is_active());
-            Some(record_condition(builder, description, servers, (name, scope), false, lacks))
+            Some(record_condition(builder, description, servers, (name, scope), None, lacks))
         },
     ),
     table_keyword(
@@ -117,9 +119,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let count = move |wins: &WinsServer| record_count(wins, owner, state);
             let what =
                 if owner.is_none() && state.is_none() { "record" } else { "matching record" };
-            Some(count_condition(builder, description, servers, within, count, move |server, n| {
-                format!("{server} has {}", pluralize(n, what))
-            }))
+            let question =
+                NameCondition::RecordCount { servers: servers.clone(), owner, state, within };
+            let found = move |server, n| format!("{server} has {}", pluralize(n, what));
+            Some(
+                count_condition(builder, description, servers, within, count, found)
+                    .with_fact(question),
+            )
         },
     ),
     table_keyword(
@@ -144,9 +150,13 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 core if core.own == Owner(owner) => core.own_maximum().0,
                 core => core.names.maximum(Owner(owner)).0,
             };
-            Some(count_condition(builder, description, servers, within, known, |server, n| {
-                format!("{server} knows that owner's records up to version {n}")
-            }))
+            let question = NameCondition::OwnerKnown { servers: servers.clone(), owner, within };
+            let found =
+                |server, n| format!("{server} knows that owner's records up to version {n}");
+            Some(
+                count_condition(builder, description, servers, within, known, found)
+                    .with_fact(question),
+            )
         },
     ),
 ];
@@ -257,17 +267,24 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
 
 /// Builds a condition that holds if the record for `key` satisfies `fits` on every server.
 ///
-/// Set `put` to `true` if the record is expected to exist, or to `false` if it is expected to be
-/// absent.
+/// `addresses` is `None` if the record is expected to be absent. Otherwise it has the addresses
+/// that the condition lists, if any.
 fn record_condition(
     builder: &PlanBuilder<'_>,
     description: String,
     servers: Vec<HostRef>,
     key: (NetbiosName, ScopeId),
-    put: bool,
+    addresses: Option<Vec<Ipv4Addr>>,
     fits: impl Fn(Option<&NameRecord>) -> bool + Clone + Send + Sync + 'static,
 ) -> Condition {
-    let (name, sought) = (key.0, key.clone());
+    let (name, sought, put) = (key.0, key.clone(), addresses.is_some());
+    let question = NameCondition::Record {
+        servers: servers.clone(),
+        name,
+        scope: key.1.clone(),
+        fits: Box::new(fits.clone()),
+        addresses: addresses.unwrap_or_default(),
+    };
     let holds = move |at, view: &View<'_>| fits(record_at(at, &sought, view).as_deref());
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
@@ -277,6 +294,7 @@ fn record_condition(
     let about = hosts_of(&servers, &builder.plan);
     let causes = move |c: &RecordChanged| c.put == put && servers == [c.server] && c.name == name;
     Condition::level(description, about, affects_name(name), now, found)
+        .with_fact(question)
         .echoes(move |step| step.facts.of::<RecordChanged>().any(&causes))
 }
 
@@ -338,6 +356,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     };
     let (addresses, owner) = (addresses.map(sorted), owner.map(|o| builder.plan.server_address(o)));
     let state = table.value("state").unwrap_or(RecordState::Active);
+    let listed = Some(addresses.clone().unwrap_or_default());
     // Unspecified attributes match anything, and addresses may be in any order.
     let fits = move |record: &NameRecord| {
         record.state == state
@@ -347,7 +366,7 @@ fn server_knows(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(record_condition(builder, description, servers, (name, scope), true, move |record| {
+    Some(record_condition(builder, description, servers, (name, scope), listed, move |record| {
         record.is_some_and(&fits)
     }))
 }

@@ -228,6 +228,7 @@ impl ServerHistory {
             | Observation::MembersChanged { .. }
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }
+            | Observation::PullFailed { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
             | Observation::Logged(..) => return None,

@@ -2,6 +2,7 @@
 
 use super::events::{DatabaseFingerprint, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
+use super::timeline::ReplicationTimeline;
 use crate::wins::{Observation, Owner, RequestKind, VersionId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -110,6 +111,7 @@ pub(super) struct WinsCollector {
     grain: SimDuration,
     pub(super) convergence: Convergence,
     lost: LostNames,
+    timeline: ReplicationTimeline,
     counts: Counts,
 }
 
@@ -156,6 +158,7 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
         grain,
         convergence: Convergence::new(names, grain),
         lost: LostNames::default(),
+        timeline: ReplicationTimeline::default(),
         counts: Counts::of(METRICS, MetricDefinition::is_counter),
     }))
 }
@@ -175,7 +178,7 @@ impl Collector for WinsCollector {
         } else if let HostEventKind::QueueFull = what {
             self.servers[s].counts.add(&QUEUE_DROPPED, 1);
         }
-        None
+        self.timeline_entry(s, what, at)
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
@@ -203,6 +206,29 @@ impl Collector for WinsCollector {
 }
 
 impl WinsCollector {
+    /// Returns the timeline entry, if any, for an event of server `s` that has been counted.
+    fn timeline_entry(
+        &mut self,
+        s: usize,
+        what: &HostEventKind<'_>,
+        at: SimTime,
+    ) -> Option<String> {
+        let name_of = |address: Ipv4Addr| {
+            let server = self.servers.iter().find(|it| it.address == address);
+            server.map_or_else(|| address.to_string(), |server| server.name.clone())
+        };
+        let event = what.protocol_event().filter(|_| self.servers.len() > 1);
+        let entry = event.and_then(|event| self.timeline.on_event(s, event, at, name_of));
+        let is_change =
+            matches!(event, Some(WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Down))
+                || matches!(what.protocol_event(), Some(ServerFinding::Opened(_)));
+        if is_change {
+            self.timeline.on_change(s, self.convergence.agree(&[]), at, name_of)
+        } else {
+            entry
+        }
+    }
+
     fn on_protocol_event(&mut self, s: usize, event: &WinsProtocolEvent, at: SimTime) {
         match *event {
             // The oracle reports which records the server starts with.

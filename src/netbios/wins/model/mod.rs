@@ -17,6 +17,7 @@ pub mod registry;
 pub mod server_config;
 mod state;
 mod steps;
+mod timeline;
 pub mod warnings;
 
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
@@ -25,6 +26,7 @@ use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 pub(crate) use events::FingerprintTracker;
 pub use events::WinsProtocolEvent;
 pub(crate) use metrics::NameKnown;
+pub(crate) use steps::Operation;
 use steps::RecordChanged;
 
 /// The WINS plugin.

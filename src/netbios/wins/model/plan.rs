@@ -78,6 +78,8 @@ pub(crate) struct NewPartners(pub HostRef);
 pub struct ClusteredWins {
     /// The name of the server in reports.
     pub name: String,
+    /// The path of the table that configures the server, as `--set` accepts it.
+    pub path: String,
     /// The virtual address at which the server answers; `None` only in a scenario with errors.
     pub address: Option<Ipv4Addr>,
     /// The nodes that can run the server. The first node stands for the server in the plan.

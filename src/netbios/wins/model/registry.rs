@@ -63,6 +63,20 @@ const IGNORED_PARAMETERS: [(&str, &str); 6] = [
     (WinsParameters::PORT, "simulated servers always replicate on port 42"),
 ];
 
+/// Returns the name of the registry value that is equivalent to the scenario key `key`, if one of
+/// `files` sets it.
+pub(crate) fn registry_value_of(
+    key: &str,
+    files: &[winstorm_scenario::RegistryFile],
+) -> Option<&'static str> {
+    let (_, at, name) = WINS_KEYS.into_iter().find(|entry| entry.0 == key)?;
+    let (mut registry, at) = (winstorm_registry::Registry::new(), known_key(at));
+    for file in files {
+        registry.apply_where(&file.contents, |path| at.is_within(path));
+    }
+    registry.get(&at, name).map(|_| name)
+}
+
 /// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
 /// `host` is the node that runs it.
 pub(super) fn wins_from_registry(

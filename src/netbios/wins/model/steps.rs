@@ -195,6 +195,12 @@ pub(crate) struct RecordChanged {
     pub put: bool,
 }
 
+/// A marker on a scenario step that performs an administrator's action on a WINS server.
+pub(crate) struct Operation {
+    pub server: HostRef,
+    pub action: OperatorAction,
+}
+
 const WHERE: Key =
     required_key("server", Ref("WINS server"), "The WINS server on which the step is performed.");
 const DELETE_DOC: &str = "Deletes a record on one server. The deletion does not replicate.";
@@ -352,6 +358,7 @@ fn remove_record(builder: &mut PlanBuilder<'_>, table: &Table, tombstone: bool) 
 
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
 fn operation(server: HostRef, description: String, action: OperatorAction) -> Step {
+    let fact = Operation { server, action: action.clone() };
     Step::new(description, move |context| {
         let host = current_host(server, context.plan, context.world);
         if let Some(why) = no_effect_reason(host, &action, context.world) {
@@ -359,6 +366,7 @@ fn operation(server: HostRef, description: String, action: OperatorAction) -> St
         }
         context.world.operate(host, action.clone(), context.sched);
     })
+    .with_fact(fact)
 }
 
 /// Creates an `operation` step whose description starts with the server's name, as in

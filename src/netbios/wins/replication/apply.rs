@@ -116,7 +116,7 @@ pub fn from_wire(
 }
 
 /// Returns `true` if `record` is replicated under `scope` (Q251221).
-pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
+pub(crate) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
     scope == ReplicationScope::All
         || record.name.suffix() == Suffix::DOMAIN_MASTER
         || record.kind == NameKind::InternetGroup

@@ -23,7 +23,7 @@
 
 pub mod conflict;
 
-pub(super) mod apply;
+pub(crate) mod apply;
 mod association;
 mod discovery;
 mod job;

@@ -22,7 +22,7 @@ use crate::wins::record::{NameRecord, VersionId};
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 
 /// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
 /// later accept (MS-WINSRA `<8>`).
@@ -363,11 +363,32 @@ impl Replication {
         // The partner may have been removed during the pull.
         let Some(index) = self.partner_index(partner) else { return };
         let state = &mut self.states[index];
+        let (retries, mut suspended_until) = (state.failures, None);
         state.failures += 1;
         if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
             state.intervals_to_skip = BACKOFF_INTERVALS;
             ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
+            // A drifting schedule has no next pull yet, and will count from the end of this one.
+            let next = self.states[index].next_pull;
+            suspended_until = self.period(index).map(|every| {
+                next.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS)
+            });
         }
+        ctx.observe(Observation::PullFailed { partner, retries, suspended_until });
+    }
+
+    /// Returns the time of the next periodic pull from `partner` that will not be skipped.
+    pub(crate) fn next_pull_from(&self, partner: Ipv4Addr) -> Option<SimTime> {
+        let index = self.partner_index(partner)?;
+        let state = &self.states[index];
+        Some(
+            state.next_pull?
+                + self.period(index).unwrap_or_default() * u64::from(state.intervals_to_skip),
+        )
+    }
+
+    fn period(&self, index: usize) -> Option<SimDuration> {
+        self.partners[index].pull.as_ref()?.period()
     }
 }

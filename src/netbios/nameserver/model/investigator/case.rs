@@ -1,0 +1,353 @@
+//! The context of one question: access to the world, and the reporting of causes.
+
+use super::history::{History, ServerHistory};
+use crate::nameserver::model::NetbiosNameService;
+use crate::nbt::model::ground_truth::{connects, host_at};
+use crate::nbt::{NameState, NameUse, NbtClient};
+use crate::wins::model::current::{current_host, wins_at};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{NameRecord, WinsServer};
+use std::any::Any;
+use std::fmt::Display;
+use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
+use winstorm_scenario::{
+    HostRef, HostUnavailable, Inquiry, MissingName, Plan, Port, StepPlan, Unreachable, amounts,
+};
+use winstorm_sim::{HostState, World};
+use winstorm_wire::name_service::PORT;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+/// The investigation of one question.
+pub(super) struct Case<'a, 'i> {
+    pub inquiry: &'a mut Inquiry<'i>,
+    pub history: &'a History,
+    pub plan: &'a Plan,
+    pub world: &'a World,
+    /// The time of the failure.
+    pub at: SimTime,
+    /// The servers whose outage has been reported.
+    outages: Vec<HostRef>,
+}
+
+/// A cause that has not been reported yet.
+pub(super) struct Reason {
+    host: HostRef,
+    kind: CauseKind,
+    code: &'static str,
+    summary: String,
+    settings: Vec<BlamedSetting>,
+    candidates: Vec<Vec<String>>,
+}
+
+/// A NetBT client that has a name in its name table.
+#[derive(Copy, Clone)]
+pub(super) struct Holder<'a> {
+    pub host: HostRef,
+    pub nbt: &'a NbtClient,
+    pub name: NetbiosName,
+    pub kind: NameUse,
+    pub state: NameState,
+}
+
+/// Creates the reason why the path stopped at `host`.
+pub(super) fn reason(
+    host: HostRef,
+    kind: CauseKind,
+    code: &'static str,
+    summary: String,
+) -> Reason {
+    Reason { host, kind, code, summary, settings: Vec::new(), candidates: Vec::new() }
+}
+
+/// Formats a time in whole seconds.
+pub(super) fn clock(at: SimTime) -> String {
+    amounts::clock(SimTime(at.0 - at.0 % SimDuration::from_secs(1).0))
+}
+
+impl Reason {
+    /// Blames `setting`.
+    pub(super) fn blame(mut self, setting: BlamedSetting) -> Reason {
+        self.settings.push(setting);
+        self
+    }
+
+    /// Suggests `path=value` overrides that are applied together.
+    pub(super) fn suggest(mut self, overrides: impl IntoIterator<Item = String>) -> Reason {
+        self.candidates.push(overrides.into_iter().collect());
+        self
+    }
+
+    /// Blames `setting`, and suggests each of `values` for it.
+    pub(super) fn fix(
+        mut self,
+        setting: BlamedSetting,
+        values: impl IntoIterator<Item = impl Display>,
+    ) -> Reason {
+        let assign = |value| vec![format!("{}={value}", setting.path)];
+        self.candidates.extend(values.into_iter().map(assign));
+        self.blame(setting)
+    }
+}
+
+impl<'a, 'i> Case<'a, 'i> {
+    pub(super) fn new(history: &'a History, inquiry: &'a mut Inquiry<'i>) -> Case<'a, 'i> {
+        let (plan, world, at) = (inquiry.view.plan, inquiry.view.world, inquiry.at);
+        Case { inquiry, history, plan, world, at, outages: Vec::new() }
+    }
+
+    /// Reports a cause, and returns `true`.
+    pub(super) fn report(&mut self, reason: Reason) -> bool {
+        let Reason { mut host, kind, code, summary, settings, candidates } = reason;
+        if code.starts_with("wins.") {
+            host = self.node(host);
+        }
+        let cause = self.inquiry.stopped(host, kind, code, summary);
+        cause.settings.extend(settings);
+        cause.candidates.extend(candidates);
+        true
+    }
+
+    /// Puts `question` to the other investigators, and appends the sentence `consequence` to the
+    /// cause that they find.
+    pub(super) fn ask(&mut self, question: &dyn Any, consequence: &str) -> bool {
+        let append = |cause: &mut Cause| {
+            cause.summary = format!("{} {consequence}", cause.summary).trim_end().into();
+        };
+        self.inquiry.ask(question).map(append).is_some()
+    }
+
+    /// Reports the answer to `question` followed by `reason`, or `reason` alone if there is no
+    /// answer.
+    pub(super) fn ask_or_report(&mut self, question: &dyn Any, reason: Reason) -> bool {
+        let Some(cause) = self.inquiry.ask(question) else { return self.report(reason) };
+        cause.summary = format!("{} {}", cause.summary, reason.summary);
+        cause.candidates.extend(reason.candidates);
+        true
+    }
+
+    /// Records a hop that works, and returns `false`.
+    pub(super) fn passed(&mut self, host: HostRef, description: String) -> bool {
+        self.inquiry.passed(host, description);
+        false
+    }
+
+    pub(super) fn name(&self, host: HostRef) -> &'a str {
+        self.plan.name_of(host)
+    }
+
+    /// Returns the host that currently runs `server`.
+    pub(super) fn node(&self, server: HostRef) -> HostRef {
+        HostRef(current_host(server, self.plan, self.world).0)
+    }
+
+    pub(super) fn wins(&self, server: HostRef) -> Option<&'a WinsServer> {
+        wins_at(server, self.plan, self.world)
+    }
+
+    /// Returns the history of `server`, or `None` if its host has never started.
+    pub(super) fn past(&self, server: HostRef) -> Option<&'a ServerHistory> {
+        self.history.servers.get(&server)
+    }
+
+    /// Returns the WINS server that has `address` on any of its adapters.
+    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+        let standalone = |host: &HostRef| self.plan.own_wins(*host).is_some();
+        self.plan.server_at(address).or(host_at(address, self.world).filter(standalone))
+    }
+
+    /// Returns the name of the WINS server at `address`, or else the address.
+    pub(super) fn server_label(&self, address: Ipv4Addr) -> String {
+        self.server_at(address).map_or(address.to_string(), |it| self.plan.server_name(it))
+    }
+
+    /// Lists addresses, each with the host that has it.
+    pub(super) fn describe(&self, addresses: impl IntoIterator<Item = Ipv4Addr>) -> String {
+        abbreviate_list(addresses.into_iter().map(|address| match host_at(address, self.world) {
+            Some(host) => format!("{address} ({})", self.name(host)),
+            None => address.to_string(),
+        }))
+    }
+
+    pub(super) fn record(
+        &self,
+        server: HostRef,
+        name: NetbiosName,
+        scope: &ScopeId,
+    ) -> Option<NameRecord> {
+        Some(self.wins(server)?.core().names.get(&name, scope)?.into_owned())
+    }
+
+    /// Returns the record if `server` uses it to answer queries.
+    pub(super) fn active_record(
+        &self,
+        server: HostRef,
+        name: NetbiosName,
+        scope: &ScopeId,
+    ) -> Option<NameRecord> {
+        let own = self.wins(server)?.core().own;
+        let wall = self.world.host(self.node(server).id()).wall(self.at);
+        let is_live = |it: &NameRecord| it.live_members(own, wall).next().is_some();
+        self.record(server, name, scope).filter(|it| it.is_active() && is_live(it))
+    }
+
+    /// Returns the names in the name tables of `host`, including those of its cluster addresses.
+    pub(super) fn names_of(&self, host: HostRef) -> Vec<Holder<'a>> {
+        let Some(service) = self.world.host(host.id()).service::<NetbiosNameService>() else {
+            return Vec::new();
+        };
+        let extra = service.extra_addresses.iter().filter_map(|extra| extra.host.netbt());
+        let names = service.netbt().into_iter().chain(extra).flat_map(|nbt| {
+            nbt.owned_names().map(move |it| Holder {
+                host,
+                nbt,
+                name: it.name,
+                kind: it.kind,
+                state: it.state,
+            })
+        });
+        names.collect()
+    }
+
+    /// Returns the clients that hold or claim `name` in any scope. Those in conflict come last.
+    pub(super) fn holders(&self, name: NetbiosName) -> Vec<Holder<'a>> {
+        let all = self.plan.host_refs().flat_map(|host| self.names_of(host));
+        let (mut holders, refused): (Vec<_>, Vec<_>) =
+            all.filter(|it| it.name == name).partition(|it| it.state != NameState::Conflict);
+        holders.extend(refused);
+        holders
+    }
+
+    /// Returns the step that `host` performed at `at`.
+    pub(super) fn step_by(&self, host: HostRef, at: SimTime) -> Option<&'a StepPlan> {
+        self.plan.steps.iter().find(|it| it.at == at && it.action.performed_by.contains(&host))
+    }
+
+    /// Returns the question why name service packets have not arrived since `since`.
+    pub(super) fn unreachable(&self, from: HostRef, to: Ipv4Addr, since: SimTime) -> Unreachable {
+        Unreachable { from, to, port: Port::Udp(PORT), since, until: self.at }
+    }
+
+    /// Reports why `host` is not running, if that is so. `consequence` is a sentence.
+    pub(super) fn host_down(&mut self, host: HostRef, consequence: &str) -> bool {
+        let state = self.world.host(host.id());
+        let is = match state.state() {
+            HostState::On if !state.address().is_unspecified() => return false,
+            HostState::On => "has no IP address",
+            HostState::Paused => "is paused",
+            _ => "is not running",
+        };
+        let summary = format!("{} {is}. {consequence}", self.name(host)).trim_end().into();
+        self.ask(&HostUnavailable(host), consequence)
+            || self.report(reason(host, Event, "nbt.host-down", summary))
+    }
+
+    /// Reports why `server` is not running, if that is so. `consequence` is a sentence. An outage
+    /// is reported only once.
+    pub(super) fn server_down(&mut self, server: HostRef, consequence: &str) -> bool {
+        let (node, wins) = (self.node(server), self.wins(server));
+        let is_on = self.world.host(node.id()).state() == HostState::On;
+        if is_on && wins.is_some_and(WinsServer::is_running) {
+            return false;
+        } else if self.outages.contains(&server) {
+            return true;
+        }
+        self.outages.push(server);
+        let (own, past) = (self.plan.server_name(server), self.past(server));
+        let stopped = past.and_then(|past| past.stopped);
+        let cause = |kind, code, text: String| {
+            reason(server, kind, code, format!("{text}. {consequence}").trim_end().into())
+        };
+        if wins.is_none() && self.plan.wins_cluster(server).is_some() {
+            let since = stopped.map_or("the start of the run".into(), clock);
+            let text = format!("The clustered WINS server {own} has been offline since {since}");
+            let name = NetbiosName::new_in(&own, Suffix::SERVER, self.plan.code_page);
+            return name.is_ok_and(|name| self.ask(&MissingName(name), &format!("{text}.")))
+                || self.report(cause(Event, "wins.cluster-offline", text));
+        } else if self.host_down(node, consequence) {
+            return true;
+        }
+        let delay = self.plan.wins_of(server).map(|it| it.starts_after).unwrap_or_default();
+        let service = format!("The WINS service on {own}");
+        self.report(match stopped {
+            _ if wins.is_some() => {
+                let text = format!("{service} cannot start with its PersonaNonGrata list");
+                cause(Setting, "wins.persona-list-too-long", text).blame(self.wins_setting(
+                    server,
+                    "persona_non_grata",
+                    None,
+                ))
+            }
+            Some(at) if self.step_by(node, at).is_some() => {
+                let text = format!("{service} was stopped by a step at {}", clock(at));
+                cause(Event, "wins.service-stopped", text)
+            }
+            _ if !delay.is_zero() => {
+                let text = format!("{service} starts only {delay} after the host");
+                let setting = self.wins_setting(server, "starts_after", Some(&delay));
+                cause(Timer, "wins.start-delayed", text).fix(setting, ["0s"])
+            }
+            Some(at) => {
+                let logged = past.and_then(|past| past.logged).filter(|entry| entry.0 == at);
+                let why = logged.map_or(String::new(), |entry| format!(" ({})", entry.1));
+                let text = format!("{service} has not run since {}{why}", clock(at));
+                cause(Event, "wins.service-failed", text)
+            }
+            None => cause(Event, "wins.service-failed", format!("{service} could not start")),
+        })
+    }
+
+    /// Reports why the server at `address` has not answered `host` in the period from `since`, if
+    /// anything prevented it. `consequence` is a sentence.
+    pub(super) fn server_silent(
+        &mut self,
+        host: HostRef,
+        address: Ipv4Addr,
+        since: SimTime,
+        consequence: &str,
+    ) -> bool {
+        let (who, own) = (self.name(host), self.server_label(address));
+        let Some(server) = self.server_at(address) else {
+            let there = self.describe([address]);
+            let summary =
+                format!("{who} uses {there} as a WINS server, but none has that address.");
+            return self.wrong_servers(host, "nbt.not-a-wins-server", summary, None);
+        };
+        if self.server_down(server, consequence) {
+            return true;
+        } else if self.wins(server).is_some_and(|wins| wins.core().paused) {
+            let summary = format!("{own} answers no requests until its first pull has succeeded.");
+            let setting = self.wins_setting(server, "pause_until_replicated", Some(&true));
+            let cause = reason(server, Setting, "wins.paused-until-replicated", summary);
+            return self.report(cause.fix(setting, [false]));
+        } else if self.ask(&self.unreachable(host, address, since), consequence) {
+            return true;
+        } else if !connects(host, address, self.at, self.world) {
+            let summary = format!("{who} cannot reach {own}. {consequence}").trim_end().into();
+            return self.report(reason(host, Event, "nbt.server-unreachable", summary));
+        }
+        match self.past(server) {
+            Some(past) if past.queue_full.is_some_and(|at| at >= since) => self.overloaded(server),
+            Some(past) if past.started > since => {
+                let at = clock(past.started);
+                let summary = format!("WINS started on {own} only at {at}. {consequence}");
+                self.report(reason(server, Event, "wins.started-late", summary.trim_end().into()))
+            }
+            _ => false,
+        }
+    }
+
+    /// Reports that `server` has dropped requests, if it has.
+    pub(super) fn overloaded(&mut self, server: HostRef) -> bool {
+        let Some(at) = self.past(server).and_then(|past| past.queue_full) else { return false };
+        let (own, at) = (self.plan.server_name(server), clock(at));
+        let summary = format!(
+            "{own} was overloaded: its queue was full, so it dropped requests, most recently at \
+             {at}."
+        );
+        self.report(reason(server, Event, "wins.overloaded", summary))
+    }
+}

@@ -1,0 +1,386 @@
+//! Reduces a failed condition or metric to one name whose path can be followed.
+
+use super::case::{Case, Holder, clock, reason};
+use super::history::Wait;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::model::has_all_names;
+use crate::nbt::model::questions::{NameCondition, RecordFilter};
+use crate::nbt::{NameState, NameUse, Registrar};
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{NameKind, NameRecord, Owner, RecordState};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{CountRange, HostRef};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+impl<'a> Case<'a, '_> {
+    /// Reports why `condition` does not have the wanted value.
+    pub(super) fn failed_condition(&mut self, condition: &NameCondition) -> bool {
+        match condition {
+            NameCondition::Record { servers, name, scope, fits, addresses } => {
+                servers.iter().any(|&it| self.unexpected_record(it, *name, scope, fits, addresses))
+            }
+            _ if !self.inquiry.is_wanted => false,
+            NameCondition::DatabasesAgree(servers) => {
+                servers.iter().any(|&server| {
+                    self.server_down(server, "Its database cannot agree with the others.")
+                }) || self
+                    .differences(servers)
+                    .iter()
+                    .any(|(record, to)| self.not_replicated(record, *to))
+            }
+            NameCondition::RecordCount { servers, owner, state, within } => {
+                servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
+            }
+            NameCondition::OwnerKnown { servers, owner, within } => {
+                servers.iter().any(|&server| self.owner_behind(server, Owner(*owner), within))
+            }
+            NameCondition::OneHolder(Some(name)) => self.duplicate(*name),
+            NameCondition::OneHolder(None) => {
+                let mut holders: SortedMap<NetbiosName, u32> = SortedMap::new();
+                for holder in self.all_names().filter(|it| it.kind == NameUse::Unique) {
+                    *holders.entry(holder.name).or_default() += 1;
+                }
+                let mut shared = holders
+                    .iter()
+                    .filter(|(name, count)| **count > 1 && name.suffix() != Suffix::LOCAL_MASTER);
+                shared.any(|(name, _)| self.duplicate(*name))
+            }
+            NameCondition::CurrentServer { hosts, server } => {
+                hosts.iter().any(|&host| self.other_server(host, *server))
+            }
+            NameCondition::Registered(hosts) => {
+                let world = self.world;
+                hosts
+                    .iter()
+                    .filter(|host| !has_all_names(**host, world))
+                    .any(|&it| self.lacks_names(it))
+            }
+        }
+    }
+
+    /// Reports why a metric of replication or registration is too high.
+    pub(super) fn failed_metric(&mut self, metric: &str) -> bool {
+        let mut servers = self.plan.wins_servers();
+        let has = |parts: &[&str]| parts.iter().any(|part| metric.contains(part));
+        if has(&["replication.lag", "databases.", ".convergence_time"]) {
+            self.longest_wait(metric)
+        } else if has(&["loss.lost_registrations"]) {
+            self.lost_registration()
+                || servers.any(|it| {
+                    self.wiped(it, SimTime::ZERO, "Names stay lost until their hosts refresh them.")
+                })
+        } else if has(&["client.names_in_conflict"]) {
+            let history = self.history;
+            history.conflicts.keys().any(|&(host, name)| self.refused(host, name))
+        } else {
+            has(&[".queue_dropped"]) && servers.any(|server| self.overloaded(server))
+        }
+    }
+
+    fn all_names(&self) -> impl Iterator<Item = Holder<'a>> {
+        self.plan.host_refs().flat_map(|host| self.names_of(host))
+    }
+
+    fn records(&self, server: HostRef) -> Vec<NameRecord> {
+        let all = self.wins(server).into_iter().flat_map(|wins| wins.core().names.iter());
+        all.map(|record| record.into_owned()).collect()
+    }
+
+    /// Reports why the record of `name` on `server` does not have the wanted value of `fits`.
+    /// `addresses` are those that the record should have, if the condition lists them.
+    fn unexpected_record(
+        &mut self,
+        server: HostRef,
+        name: NetbiosName,
+        scope: &ScopeId,
+        fits: &RecordFilter,
+        addresses: &[Ipv4Addr],
+    ) -> bool {
+        let is_wanted = self.inquiry.is_wanted;
+        let is_good = |record: Option<&NameRecord>| fits(record) == is_wanted;
+        let stored = self.record(server, name, scope);
+        if is_good(stored.as_ref()) {
+            return false;
+        }
+        let with_state =
+            |record: &NameRecord, state| is_good(Some(&NameRecord { state, ..record.clone() }));
+        let Some(record) = stored
+            .filter(|it| it.is_active() || with_state(it, RecordState::Tombstone) || is_good(None))
+        else {
+            return self.missing_record(server, name, scope);
+        };
+        let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
+        if !record.is_active() {
+            return self.lingering(server, &record);
+        } else if is_good(None)
+            || [RecordState::Released, RecordState::Tombstone]
+                .into_iter()
+                .any(|it| with_state(&record, it))
+        {
+            return self.wrong_record(server, &record, first);
+        } else if let Some(&address) = addresses.iter().find(|it| !record.has_address(**it)) {
+            return self.missing_address(server, &record, address);
+        } else if let Some(address) =
+            record.addresses().find(|it| !addresses.is_empty() && !addresses.contains(it))
+        {
+            return self.wrong_record(server, &record, address);
+        }
+        let mut elsewhere = self.plan.wins_servers().filter_map(|it| self.record(it, name, scope));
+        let (own, owner) = (self.plan.server_name(server), self.server_label(record.owner.0));
+        if let Some(better) = elsewhere.find(|it| is_good(Some(it))) {
+            self.not_replicated(&better, server)
+        } else if record.is_static() {
+            self.static_mapping(server, &record, &format!("{own} has"))
+        } else {
+            let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
+            let summary = format!(
+                "{addresses} registered {name} with {owner}, so {own} has a dynamic {kind} record \
+                 that {owner} owns, with version {}.",
+                record.version
+            );
+            self.report(reason(server, Event, "wins.registered-differently", summary))
+        }
+    }
+
+    /// Reports why the active `record` of `server` lacks `address`.
+    pub(super) fn missing_address(
+        &mut self,
+        server: HostRef,
+        record: &NameRecord,
+        address: Ipv4Addr,
+    ) -> bool {
+        let (own, name) = (self.plan.server_name(server), record.name);
+        if record.is_static() {
+            return self.static_mapping(
+                server,
+                record,
+                &format!("{own} lacks {address}, because it has"),
+            );
+        } else if let Some(holder) =
+            self.holders(name).into_iter().find(|it| it.nbt.has_address(address))
+        {
+            return self.undelivered(holder, server);
+        }
+        let Some(host) =
+            self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
+        else {
+            return false;
+        };
+        let who = self.name(host);
+        let cause = |why| {
+            reason(
+                host,
+                Setting,
+                "nbt.not-a-holder",
+                format!("{who} does not register {name}, because {why}."),
+            )
+        };
+        let cause = match name.suffix() {
+            Suffix::DOMAIN_CONTROLLERS => cause("it is not a controller of that domain")
+                .fix(self.nbt_setting(host, "role", None), ["bdc"])
+                .suggest([format!("{}={}", self.host_path(host, "nbt.domain"), name.text())]),
+            _ => cause("it is not configured with that name"),
+        };
+        self.netbt_down(host, &format!("It does not register {name}.")) || self.report(cause)
+    }
+
+    /// Returns, for each of `servers` that differs from another, the oldest record that it has not
+    /// received. The oldest record comes first.
+    fn differences(&self, servers: &[HostRef]) -> Vec<(NameRecord, HostRef)> {
+        let visible = |it: &NameRecord| {
+            let addresses = it.addresses().filter(|_| it.kind != NameKind::Group);
+            (it.state != RecordState::Tombstone).then(|| (it.kind, SortedSet::from_iter(addresses)))
+        };
+        // If any two servers differ, one of them differs from the first.
+        let pairs = servers.iter().skip(1).flat_map(|&it| [(servers[0], it), (it, servers[0])]);
+        let oldest = pairs.filter_map(|(from, to)| {
+            let target = self.wins(to)?.core();
+            let missing = self.wins(from)?.core().names.unsorted().filter(|record| {
+                let stored = target.names.get(&record.name, &record.scope);
+                let is_older = stored
+                    .as_ref()
+                    .is_some_and(|it| it.owner == record.owner && it.version > record.version);
+                record.state != RecordState::Released
+                    && !is_older
+                    && visible(record) != stored.and_then(|it| visible(&it))
+            });
+            // A version that `to` has already seen is less likely to be the one that should win.
+            let ranked = missing.map(|it| {
+                let is_seen =
+                    it.owner == target.own || target.names.maximum(it.owner) >= it.version;
+                (
+                    (
+                        is_seen,
+                        self.had_since(from, &it),
+                        it.name.suffix() != Suffix::SERVER,
+                        it.name,
+                    ),
+                    it,
+                )
+            });
+            ranked.min_by_key(|it| it.0).map(|(rank, record)| (rank, record.into_owned(), to))
+        });
+        winstorm_base::sorted_by_key(oldest, |it| it.0).into_iter().map(|it| (it.1, it.2)).collect()
+    }
+
+    /// Reports the longest wait of a record for a pull, whether or not the wait has ended.
+    fn longest_wait(&mut self, metric: &str) -> bool {
+        let servers = Vec::from_iter(self.plan.wins_servers());
+        let length = |wait: &&Wait| wait.until.unwrap_or(self.at).since(wait.since);
+        let (all, is_recovery) =
+            (self.history.deliveries.iter(), metric.contains(".convergence_time"));
+        // The recovery from a fault concerns the waits that a failed pull or a restart prolonged.
+        let is_disturbed = |wait: &&Wait| {
+            wait.failure.is_some()
+                || self
+                    .past(wait.to)
+                    .is_some_and(|it| it.stopped.is_some() && it.started > wait.since)
+        };
+        let longest = all.max_by_key(|wait| (is_recovery && is_disturbed(wait), length(wait)));
+        let open = self.differences(&servers).into_iter().next().filter(|(record, _)| {
+            let since = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
+            longest.is_none_or(|wait| self.at.since(since.unwrap_or(SimTime::ZERO)) > length(&wait))
+        });
+        match open {
+            Some((record, to)) => self.not_replicated(&record, to),
+            None => {
+                servers.iter().any(|&it| self.server_down(it, "It receives no records."))
+                    || longest.is_some_and(|&wait| self.not_pulled(wait, "a record"))
+            }
+        }
+    }
+
+    /// Reports a server name that its host has registered but that no running server has.
+    fn lost_registration(&mut self) -> bool {
+        let is_lost = |holder: &Holder<'_>| {
+            let (name, scope) = (holder.name, &holder.nbt.config().scope);
+            let mut records =
+                self.plan.wins_servers().filter_map(|it| self.active_record(it, name, scope));
+            name.suffix() == Suffix::SERVER
+                && holder.state != NameState::Conflict
+                && holder.nbt.current_server().is_some()
+                && !records.any(|it| it.addresses().any(|address| holder.nbt.has_address(address)))
+        };
+        let server = self.plan.wins_servers().find(|&it| self.wins(it).is_some());
+        let lost = self.all_names().find(is_lost);
+        lost.zip(server).is_some_and(|(holder, server)| self.undelivered(holder, server))
+    }
+
+    /// Reports why the number of matching records on `server` is not `within` its limits.
+    fn wrong_count(
+        &mut self,
+        server: HostRef,
+        owner: Option<Ipv4Addr>,
+        state: Option<RecordState>,
+        within: &CountRange,
+    ) -> bool {
+        let matches = |it: &NameRecord| {
+            owner.is_none_or(|owner| it.owner.0 == owner)
+                && state.is_none_or(|state| it.state == state)
+        };
+        let (counted, others): (Vec<_>, Vec<_>) =
+            self.records(server).into_iter().partition(matches);
+        let held = SortedSet::from_iter(self.all_names().map(|it| it.name));
+        let is_abandoned = |it: &&NameRecord| !it.is_static() && !held.contains(&it.name);
+        if self.server_down(server, "") {
+            return true;
+        } else if within.holds(counted.len() as u64) {
+            return false;
+        } else if within.at_most.is_some_and(|most| counted.len() as u64 > most) {
+            return counted.iter().find(is_abandoned).is_some_and(|it| self.lingering(server, it));
+        } else if state.is_some_and(|state| state != RecordState::Active) {
+            return others.iter().find(is_abandoned).is_some_and(|it| self.lingering(server, it));
+        }
+        let is_missing = |name, scope: &ScopeId| self.active_record(server, name, scope).is_none();
+        let mut elsewhere = self.plan.wins_servers().flat_map(|it| self.records(it));
+        let record =
+            elsewhere.find(|it| it.is_active() && matches(it) && is_missing(it.name, &it.scope));
+        let holder = self.all_names().find(|it| {
+            it.name.suffix() == Suffix::SERVER && is_missing(it.name, &it.nbt.config().scope)
+        });
+        match (record, holder) {
+            (Some(record), _) => self.missing_record(server, record.name, &record.scope),
+            (None, Some(holder)) => self.undelivered(holder, server),
+            (None, None) => {
+                let plan = self.plan;
+                plan.host_refs().any(|it| self.host_down(it, "It registers no names."))
+            }
+        }
+    }
+
+    /// Reports why `server` knows too few versions of `owner`, if that is so.
+    fn owner_behind(&mut self, server: HostRef, owner: Owner, within: &CountRange) -> bool {
+        let Some(wins) = self.wins(server) else { return self.server_down(server, "") };
+        let known = wins.core().owner_versions().find(|it| it.0 == owner).map_or(0, |it| it.1.0);
+        let mut elsewhere = self.plan.wins_servers().flat_map(|it| self.records(it));
+        let newer = elsewhere.find(|it| {
+            it.owner == owner && it.version.0 > known && it.state != RecordState::Released
+        });
+        within.at_least.is_some_and(|least| known < least)
+            && match newer {
+                Some(record) => self.not_replicated(&record, server),
+                None => self.server_at(owner.0).is_some_and(|it| self.server_down(it, "")),
+            }
+    }
+
+    /// Reports why `host` has not registered all its names.
+    fn lacks_names(&mut self, host: HostRef) -> bool {
+        if self.netbt_down(host, "") {
+            return true;
+        }
+        let mut names = self.names_of(host);
+        names.sort_by_key(|it| {
+            (it.state != NameState::Conflict, it.name.suffix() != Suffix::SERVER)
+        });
+        let by_broadcast = NameState::Registered { by: Registrar::Broadcast };
+        let needs_server = |it: &Holder<'_>| {
+            it.state == by_broadcast
+                && it.nbt.current_server().is_some()
+                && it.nbt.resolves_as(&it.name) != NodeType::B
+        };
+        names.iter().any(|&it| {
+            if needs_server(&it) { self.not_at_server(it, None) } else { self.not_registered(it) }
+        })
+    }
+
+    /// Reports why `host` does not use `server`, if that is so.
+    fn other_server(&mut self, host: HostRef, server: HostRef) -> bool {
+        let Some(nbt) = self.world.host(host.id()).nbt() else { return self.netbt_down(host, "") };
+        let (who, own) = (self.name(host), self.plan.server_name(server));
+        let (address, list) = (self.plan.server_address(server), nbt.server_list());
+        let Some(current) = nbt.current_server() else {
+            return self.not_using_wins(host, nbt, &format!("it cannot use {own}"), Some(server));
+        };
+        let used = self.server_label(current);
+        let place = |address| list.iter().position(|&it| it == address);
+        if current == address {
+            false
+        } else if place(address).is_none() {
+            let summary = format!("{who} uses {used}, and {own} is not among its WINS servers.");
+            self.wrong_servers(host, "nbt.server-not-listed", summary, Some(server))
+        } else if self.server_silent(host, address, self.at, &format!("{who} uses {used} instead."))
+        {
+            true
+        } else if place(address) < place(current) {
+            let at = self.history.switches.get(&host).map_or(clock(self.at), |&at| clock(at));
+            let summary = format!(
+                "{who} switched to {used} at {at}, when {own} did not answer, and its Windows \
+                 version has not tried {own} again since it came back."
+            );
+            self.report(reason(host, Timer, "nbt.not-switched-back", summary))
+        } else if self.server_at(current).and_then(|it| self.wins(it)).is_none() {
+            let summary = format!(
+                "{who} has sent no request since {used} stopped, so it has not yet switched to \
+                 {own}."
+            );
+            self.report(reason(host, Timer, "nbt.not-switched-yet", summary))
+        } else {
+            let summary =
+                format!("{who} lists {used} before {own}, and has had no reason to switch.");
+            self.wrong_servers(host, "nbt.server-order", summary, Some(server))
+        }
+    }
+}

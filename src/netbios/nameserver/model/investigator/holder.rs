@@ -1,0 +1,303 @@
+//! The first part of a name's path: the host that should hold the name, and its registration.
+
+use super::case::{Case, Holder, clock, reason};
+use super::settings::{OPTION_VENDOR, array};
+use crate::nameserver::model::NetbiosNameService;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::possible_holders::{Assignee, NameAssignment, NameHoldersExt};
+use crate::nbt::model::targets::nearest_held_name;
+use crate::nbt::{NameState, NameUse, Registrar};
+use crate::wins::model::plan::WinsPlanExt;
+use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
+use winstorm_scenario::metrics::BlamedSetting;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, LeaseOption, MissingName};
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// How far back to look for the reason why a registration went unanswered. Three tries at each of
+/// two servers and the broadcasts that follow take less time.
+const REGISTRATION_TIME: SimDuration = SimDuration::from_secs(15);
+
+impl Case<'_, '_> {
+    /// Reports why NetBT is not running on `host`, if that is so. `consequence` is a sentence.
+    pub(super) fn netbt_down(&mut self, host: HostRef, consequence: &str) -> bool {
+        let state = self.world.host(host.id());
+        let switch = state.service::<NetbiosNameService>().map(|it| it.switch).unwrap_or_default();
+        let disabled = format!("NetBIOS over TCP/IP is disabled on {}", self.name(host));
+        let summary = |by| format!("{disabled}{by}. {consequence}").trim_end().to_string();
+        let setting = self.setting(self.host_path(host, "nbt"), Some(&false), None);
+        if self.plan.nbt_of(host).is_none() {
+            let cause = reason(host, Setting, "nbt.disabled", summary(""));
+            let servers = self.server_list(None).map(|list| format!("{{ servers = {list} }}"));
+            self.report(cause.fix(setting, ["true".to_string()].into_iter().chain(servers)))
+        } else if self.host_down(host, consequence) {
+            true
+        } else if state.nbt().is_some() {
+            false
+        } else if switch.by_lease {
+            let question = LeaseOption { host, option: OPTION_VENDOR, wanted: Vec::new() };
+            self.blame_lease(question, "nbt.disabled-by-lease", summary(" by its lease"), setting)
+        } else {
+            let cause = reason(host, Event, "nbt.disabled-by-step", summary(" by a step"));
+            switch.manually && self.report(cause)
+        }
+    }
+
+    /// Reports why no host holds `name`. The names of browsers and clusters are left to their own
+    /// investigators.
+    pub(super) fn missing_name(&mut self, name: NetbiosName) -> bool {
+        let is_browser_name =
+            name.suffix() == Suffix::LOCAL_MASTER || name == NetbiosName::MSBROWSE;
+        if is_browser_name || self.plan.virtual_server_named(&name).is_some() {
+            return false;
+        } else if let Some(&holder) = self.holders(name).first() {
+            return self.not_registered(holder);
+        }
+        let identities =
+            self.plan.host_refs().filter_map(|it| Some((it, self.plan.identity(it).ok()?)));
+        let identities = Vec::from_iter(identities);
+        let claims = identities
+            .iter()
+            .filter(|(_, identity)| identity.startup_names().iter().any(|own| own.name == name));
+        let mut claimants = Vec::from_iter(claims.map(|(host, _)| (*host, SimTime::ZERO)));
+        for (at, assignment) in self.plan.facts::<NameAssignment>().filter(|it| it.1.name == name) {
+            if let Assignee::Host(host) = assignment.holder {
+                claimants.push((host, at));
+            }
+        }
+        for &(host, from) in &claimants {
+            let who = self.name(host);
+            if self.netbt_down(host, &format!("No other host holds {name}.")) {
+                return true;
+            } else if let Some(&at) = self.history.releases.get(&(host, name)) {
+                let summary = format!("{who} released {name} at {}.", clock(at));
+                return self.report(reason(host, Event, "nbt.name-released", summary));
+            } else if from > self.at {
+                let summary = format!("{who} does not register {name} until {}.", clock(from));
+                return self.report(reason(host, Timer, "nbt.registered-later", summary));
+            }
+        }
+        let others = self.plan.holders(&SortedSet::from([name]));
+        if !claimants.is_empty() || others.values().any(|it| !it.hosts.is_empty()) {
+            return false;
+        }
+        let is_named = |own: NetbiosName| own.base() == name.base();
+        if let Some(&(host, _)) = identities.iter().find(|(_, it)| is_named(it.computer))
+            && !name.suffix().is_domain_suffix()
+        {
+            return self.missing_suffix(host, name);
+        }
+        let mut members = identities.iter().filter(|(_, it)| is_named(it.domain));
+        if let (Some(&(host, _)), Suffix::DOMAIN_MASTER | Suffix::DOMAIN_CONTROLLERS) =
+            (members.next(), name.suffix())
+        {
+            let summary = format!(
+                "No host registers {name}, because no member of the domain has the role `pdc`."
+            );
+            return self.report(reason(host, Setting, "nbt.no-controller", summary));
+        }
+        false
+    }
+
+    /// Reports why `host` does not register its computer name with the suffix of `name`.
+    fn missing_suffix(&mut self, host: HostRef, name: NetbiosName) -> bool {
+        let Some(nbt) = self.plan.nbt_of(host) else { return self.netbt_down(host, "") };
+        let who = self.name(host);
+        let cause = |why| {
+            let summary = format!("{who} does not register {name}, because {why}.");
+            reason(host, Setting, "nbt.suffix-not-registered", summary)
+        };
+        self.report(if let Some(suffixes) = &nbt.suffixes {
+            let all = suffixes.iter().copied().chain([name.suffix()]);
+            cause("its `suffixes` omit that suffix").fix(
+                self.nbt_setting(host, "suffixes", None),
+                [array(all.map(|suffix| format!("{:02X}", suffix.0)))],
+            )
+        } else if name.suffix() == Suffix::SERVER {
+            cause("its role is `no-sharing`").fix(self.nbt_setting(host, "role", None), ["server"])
+        } else {
+            cause("none of its services uses that suffix")
+                .blame(self.nbt_setting(host, "services", None))
+        })
+    }
+
+    /// Reports why no host holds `name`, which `asker` needs.
+    pub(super) fn no_holder(&mut self, asker: HostRef, name: NetbiosName) -> bool {
+        if self.ask(&MissingName(name), "") {
+            return true;
+        }
+        let holders = self.plan.holders(&SortedSet::from([name]));
+        if holders.values().any(|it| !it.hosts.is_empty())
+            || self.plan.virtual_server_named(&name).is_some()
+        {
+            return self.passed(asker, format!("no host currently holds {name}"));
+        }
+        let mut held = self.plan.held_names();
+        held.remove(&name);
+        let near = nearest_held_name(&name, &held);
+        let near = near.map_or(String::new(), |near| format!(" The closest name is {near}."));
+        let summary = format!(
+            "No host registers {name}, and {} has no static mapping or LMHOSTS entry for it.{near}",
+            self.name(asker)
+        );
+        self.report(reason(asker, Setting, "nbt.unknown-name", summary))
+    }
+
+    /// Returns the setting that gives `holder` its name.
+    fn name_setting(&self, holder: Holder<'_>) -> Option<BlamedSetting> {
+        let keys: &[&str] = match holder.name.suffix() {
+            Suffix::DOMAIN_MASTER => &["nbt.role"],
+            _ => &["computer", "names", "group_names", "user"],
+        };
+        let base = holder.name.text();
+        let settings =
+            keys.iter().map(|key| self.setting(self.host_path(holder.host, key), None, None));
+        let gives = |value: &String| keys.len() == 1 || value.to_uppercase().contains(base.trim());
+        settings.into_iter().find(|setting| setting.value.as_ref().is_some_and(gives))
+    }
+
+    /// Reports why `holder` has not completed the registration of its name, if that is so.
+    pub(super) fn not_registered(&mut self, holder: Holder<'_>) -> bool {
+        match holder.state {
+            NameState::Conflict => self.refused(holder.host, holder.name),
+            NameState::Registering if holder.nbt.node_type() == NodeType::P => {
+                self.not_at_server(holder, None)
+            }
+            NameState::Registering => self.still_registering(holder),
+            NameState::Registered { .. } | NameState::Released => false,
+        }
+    }
+
+    fn still_registering(&mut self, Holder { host, name, .. }: Holder<'_>) -> bool {
+        let who = self.name(host);
+        let summary = format!("{who} has only just started and is still registering {name}.");
+        self.report(reason(host, Timer, "nbt.still-registering", summary))
+    }
+
+    /// Reports who refused `name` to `host`, and what was in the way.
+    pub(super) fn refused(&mut self, host: HostRef, name: NetbiosName) -> bool {
+        let Some(conflict) = self.history.conflicts.get(&(host, name)) else { return false };
+        let (who, at) = (self.name(host), clock(conflict.at));
+        let rivals = self
+            .holders(name)
+            .into_iter()
+            .filter(|it| it.host == host || it.kind == NameUse::Unique);
+        let settings = Vec::from_iter(rivals.filter_map(|it| self.name_setting(it)));
+        let (Some(record), Some(server)) = (&conflict.record, self.server_at(conflict.by)) else {
+            let by = self.describe([conflict.by]);
+            let summary = format!("{who} lost {name} at {at}, because {by} objected to its claim.");
+            let cause = reason(host, Event, "nbt.name-conflict", summary);
+            return self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)));
+        };
+        let refusal = format!("{} refused {name} to {who} at {at}", self.plan.server_name(server));
+        if record.is_static() {
+            return self.static_mapping(server, record, &format!("{refusal}, because it has"));
+        }
+        let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
+        let summary = match record.kind.is_group() {
+            true => format!("{refusal}, because the name is registered as a group ({kind})."),
+            false => format!("{refusal}, because {addresses} holds the name as a {kind} record."),
+        };
+        let cause = reason(server, Event, "wins.name-taken", summary);
+        self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)))
+    }
+
+    /// Reports why `holder` has not registered its name with any WINS server. `wanted` is a server
+    /// that needs the name.
+    pub(super) fn not_at_server(&mut self, holder: Holder<'_>, wanted: Option<HostRef>) -> bool {
+        let Holder { host, nbt, name, .. } = holder;
+        let consequence = format!("it does not register {name} with WINS");
+        if holder.state == NameState::Conflict {
+            return self.refused(host, name);
+        } else if self.not_using_wins(host, nbt, &consequence, wanted) {
+            return true;
+        }
+        let (who, servers) = (self.name(host), nbt.server_list());
+        let consequence = format!("{who} could not register {name} with WINS.");
+        if servers.iter().any(|&it| self.server_silent(host, it, self.at, &consequence)) {
+            return true;
+        }
+        let fallback = self.history.fallbacks.get(&host).copied();
+        let until = fallback.unwrap_or(self.at);
+        let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
+        let question =
+            winstorm_scenario::Unreachable { until, ..self.unreachable(host, servers[0], since) };
+        let next = nbt.timers_of(&name).1;
+        let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
+        if fallback.is_none() && !is_waiting {
+            return self.ask(&question, &consequence) || self.still_registering(holder);
+        }
+        let started = self.server_at(servers[0]).and_then(|it| self.past(it)).map(|it| it.started);
+        let late = started.filter(|&at| at > since).map_or(String::new(), |at| {
+            format!(" (WINS started on {} at {})", self.server_label(servers[0]), clock(at))
+        });
+        let summary = format!(
+            "No WINS server answered when {who} registered {name}{late}, and {who} does not try \
+             again until {}.",
+            clock(next)
+        );
+        let retry = format!("{}=1min", self.host_path(host, "nbt.initial_refresh"));
+        self.ask_or_report(
+            &question,
+            reason(host, Timer, "nbt.retry-not-due", summary).suggest([retry]),
+        )
+    }
+
+    /// Reports why two running hosts hold the unique `name`, if they do.
+    pub(super) fn duplicate(&mut self, name: NetbiosName) -> bool {
+        let mut holders = self.holders(name);
+        holders.retain(|it| it.kind == NameUse::Unique && it.state != NameState::Conflict);
+        let [first, ref others @ ..] = holders[..] else { return false };
+        let is_rival = |it: &&Holder<'_>| {
+            it.host != first.host && it.nbt.config().scope == first.nbt.config().scope
+        };
+        let Some(&second) = others.iter().find(is_rival) else { return false };
+        let both =
+            format!("{} and {} both hold {name}", self.name(first.host), self.name(second.host));
+        let registrar = |holder: Holder<'_>| match holder.state {
+            NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
+            _ => None,
+        };
+        let (code, why) = match [first, second].map(registrar) {
+            [Some(a), Some(b)] if a != b => {
+                let [a, b] = [a, b].map(|server| self.plan.server_name(server));
+                let why =
+                    format!("they registered it with {a} and {b}, which had not replicated it");
+                ("nbt.duplicate-across-servers", why)
+            }
+            [Some(server), Some(_)] => {
+                let undefended = self.past(server).and_then(|past| past.undefended.get(&name));
+                let Some(&at) = undefended else { return false };
+                let (own, at) = (self.plan.server_name(server), clock(at));
+                let why = format!("the first owner did not answer the challenge by {own} at {at}");
+                ("nbt.duplicate-undefended", why)
+            }
+            _ if self.shares_subnet(first.host, second.host)
+                && [first, second].iter().all(|it| it.nbt.node_type() == NodeType::B) =>
+            {
+                let question = self.unreachable(second.host, first.nbt.address(), SimTime::ZERO);
+                return self.ask(&question, &format!("{both}."));
+            }
+            [by, _] => {
+                let who = self.name(if by.is_none() { first.host } else { second.host });
+                let why = format!(
+                    "{who} registered it by broadcast instead of with WINS, and the other host did \
+                     not take part in that broadcast"
+                );
+                ("nbt.duplicate-by-broadcast", why)
+            }
+        };
+        let cause = reason(second.host, Setting, code, format!("{both}: {why}."));
+        let settings =
+            Vec::from_iter([second, first].into_iter().filter_map(|it| self.name_setting(it)));
+        self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)))
+    }
+
+    /// Returns whether a broadcast by one host can reach the other.
+    pub(super) fn shares_subnet(&self, one: HostRef, other: HostRef) -> bool {
+        let subnets = |host: HostRef| self.world.adapters(host.id()).map(|adapter| adapter.1);
+        subnets(one).any(|here| subnets(other).any(|there| here == there))
+    }
+}

@@ -1,0 +1,387 @@
+//! Explains a WINS server's record of a name: why it is missing, wrong, or still there.
+
+use super::case::{Case, Holder, clock, reason};
+use crate::nbt::{NameState, Registrar};
+use crate::wins::model::Operation;
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::{NameKind, NameRecord, OperatorAction, RecordState};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, keyword_of};
+use winstorm_scenario::HostRef;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+impl Case<'_, '_> {
+    /// Returns the time of the latest step so far that performed a matching action on `server`.
+    pub(super) fn operated(
+        &self,
+        server: HostRef,
+        matches: impl Fn(&OperatorAction) -> bool,
+    ) -> Option<SimTime> {
+        let all = self.plan.facts::<Operation>().filter(|(at, _)| *at <= self.at);
+        all.filter(|(_, it)| it.server == server && matches(&it.action)).map(|it| it.0).max()
+    }
+
+    /// Returns since when `server` has had this version of `record`.
+    pub(super) fn had_since(&self, server: HostRef, record: &NameRecord) -> Option<SimTime> {
+        self.past(server)?.known_since(record.owner, record.version)
+    }
+
+    /// Reports why `server` has no active record of `name`, if that is so.
+    pub(super) fn missing_record(
+        &mut self,
+        server: HostRef,
+        name: NetbiosName,
+        scope: &ScopeId,
+    ) -> bool {
+        let server = self.plan.server_on(server).unwrap_or(server);
+        let own = self.plan.server_name(server);
+        if self.server_down(server, "") {
+            return true;
+        } else if self.active_record(server, name, scope).is_some() {
+            return self.passed(server, format!("{own} has an active record of {name}"));
+        } else if name.suffix() == Suffix::LOCAL_MASTER {
+            let summary = format!("WINS never stores {name}, which is valid on one subnet only.");
+            return self.report(reason(server, Setting, "wins.local-master-name", summary));
+        } else if self.removed_by_step(server, name) {
+            return true;
+        }
+        let holders = self.holders(name);
+        let mut in_scope = holders.iter().filter(|it| it.nbt.config().scope == *scope);
+        let is_at_server =
+            |it: &&Holder<'_>| matches!(it.state, NameState::Registered { by: Registrar::Wins(_) });
+        if let Some(&holder) = in_scope.clone().find(is_at_server) {
+            return self.undelivered(holder, server);
+        }
+        // A record that this server has released may still be active on its partners.
+        let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
+        let elsewhere = self.plan.wins_servers().find_map(|it| self.active_record(it, name, scope));
+        if let Some(record) = elsewhere.filter(|_| !was_removed) {
+            self.not_replicated(&record, server)
+        } else if let Some(&holder) = in_scope.next() {
+            self.not_at_server(holder, Some(server))
+        } else if let Some(other) = holders.first() {
+            self.other_scope(name, (other.host, &other.nbt.config().scope), (None, scope))
+        } else {
+            self.missing_mapping(server, name, scope) || self.no_holder(server, name)
+        }
+    }
+
+    /// Reports a static mapping that was meant to provide `name` but does not.
+    fn missing_mapping(&mut self, server: HostRef, name: NetbiosName, scope: &ScopeId) -> bool {
+        for other in self.plan.wins_servers() {
+            let own = self.plan.server_name(other);
+            let mut statics = self.plan.wins_of(other).into_iter().flat_map(|it| &it.statics);
+            let Some(mapping) = statics.find(|it| it.name.base() == name.base()) else { continue };
+            let mapped = self.plan.mapped_names(other, mapping);
+            let is_mapped = mapped.iter().any(|it| it.name == name);
+            let summary = if !is_mapped {
+                let kind = keyword_of(mapping.kind);
+                let names = winstorm_base::SortedSet::from_iter(mapped.iter().map(|it| it.name));
+                let names = winstorm_base::figures::abbreviate_list(names);
+                format!(
+                    "The static mapping on {own} (kind `{kind}`) creates {names}, but not {name}."
+                )
+            } else if mapping.scope != *scope {
+                format!("The static mapping of {name} on {own} is in a different NetBIOS scope.")
+            } else if other != server && self.wins(other).is_none() {
+                return self.server_down(other, &format!("Only {own} has {name}."));
+            } else {
+                return self.removed_by_step(other, name);
+            };
+            let cause = reason(other, Setting, "wins.mapping-mismatch", summary);
+            return self.report(cause.blame(self.wins_setting(other, "statics", None)));
+        }
+        false
+    }
+
+    /// Reports why `server` has no record with the address of `holder`.
+    pub(super) fn undelivered(&mut self, holder: Holder<'_>, server: HostRef) -> bool {
+        let Holder { host, nbt, name, .. } = holder;
+        let NameState::Registered { by: Registrar::Wins(address) } = holder.state else {
+            return self.not_at_server(holder, Some(server));
+        };
+        let Some(registrar) = self.server_at(address) else { return false };
+        let (who, own) = (self.name(host), self.plan.server_name(registrar));
+        self.passed(host, format!("{who} has registered {name} with {own}"));
+        if self.wins(registrar).is_none() {
+            return self.stranded(name, registrar, server);
+        }
+        let has_holder = |it: &NameRecord| {
+            it.kind == NameKind::Group || it.addresses().any(|address| nbt.has_address(address))
+        };
+        match self.active_record(registrar, name, &nbt.config().scope) {
+            Some(record) if has_holder(&record) => {
+                registrar != server && self.not_replicated(&record, server)
+            }
+            Some(record) if record.is_static() => {
+                let opening = format!("{own} ignores the registration by {who}, because it has");
+                self.static_mapping(registrar, &record, &opening)
+            }
+            Some(record) => self.list_full(registrar, &record) || self.duplicate(name),
+            None => self.lost_record(holder, registrar),
+        }
+    }
+
+    /// Reports that the member list of `record` is full, if it is.
+    pub(super) fn list_full(&mut self, server: HostRef, record: &NameRecord) -> bool {
+        let Some(limit) = self.wins(server).map(|it| it.core().profile.members_max) else {
+            return false;
+        };
+        let (own, name) = (self.plan.server_name(server), record.name);
+        let summary = format!(
+            "The record of {name} on {own} is full: it holds at most {limit} addresses, and each \
+             further one replaces an older one."
+        );
+        let setting = self.wins_setting(server, "members_max", Some(&limit));
+        let larger = Some(crate::wins::MEMBERS_MAX).filter(|&most| most > limit);
+        let cause = reason(server, Setting, "wins.member-list-full", summary).fix(setting, larger);
+        record.kind.has_member_list() && record.members.len() >= limit && self.report(cause)
+    }
+
+    /// Reports the step that removed the record of `name` from `server`, if one did.
+    pub(super) fn removed_by_step(&mut self, server: HostRef, name: NetbiosName) -> bool {
+        let Some(removal) = self.past(server).and_then(|past| past.removals.get(&name)) else {
+            return false;
+        };
+        let at = self.operated(server, |action| match action {
+            OperatorAction::DeleteRecord { name: it, .. }
+            | OperatorAction::TombstoneRecord { name: it, .. } => *it == name,
+            OperatorAction::PutRecord(put) => put.name == name,
+            other => matches!(other, OperatorAction::DeleteOwner { .. }),
+        });
+        let did = if removal.state.is_none() { "deleted" } else { "deactivated" };
+        let (own, time) = (self.plan.server_name(server), clock(removal.at));
+        let summary = format!(
+            "A step {did} the record of {name} on {own} at {time}, and the name has not been \
+             registered or replicated again since."
+        );
+        at == Some(removal.at)
+            && self.report(reason(server, Event, "wins.removed-by-step", summary))
+    }
+
+    /// Reports that `server` has lost its database since `since`, if it has. `consequence` is a
+    /// sentence.
+    pub(super) fn wiped(&mut self, server: HostRef, since: SimTime, consequence: &str) -> bool {
+        let wiped = self.past(server).and_then(|past| past.wiped).filter(|&at| at >= since);
+        let Some(at) = wiped.map(clock) else { return false };
+        let own = self.plan.server_name(server);
+        let summary =
+            format!("{own} lost its database when its disk was wiped at {at}. {consequence}");
+        self.report(reason(server, Event, "wins.database-lost", summary))
+    }
+
+    /// Reports why `server` has no active record of a name that it granted to `holder`.
+    fn lost_record(&mut self, Holder { host, nbt, name, .. }: Holder<'_>, server: HostRef) -> bool {
+        let (Some(past), Some(wins)) = (self.past(server), self.wins(server)) else { return false };
+        let (who, own) = (self.name(host), self.plan.server_name(server));
+        let (granted, next) = nbt.timers_of(&name);
+        let refresh = match next {
+            SimTime::MAX => format!("{who} will not refresh the name."),
+            _ => format!("{who} does not refresh the name until {}.", clock(next)),
+        };
+        if self.removed_by_step(server, name) || self.wiped(server, granted, &refresh) {
+            return true;
+        }
+        let profile = &wins.core().profile;
+        let (client, renewal) = (&nbt.config().profile, profile.renewal_interval);
+        let removal = past.removals.get(&name).filter(|removal| removal.at >= granted);
+        let cause =
+            |kind, code, text: String| reason(server, kind, code, format!("{text}. {refresh}"));
+        let Some(removal) = removal else {
+            return if past.burst.contains(&name) {
+                let text = format!(
+                    "{own} was overloaded and acknowledged {name} without storing it (burst \
+                     handling)"
+                );
+                let setting = self.wins_setting(server, "burst_handling", Some(&true));
+                self.report(cause(Event, "wins.burst-not-stored", text).fix(setting, [false]))
+            } else if let Some(at) = past.stopped.filter(|&at| at >= granted).map(clock) {
+                let text = format!("{own} lost its record of {name} when WINS stopped at {at}");
+                let strict = format!("{}=strict", self.wins_path(server, "commit"));
+                self.report(cause(Event, "wins.lost-in-restart", text).suggest([strict]))
+            } else {
+                false
+            };
+        };
+        let at = clock(removal.at);
+        if removal.is_requested {
+            let text =
+                format!("{own} released {name} at {at} on a request that {who} did not send");
+            return self.report(cause(Event, "wins.released-by-other", text));
+        } else if removal.state != Some(RecordState::Released) {
+            let text = format!("Replication removed the record of {name} from {own} at {at}");
+            return self.report(cause(Event, "wins.removed-by-replication", text));
+        }
+        let expired = format!("{name} expired on {own} at {at} (renewal interval {renewal})");
+        let (key, value, every) = match client.refresh_every {
+            Some(every) => ("refresh_every", every, every),
+            None => ("ttl_min", client.ttl_min, client.ttl_min / 2),
+        };
+        if every >= renewal {
+            let summary =
+                format!("{expired}, because {who} refreshes its names only every {every}.");
+            let cause = reason(host, Setting, "nbt.refresh-too-rare", summary)
+                .fix(self.nbt_setting(host, key, Some(&value)), [(renewal / 2).to_exact_string()])
+                .fix(
+                    self.wins_setting(server, "renewal_interval", Some(&renewal)),
+                    [(every * 2).to_exact_string()],
+                );
+            return self.report(cause);
+        } else if removal.at.since(granted) < renewal / 2 {
+            let text = format!("{expired}, too early, because the clock of {own} moved forward");
+            return self.report(cause(Event, "wins.expired-early", text));
+        }
+        let question = self.unreachable(host, self.plan.server_address(server), granted);
+        let text = format!("{expired}, because no refresh has arrived since {}", clock(granted));
+        self.ask_or_report(&question, cause(Timer, "wins.expired", text))
+    }
+
+    /// Reports the static `record` of `server`. `opening` is the start of the sentence, up to
+    /// "has".
+    pub(super) fn static_mapping(
+        &mut self,
+        server: HostRef,
+        record: &NameRecord,
+        opening: &str,
+    ) -> bool {
+        let (name, owner) = (record.name, self.server_at(record.owner.0).unwrap_or(server));
+        let added = self.operated(owner, |action| match action {
+            OperatorAction::AddStatic(mapping) => mapping.name.base() == name.base(),
+            OperatorAction::PutRecord(put) => put.name == name,
+            _ => false,
+        });
+        let place = (owner != server).then(|| format!(" on {}", self.plan.server_name(owner)));
+        let time = added.map(|at| format!(" by a step at {}", clock(at)));
+        let origin = String::from_iter(place.into_iter().chain(time));
+        let entered = if origin.is_empty() { "" } else { ", entered" };
+        let migrates = self.wins(server).is_some_and(|it| it.core().profile.migrate_on);
+        let rule = if migrates {
+            ""
+        } else {
+            " Registrations cannot replace it while `migrate_on` is off."
+        };
+        let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
+        let summary = format!(
+            "{opening} a static {kind} mapping of {name} to {addresses}{entered}{origin}.{rule}"
+        );
+        let mut cause = reason(server, Setting, "wins.static-mapping", summary);
+        for key in ["statics", "lmhosts"].into_iter().filter(|_| added.is_none()) {
+            let setting = self.wins_setting(owner, key, None);
+            if setting.value.is_some() {
+                cause = cause.blame(setting);
+            }
+        }
+        if !migrates {
+            let all = self.plan.wins_servers().map(|it| self.wins_path(it, "migrate_on") + "=true");
+            cause = cause.suggest(all);
+        }
+        self.report(cause)
+    }
+
+    /// Reports why the active `record` of `server` has the unwanted `address`.
+    pub(super) fn wrong_record(
+        &mut self,
+        server: HostRef,
+        record: &NameRecord,
+        address: Ipv4Addr,
+    ) -> bool {
+        let (own, name) = (self.plan.server_name(server), record.name);
+        if record.is_static() {
+            return self.static_mapping(server, record, &format!("{own} has"));
+        }
+        let mut holders = self.holders(name);
+        holders.retain(|it| it.nbt.config().scope == record.scope);
+        let is_listed = |it: &Holder<'_>| it.nbt.has_address(address);
+        let rival = holders.iter().find(|it| !is_listed(it)).filter(|_| !record.kind.is_group());
+        match (holders.iter().find(|it| is_listed(it)), rival) {
+            (Some(_), Some(rival)) if rival.state == NameState::Conflict => {
+                self.refused(rival.host, name)
+            }
+            (Some(_), Some(_)) => self.duplicate(name),
+            (None, Some(&holder)) => {
+                self.passed(
+                    server,
+                    format!("{own} still has the old address {address} for {name}"),
+                );
+                self.undelivered(holder, server)
+            }
+            (Some(holder), None) => {
+                let who = self.name(holder.host);
+                let summary = format!(
+                    "{who} is running and keeps {name} registered with the address {address}."
+                );
+                self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
+            }
+            (None, None) => self.lingering(server, record),
+        }
+    }
+
+    /// Reports why `record` has not yet moved on to its next state, although no host holds it.
+    pub(super) fn lingering(&mut self, server: HostRef, record: &NameRecord) -> bool {
+        let (own, name) = (self.plan.server_name(server), record.name);
+        let owner = self.server_at(record.owner.0);
+        if record.is_active() && owner != Some(server) {
+            let source = self.server_label(record.owner.0);
+            let stays = format!("{own} keeps its replica of {name}");
+            let Some(owner) = owner else {
+                let summary = format!("{stays}, because its owner {source} no longer exists.");
+                return self.report(reason(server, Event, "wins.orphaned-replica", summary));
+            };
+            if self.server_down(owner, &format!("{stays}, which only {source} can remove.")) {
+                return true;
+            }
+            return match self.record(owner, name, &record.scope) {
+                Some(newer) if newer.state == RecordState::Tombstone => {
+                    self.not_replicated(&newer, server)
+                }
+                Some(same) if same.owner == record.owner => self.lingering(owner, &same),
+                Some(newer) => self.not_replicated(&newer, server),
+                None => {
+                    let summary = format!(
+                        "{stays}: {source} deleted the record before {own} had pulled a tombstone, \
+                         and a deletion does not replicate."
+                    );
+                    self.report(reason(server, Event, "wins.deletion-not-replicated", summary))
+                }
+            };
+        }
+        let Some(wins) = self.wins(server) else { return false };
+        let profile = &wins.core().profile;
+        let (code, key, interval, state) = match record.state {
+            RecordState::Active => (
+                "wins.not-expired",
+                "renewal_interval",
+                profile.renewal_interval,
+                "was not released by its host, so it stays active",
+            ),
+            RecordState::Released => (
+                "wins.not-tombstoned",
+                "extinction_interval",
+                profile.extinction_interval,
+                "is released, which does not replicate, and stays so",
+            ),
+            RecordState::Tombstone => (
+                "wins.not-deleted",
+                "extinction_timeout",
+                profile.extinction_timeout,
+                "stays a tombstone",
+            ),
+        };
+        let wall = self.world.host(self.node(server).id()).wall(self.at);
+        let subject = format!("The record of {name} on {own}");
+        if record.is_static() {
+            return self.static_mapping(server, record, &format!("{own} has"));
+        } else if record.stamp <= wall {
+            let every = profile.scavenge_every.unwrap_or(profile.renewal_interval / 2);
+            let summary = format!("{subject} has expired, but {own} scavenges only every {every}.");
+            let setting = self.wins_setting(server, "scavenge_every", Some(&every));
+            let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
+            return self.report(cause.fix(setting, ["10min", "1min"]));
+        }
+        let until = clock(self.at + SimDuration(record.stamp.0 - wall.0));
+        let summary = format!("{subject} {state} until {until} (`{key}` is {interval}).");
+        let setting = self.wins_setting(server, key, Some(&interval));
+        self.report(reason(server, Timer, code, summary).fix(setting, ["40min"]))
+    }
+}

@@ -1,0 +1,466 @@
+//! Follows a record from server to server, and explains the first hop that it has not made.
+
+use super::case::{Case, Reason, clock, reason};
+use super::history::{PullFailure, Wait};
+use super::settings::array;
+use crate::wins::model::plan::{WinsPlanExt, partners_of};
+use crate::wins::replication::REQUEST_TIMEOUT;
+use crate::wins::replication::apply::in_scope;
+use crate::wins::{
+    NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, WinsProfile, owner_wanted,
+};
+use std::collections::VecDeque;
+use winstorm_base::figures::pluralize;
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::document::{Item, quoted};
+use winstorm_scenario::metrics::BlamedSetting;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, Port, Unreachable};
+use winstorm_wire::NetbiosName;
+
+/// The pull intervals that are suggested as fixes, in seconds.
+const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
+
+impl<'a> Case<'a, '_> {
+    /// Returns the entry for `other` in the partner list of `server`.
+    fn partner(&self, server: HostRef, other: HostRef) -> Option<Partner> {
+        let is_other = |it: &&Partner| it.address == self.plan.server_address(other);
+        match self.wins(server) {
+            Some(wins) => wins.replication().partners().iter().find(is_other).cloned(),
+            None => {
+                let wins = self.plan.wins_of(server)?;
+                partners_of(self.plan, &wins.pull_from, &wins.push_to)
+                    .iter()
+                    .find(is_other)
+                    .cloned()
+            }
+        }
+    }
+
+    fn profile(&self, server: HostRef) -> &'a WinsProfile {
+        let planned = || &self.plan.wins_of(server).expect("the host is a server").profile;
+        self.wins(server).map_or_else(planned, |wins| &wins.core().profile)
+    }
+
+    /// Returns whether `server` accepts replication requests from `other`.
+    fn admits(&self, server: HostRef, other: HostRef) -> bool {
+        self.partner(server, other).is_some() || !self.profile(server).only_configured_partners
+    }
+
+    /// Returns whether the partner lists let records flow from `from` to `to`.
+    fn can_flow(&self, from: HostRef, to: HostRef) -> bool {
+        self.partner(to, from).is_some_and(|it| it.pull.is_some()) && self.admits(from, to)
+            || self.partner(from, to).is_some_and(|it| it.push.is_some()) && self.admits(to, from)
+    }
+
+    /// Returns the first hop of the shortest partner path to `target` from a server for which `has`
+    /// is true. Paths that work are preferred to those that are configured in part.
+    fn first_hop(&self, has: impl Fn(HostRef) -> bool, target: HostRef) -> Option<[HostRef; 2]> {
+        let servers = Vec::from_iter(self.plan.wins_servers());
+        let is_listed = |a, b| self.partner(a, b).or(self.partner(b, a)).is_some();
+        [false, true].into_iter().find_map(|is_partial| {
+            let (mut seen, mut queue) = (SortedSet::from([target]), VecDeque::from([target]));
+            while let Some(to) = queue.pop_front() {
+                for &from in &servers {
+                    let is_hop = self.can_flow(from, to) || is_partial && is_listed(from, to);
+                    if is_hop && seen.insert(from) {
+                        if has(from) {
+                            return Some([from, to]);
+                        }
+                        queue.push_back(from);
+                    }
+                }
+            }
+            None
+        })
+    }
+
+    /// Reports why `target` has not received `record`, which another server has.
+    pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostRef) -> bool {
+        let name = record.name;
+        let copy = |server| {
+            self.record(server, name, &record.scope).filter(|it| {
+                it.state == record.state
+                    && record.addresses().all(|address| it.has_address(address))
+            })
+        };
+        let others = self.plan.wins_servers().filter(|&it| it != target && copy(it).is_some());
+        let source = others.min_by_key(|&it| self.plan.server_address(it) != record.owner.0);
+        let hop = self.first_hop(|server| copy(server).is_some(), target);
+        let Some([from, to]) = hop.or(source.map(|from| [from, target])) else {
+            return false;
+        };
+        let record = copy(from).expect("the hop starts at a server that has the record");
+        let since = self.had_since(from, &record).unwrap_or(SimTime::ZERO);
+        let subject = match record.state {
+            RecordState::Tombstone => format!("the tombstone of {name}"),
+            _ => name.to_string(),
+        };
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        self.passed(from, format!("{source} has had {subject} since {}", clock(since)));
+        let failure = self.past(to).and_then(|it| it.failures.get(&self.plan.server_address(from)));
+        let wait = Wait { from, to, since, until: None, failure: failure.copied() };
+        let consequence = format!("{own} cannot pull {subject} from {source}.");
+        self.not_partners(from, to, &subject)
+            || self.server_down(to, &consequence)
+            || self.filtered(from, to, &record)
+            || self.rejected(from, to, &record)
+            || self.server_down(from, &consequence)
+            || self.ask(&self.pull_question(wait, self.at), &consequence)
+            || self.not_pulled(wait, &subject)
+    }
+
+    /// Reports why `target` lacks `name`, which was registered with the stopped server `registrar`.
+    pub(super) fn stranded(
+        &mut self,
+        name: NetbiosName,
+        registrar: HostRef,
+        target: HostRef,
+    ) -> bool {
+        let hop = self.first_hop(|server| server == registrar, target);
+        let [from, to] = hop.unwrap_or([registrar, target]);
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let every = self.pull_interval(from, to);
+        let pulls = every.map_or(String::new(), |every| format!(", which pulls every {every},"));
+        let consequence =
+            format!("{name} is registered with {source}, and {own}{pulls} had not yet pulled it.");
+        self.not_partners(from, to, &name.to_string()) || self.server_down(from, &consequence)
+    }
+
+    /// Returns the override that adds `other` to the list `key` of `server`.
+    fn add_partner(&self, server: HostRef, key: &str, other: HostRef) -> String {
+        let path = self.wins_path(server, key);
+        let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
+        let listed = listed.filter_map(|it| it.or_key("host")?.text()).map(String::from);
+        format!("{path}={}", array(listed.chain([self.plan.server_name(other)])))
+    }
+
+    /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
+    fn not_partners(&mut self, from: HostRef, to: HostRef, subject: &str) -> bool {
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let (there, here) = (self.partner(from, to), self.partner(to, from));
+        let pulls = here.as_ref().is_some_and(|it| it.pull.is_some());
+        let (server, code, summary) = if self.can_flow(from, to) {
+            return false;
+        } else if pulls {
+            let summary = format!(
+                "{source} refuses the pulls of {own}, because it does not list {own} as a partner \
+                 and replicates only with partners. {subject} stays on {source}."
+            );
+            (from, "wins.pull-refused", summary)
+        } else if here.is_none() && there.is_none() {
+            let summary = format!(
+                "{source} has {subject}, but {source} and {own} are not replication partners, and \
+                 no chain of partners connects them."
+            );
+            (to, "wins.no-partner-path", summary)
+        } else {
+            let lists = if here.is_some() { "only as a push partner" } else { "as a partner" };
+            let does = if here.is_some() { "lists" } else { "does not list" };
+            let summary = format!(
+                "{own} {does} {source} {lists}, so it never pulls {subject} from {source}."
+            );
+            (to, "wins.no-pull-partner", summary)
+        };
+        let changed = self.operated(server, |it| matches!(it, OperatorAction::SetPartners(_)));
+        if let Some(at) = changed.map(clock) {
+            let who = self.plan.server_name(server);
+            let summary = format!("{summary} A step replaced the partners of {who} at {at}.");
+            return self.report(reason(server, Event, code, summary));
+        }
+        let key = if here.is_some() && !pulls { "pull_from" } else { "partners" };
+        let fixes = [
+            (!pulls).then(|| self.add_partner(to, key, from)),
+            there.is_none().then(|| self.add_partner(from, "partners", to)),
+        ];
+        let setting = self.wins_setting(server, key, None);
+        self.report(
+            reason(server, Setting, code, summary)
+                .blame(setting)
+                .suggest(fixes.into_iter().flatten()),
+        )
+    }
+
+    /// Returns the path of `key` in the entry for `other` in the list `list` of `server`, if the
+    /// scenario sets that key.
+    fn entry_path(&self, server: HostRef, list: &str, other: HostRef, key: &str) -> Option<String> {
+        let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
+        let entries = self.plan.source.get(&path)?.items();
+        let sets = |it: &Item| it.keys().get(key).is_some();
+        let named = entries.iter().position(|it| it.keys().text("host") == Some(&name));
+        // A single entry may select its partners with a pattern.
+        let index = named.or((entries.len() == 1).then_some(0)).filter(|&it| sets(&entries[it]))?;
+        Some(format!("{path}.{}.{key}", index + 1))
+    }
+
+    /// Reports a setting that excludes `record` from replication between `from` and `to`.
+    fn filtered(&mut self, from: HostRef, to: HostRef, record: &NameRecord) -> bool {
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let (name, owner) = (record.name, self.server_label(record.owner.0));
+        let (profile, there) = (self.profile(to), self.partner(from, to));
+        let is_partial = |&(server, other): &(HostRef, HostRef)| {
+            let (profile, partner) = (self.profile(server), self.partner(server, other));
+            let is_limited = partner.is_some_and(|it| it.replicates != ReplicationScope::All);
+            profile.knows_replication_type && (profile.only_domain_names || is_limited)
+        };
+        let partial = [(from, to), (to, from)].into_iter().find(is_partial);
+        let partners = self.wins(to).map_or(&[][..], |it| it.replication().partners());
+        let place = partners.iter().position(|it| it.address == self.plan.server_address(from));
+        let owners =
+            self.wins(to).map(|it| Vec::from_iter(it.core().owner_versions().map(|it| it.0)));
+        let has_no_room =
+            |all: Vec<_>| !all.contains(&record.owner) && all.len() >= profile.owners_max;
+        let cause = if !owner_wanted(profile, record.owner) {
+            let (key, lists) = match profile.persona_grata {
+                Some(_) => ("persona_grata", "omits it from PersonaGrata"),
+                None => ("persona_non_grata", "lists it as persona non grata"),
+            };
+            let summary =
+                format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
+            reason(to, Setting, "wins.persona-non-grata", summary)
+                .fix(self.wins_setting(to, key, None), ["[]"])
+        } else if record.is_static()
+            && there.as_ref().is_some_and(|it| it.push.as_ref().is_some_and(|it| it.only_dynamic))
+        {
+            let summary = format!(
+                "{name} is a static mapping, and {source} sends only dynamic records to {own}."
+            );
+            let path = self.entry_path(from, "push_to", to, "only_dynamic");
+            let path = path.unwrap_or_else(|| self.wins_path(from, "push_to"));
+            reason(from, Setting, "wins.only-dynamic", summary)
+                .fix(self.setting(path, None, Some("OnlyDynRecs")), [false])
+        } else if record.is_static()
+            && there.is_none()
+            && !self.profile(from).statics_to_non_partners
+        {
+            let summary = format!(
+                "{name} is a static mapping, which {source} withholds from {own} because {own} is \
+                 not its partner."
+            );
+            reason(from, Setting, "wins.statics-withheld", summary)
+                .suggest([self.add_partner(from, "partners", to)])
+        } else if let Some((server, _)) =
+            partial.filter(|_| !in_scope(ReplicationScope::DomainNames, record))
+        {
+            let who = self.plan.server_name(server);
+            let summary = format!(
+                "{who} replicates only domain names, because its registry value ReplicationType is \
+                 1, so {name} is left out."
+            );
+            reason(server, Setting, "wins.partial-replication", summary)
+        } else if place.is_some_and(|place| place >= profile.partners_max) {
+            let most = profile.partners_max;
+            let summary = format!(
+                "{own} uses only its first {}, and {source} comes later in its list.",
+                pluralize(most as u64, "partner")
+            );
+            reason(to, Setting, "wins.too-many-partners", summary)
+                .fix(self.wins_setting(to, "partners_max", Some(&most)), [partners.len()])
+        } else if owners.is_some_and(has_no_room) {
+            let most = profile.owners_max;
+            let summary = format!(
+                "{own} can track only {}, so it ignores the records of {owner}.",
+                pluralize(most as u64, "owner")
+            );
+            reason(to, Setting, "wins.too-many-owners", summary)
+                .fix(self.wins_setting(to, "owners_max", Some(&most)), [1_000_000])
+        } else {
+            return false;
+        };
+        self.report(cause)
+    }
+
+    /// Reports why `to` lacks `record` although it already knows that version ID, if it does.
+    fn rejected(&mut self, from: HostRef, to: HostRef, record: &NameRecord) -> bool {
+        let Some(core) = self.wins(to).map(|it| it.core()) else { return false };
+        let (name, version) = (record.name, record.version);
+        let known = if core.own == record.owner {
+            core.own_maximum()
+        } else {
+            core.names.maximum(record.owner)
+        };
+        if known < version {
+            return false;
+        }
+        let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
+        let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
+        let is_reused = self
+            .had_since(to, record)
+            .zip(assigned)
+            .is_some_and(|(seen, assigned)| seen < assigned);
+        let stored = self.record(to, name, &record.scope);
+        let (kind, code, summary) = match stored {
+            _ if self.removed_by_step(to, name) => return true,
+            _ if is_reused => {
+                let summary = format!(
+                    "The version counter of {owner} restarted: {name} has version {version}, but \
+                     {own} already knows versions up to {known} and pulls only higher ones."
+                );
+                let start =
+                    self.server_at(record.owner.0).map(|it| self.wins_path(it, "version_start"));
+                let cause = reason(from, Event, "wins.version-reused", summary);
+                return self
+                    .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
+            }
+            Some(stored) if stored.is_static() => {
+                let opening = format!("{own} rejected the replica from {owner}, because it has");
+                return self.static_mapping(to, &stored, &opening);
+            }
+            Some(stored) if self.list_full(to, &stored) || self.duplicate(name) => return true,
+            Some(stored) => {
+                let (state, addresses) =
+                    (winstorm_base::keyword_of(stored.state), self.describe(stored.addresses()));
+                let summary = format!(
+                    "{own} has pulled {name} from {owner}, but keeps its conflicting record \
+                     ({state}, {addresses}, owned by {}).",
+                    self.server_label(stored.owner.0)
+                );
+                (Event, "wins.replica-conflict", summary)
+            }
+            None => {
+                let summary = format!(
+                    "{own} lacks version {version} of {owner} ({name}), but already knows versions \
+                     up to {known} and pulls only higher ones."
+                );
+                (Event, "wins.version-skipped", summary)
+            }
+        };
+        self.report(reason(to, kind, code, summary))
+    }
+
+    fn pull_interval(&self, from: HostRef, to: HostRef) -> Option<SimDuration> {
+        self.partner(to, from)?.pull?.interval.filter(|interval| !interval.is_zero())
+    }
+
+    /// Returns the setting for the interval at which `to` pulls from `from`.
+    fn interval_setting(&self, from: HostRef, to: HostRef) -> BlamedSetting {
+        let path = self.entry_path(to, "pull_from", from, "interval");
+        let path = path.unwrap_or_else(|| self.wins_path(to, "pull_interval"));
+        let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();
+        let in_registry = !is_set("partners")
+            && !is_set("pull_from")
+            && !self.plan.group_of(to).registry.is_empty();
+        let every = self.pull_interval(from, to);
+        self.setting(path, every.as_ref().map(|it| it as _), in_registry.then_some("TimeInterval"))
+    }
+
+    /// Blames the pull interval for `wait`, and suggests shorter ones.
+    fn shorten(&self, cause: Reason, Wait { from, to, since, until, .. }: Wait) -> Reason {
+        let waited = until.unwrap_or(self.at).since(since);
+        let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
+        let shorter = INTERVALS.map(SimDuration::from_secs).into_iter().filter(|it| *it < limit);
+        cause
+            .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
+    }
+
+    /// Returns the question why a pull that ended at `until` could not get through.
+    fn pull_question(&self, Wait { from, to, .. }: Wait, until: SimTime) -> Unreachable {
+        let since = if until == self.at {
+            until
+        } else {
+            SimTime(until.0.saturating_sub(REQUEST_TIMEOUT.0))
+        };
+        let port = Port::Tcp(crate::wire::replication::PORT);
+        Unreachable { from: self.node(to), to: self.plan.server_address(from), port, since, until }
+    }
+
+    /// Reports why no pull delivered `subject` during `wait`.
+    pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
+        let Wait { from, to, since, until, failure } = wait;
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let address = self.plan.server_address(from);
+        let replication = self.wins(to).map(|it| it.replication());
+        let next = until.or(replication.and_then(|it| it.next_pull_from(address)));
+        let every = self.pull_interval(from, to);
+        let mut pulls = replication.into_iter().flat_map(|it| it.last_pulls());
+        let succeeded = pulls.find(|it| it.0 == address && until.is_none()).map(|it| it.1);
+        let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
+        if let Some(PullFailure { at, retries, suspended_until }) = failure {
+            let question = self.pull_question(wait, at);
+            let refused = self.past(from).into_iter().flat_map(|past| &past.refused);
+            let mut refused = refused.filter(|(peer, time)| {
+                **time >= question.since && self.server_at(**peer) == Some(to)
+            });
+            if let Some((peer, _)) = refused.find(|it| *it.0 != self.plan.server_address(to)) {
+                let summary = format!(
+                    "{source} refuses the pulls of {own}, because they come from its other address \
+                     {peer}, which is not listed as a partner."
+                );
+                return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
+            } else if let Some(end) = suspended_until.filter(|&end| end > since) {
+                let summary = format!(
+                    "{own} suspended its pulls from {source} at {} after {retries} failed {}, \
+                     until {}, so {subject} had to wait.",
+                    clock(at),
+                    if retries == 1 { "retry" } else { "retries" },
+                    clock(end)
+                );
+                let cause = reason(to, Timer, "wins.pulls-suspended", summary);
+                let setting = self.wins_setting(to, "pull_retries", Some(&retries));
+                return self.report(self.shorten(cause.fix(setting, [1000]), wait));
+            } else if at >= since {
+                let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
+                    format!(
+                        "is retried only after the pull interval of {every}, at {}",
+                        clock(next)
+                    )
+                });
+                let summary =
+                    format!("The pull by {own} from {source} failed at {} and {retry}.", clock(at));
+                let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
+                return self.ask_or_report(&question, cause);
+            }
+        }
+        let got = format!("{source} got {subject} at {}", clock(since));
+        let notifies = match self.partner(from, to).and_then(|it| it.push?.update_count) {
+            Some(count) => format!("{source} notifies {own} only after {count} changes"),
+            None => format!("{source} does not notify {own} of changes"),
+        };
+        let pull = self.partner(to, from).and_then(|it| it.pull);
+        let Some(every) = every else {
+            let summary =
+                format!("{own} has no periodic pull from {source}, and {notifies}; {got}.");
+            let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
+            return self.report(match pull {
+                Some(_) => self.shorten(cause, wait),
+                None => cause.blame(self.wins_setting(to, "pull_from", None)).suggest([
+                    self.add_partner(to, "pull_from", from),
+                    format!("{}=1min", self.wins_path(to, "pull_interval")),
+                ]),
+            });
+        };
+        let started = self.past(to).map_or(SimTime::ZERO, |past| past.started);
+        let is_busy = until.is_none() && replication.is_some_and(|it| it.pulls_waiting() > 0);
+        let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
+        if is_busy {
+            let summary = format!(
+                "{own} is still busy with a pull that has not yet delivered {subject}; {got}."
+            );
+            return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
+        } else if until
+            .is_some_and(|end| started > since && started <= end && end.since(started) < every)
+        {
+            let summary = format!("WINS was not running on {own} until {}; {got}.", clock(started));
+            let question =
+                Unreachable { since, until: started, ..self.pull_question(wait, started) };
+            return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
+        } else if pull.is_some_and(|it| it.first_at.is_some())
+            && next.is_some_and(|next| next > since.max(started) + every)
+        {
+            let summary = format!(
+                "{own} does not pull from {source}{due}, the start time of its pulls; {got}."
+            );
+            let path = self
+                .entry_path(to, "pull_from", from, "at")
+                .unwrap_or_else(|| self.wins_path(to, "pull_from"));
+            let cause = reason(to, Timer, "wins.pull-start-time", summary);
+            return self
+                .report(cause.fix(self.setting(path, None, Some("SpTime")), [quoted("00:00")]));
+        }
+        let summary = format!(
+            "{own} pulls from {source} only every {every}: {got}, and no pull is due{due}. \
+             {notifies}."
+        );
+        self.report(self.shorten(reason(to, Timer, "wins.pull-not-due", summary), wait))
+    }
+}

@@ -1,0 +1,82 @@
+//! Tests the causes that `why` reports for NetBT and WINS, and the timeline of replication.
+
+use crate::lab;
+use crate::support::files::{arg, temp_file};
+use crate::support::program::output_of;
+use serde_json::Value;
+
+/// The misconfigured scenarios. The top of the file describes its format.
+const CASES: &str = include_str!("data/name_causes.txt");
+
+/// Two subnets and a router, for the cases that define no network of their own.
+const NETWORK: &str = r#"
+subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
+router.r.on = ["a", "b"]
+"#;
+
+/// Returns the first value with the key `key` anywhere in `json`.
+fn find<'a>(json: &'a Value, key: &str) -> Option<&'a Value> {
+    json.get(key).or_else(|| json.as_object()?.values().find_map(|inner| find(inner, key)))
+}
+
+/// Runs `why` on one case, and returns what is wrong with its answer, if anything.
+fn check(case: &str) -> Option<String> {
+    let (heading, body) = case.split_once('\n').expect("a case has a heading");
+    let [code, host, words, fix] = Vec::from_iter(heading.split(" | "))[..] else {
+        panic!("`{heading}` does not have four fields")
+    };
+    let network = if body.contains("\nsubnet") { "" } else { NETWORK };
+    let (_folder, file) = temp_file("case.toml", &format!("title = \"case\"{network}{body}"));
+    let output = output_of(0, &["why", arg(&file), "--format", "json"]);
+    let json: Value = serde_json::from_str(output.lines().next().expect("a line")).expect("JSON");
+    let cause = find(&json, "causes").map_or(&Value::Null, |causes| &causes[0]);
+    let found = find(&json, "fix").map(Value::to_string).unwrap_or_default();
+    let is_right = (code == "*" || cause["code"] == code && cause["host"] == host)
+        && cause["summary"].as_str().is_some_and(|summary| summary.contains(words))
+        && (fix == "-" || found.contains(fix));
+    (!is_right).then(|| format!("expected {heading}\n   found {cause} with the fix {found}"))
+}
+
+#[test]
+fn why_names_the_cause_of_each_misconfiguration() {
+    let wrong = Vec::from_iter(CASES.split("\n=== ").skip(1).filter_map(check));
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Returns the timeline of two partners, one of which gets a new name during the faults `faults`.
+fn timeline(faults: &str) -> Vec<String> {
+    let result = lab::run(&format!(
+        r#"
+        title = "partners"
+        duration = "6h"
+        subnet = {{ a = "10.1.0.0/24", b = "10.2.0.0/24" }}
+        link.wan = {{ joins = ["a", "b"], delay = "20ms" }}
+        host.w1 = {{ on = "a", boot = "00:00", wins.partners = ["w2"] }}
+        host.w2 = {{ on = "b", boot = "00:00", wins.partners = ["w1"] }}
+        host.new = {{ on = "a", boot = "150min", nbt.servers = ["w1"] }}
+        fault = [{faults}]
+        "#
+    ));
+    let lines = result.timeline.iter().map(|it| format!("{} {} {}", it.at, it.who, it.what));
+    lines.filter(|line| line.contains("suspends") || line.contains("agree")).collect()
+}
+
+#[test]
+fn the_timeline_says_why_a_partner_rests_and_when_the_databases_agree_again() {
+    let lines = timeline(r#"{ at = "2h", lasts = "2h", link_down = "wan" }"#);
+    let has =
+        |start: &str, text: &str| lines.iter().any(|it| it.starts_with(start) && it.contains(text));
+    assert!(
+        has("03:3", "w2 suspends its pulls from w1 after 3 failed retries, until 05:30"),
+        "{lines:?}"
+    );
+    assert!(
+        has("05:30", "w2 pulls from w1; the databases agree again after 2 h 59 min"),
+        "{lines:?}"
+    );
+}
+
+#[test]
+fn a_healthy_run_has_no_such_entries() {
+    assert_eq!(timeline(""), [""; 0]);
+}
