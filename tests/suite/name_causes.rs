@@ -26,7 +26,7 @@ fn check(case: &str) -> Option<String> {
         panic!("`{heading}` does not have four fields")
     };
     let network = if body.contains("\nsubnet") { "" } else { NETWORK };
-    let (_folder, file) = temp_file("case.toml", &format!("title = \"case\"{network}{body}"));
+    let (_folder, file) = temp_file("case.toml", &format!("title = \"case\"\n{network}{body}"));
     let output = output_of(0, &["why", arg(&file), "--format", "json"]);
     let json: Value = serde_json::from_str(output.lines().next().expect("a line")).expect("JSON");
     let cause = find(&json, "causes").map_or(&Value::Null, |causes| &causes[0]);
@@ -57,7 +57,7 @@ fn timeline(faults: &str) -> Vec<String> {
         fault = [{faults}]
         "#
     ));
-    let lines = result.timeline.iter().map(|it| format!("{} {} {}", it.at, it.who, it.what));
+    let lines = result.notable.iter().map(|it| format!("{} {} {}", it.at, it.who, it.what));
     lines.filter(|line| line.contains("suspends") || line.contains("agree")).collect()
 }
 

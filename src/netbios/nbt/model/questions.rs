@@ -25,7 +25,7 @@ pub struct MissingRecord {
 /// Tests a server's record of a name, which is `None` if there is no record.
 pub(crate) type RecordFilter = Box<dyn Fn(Option<&NameRecord>) -> bool + Send + Sync>;
 
-/// The question why a condition of NetBT or WINS does not hold. The fields are the condition's keys.
+/// The question why a condition of NetBT or WINS does not hold.
 pub(crate) enum NameCondition {
     DatabasesAgree(Vec<HostRef>),
     /// `server_knows` or `server_lacks`. `addresses` is empty unless the condition lists some.

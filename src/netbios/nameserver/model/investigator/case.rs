@@ -15,7 +15,8 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
 use winstorm_scenario::{
-    HostRef, HostUnavailable, Inquiry, MissingName, Plan, Port, StepPlan, Unreachable, amounts,
+    HostRef, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port, StepPlan,
+    Unreachable, amounts,
 };
 use winstorm_sim::{HostState, World};
 use winstorm_wire::name_service::PORT;
@@ -125,6 +126,7 @@ impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn ask_or_report(&mut self, question: &dyn Any, reason: Reason) -> bool {
         let Some(cause) = self.inquiry.ask(question) else { return self.report(reason) };
         cause.summary = format!("{} {}", cause.summary, reason.summary);
+        cause.settings.extend(reason.settings);
         cause.candidates.extend(reason.candidates);
         true
     }
@@ -231,10 +233,14 @@ impl<'a, 'i> Case<'a, 'i> {
         Unreachable { from, to, port: Port::Udp(PORT), since, until: self.at }
     }
 
-    /// Reports why `host` is not running, if that is so. `consequence` is a sentence.
+    /// Reports why `host` is not running or has no routable address, if that is so. `consequence`
+    /// is a sentence.
     pub(super) fn host_down(&mut self, host: HostRef, consequence: &str) -> bool {
         let state = self.world.host(host.id());
         let is = match state.state() {
+            HostState::On if state.address().is_link_local() => {
+                return self.ask(&MissingAddress(host), consequence);
+            }
             HostState::On if !state.address().is_unspecified() => return false,
             HostState::On => "has no IP address",
             HostState::Paused => "is paused",
@@ -312,8 +318,9 @@ impl<'a, 'i> Case<'a, 'i> {
         let (who, own) = (self.name(host), self.server_label(address));
         let Some(server) = self.server_at(address) else {
             let there = self.describe([address]);
-            let summary =
-                format!("{who} uses {there} as a WINS server, but none has that address.");
+            let summary = format!(
+                "{who} uses {there} as a WINS server, but no WINS server has that address."
+            );
             return self.wrong_servers(host, "nbt.not-a-wins-server", summary, None);
         };
         if self.server_down(server, consequence) {

@@ -12,7 +12,7 @@ use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, LeaseOption, MissingName};
+use winstorm_scenario::{HostRef, LeaseOption, MissingName, Unreachable};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -211,7 +211,7 @@ impl Case<'_, '_> {
         let consequence = format!("it does not register {name} with WINS");
         if holder.state == NameState::Conflict {
             return self.refused(host, name);
-        } else if self.not_using_wins(host, nbt, &consequence, wanted) {
+        } else if self.host_down(host, "") || self.not_using_wins(host, nbt, &consequence, wanted) {
             return true;
         }
         let (who, servers) = (self.name(host), nbt.server_list());
@@ -222,8 +222,7 @@ impl Case<'_, '_> {
         let fallback = self.history.fallbacks.get(&host).copied();
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
-        let question =
-            winstorm_scenario::Unreachable { until, ..self.unreachable(host, servers[0], since) };
+        let question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
         let next = nbt.timers_of(&name).1;
         let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
         if fallback.is_none() && !is_waiting {

@@ -1,15 +1,14 @@
-//! The last part of a name's path: the sources that a client consults, and the answer that it gets.
+//! The last part of a name's path: the sources that a client consults, and why none has the name.
 
 use super::case::{Case, Holder, clock, reason};
 use super::settings::array;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::plan::NbtPlanExt;
-use crate::nbt::model::questions::ExpectedAnswer;
 use crate::nbt::model::resolver::ResolverHook;
 use crate::nbt::{NameState, NbtClient};
+use crate::wins::NameRecord;
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::{NameKind, NameRecord};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::Item;
@@ -22,16 +21,16 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// A client's attempt to resolve a name.
 #[derive(Copy, Clone)]
-struct Attempt<'a> {
-    client: HostRef,
-    nbt: &'a NbtClient,
-    name: NetbiosName,
+pub(super) struct Attempt<'a> {
+    pub client: HostRef,
+    pub nbt: &'a NbtClient,
+    pub name: NetbiosName,
     /// The start of the lookup, or `None` if the attempt is judged by the current state alone.
-    started: Option<SimTime>,
+    pub started: Option<SimTime>,
 }
 
 impl<'a> Case<'a, '_> {
-    fn attempt(
+    pub(super) fn attempt(
         &self,
         client: HostRef,
         name: NetbiosName,
@@ -58,6 +57,7 @@ impl<'a> Case<'a, '_> {
         let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
         is_unwanted && self.wrong_address(attempt, method, first)
             || self.unexpected_answer(attempt, method, found)
+            || self.waited_for_server(attempt)
             || is_direct && self.slow(attempt, method)
     }
 
@@ -71,7 +71,12 @@ impl<'a> Case<'a, '_> {
         let is_right = |&address: &Ipv4Addr| {
             address.is_broadcast() || holders.iter().any(|it| it.nbt.has_address(address))
         };
-        if let Some((server, record)) = self.answering_record(attempt)
+        let cached = attempt.nbt.cached().find(|entry| entry.0 == name && entry.2 > self.at);
+        if let Some((_, address, _)) =
+            cached.filter(|entry| !holders.is_empty() && !is_right(&entry.1))
+        {
+            return self.wrong_address(attempt, LookupOutcome::Cache, address);
+        } else if let Some((server, record)) = self.answering_record(attempt)
             && !holders.is_empty()
             && !record.addresses().any(|address| is_right(&address))
         {
@@ -85,7 +90,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the client's servers, starting with the one in use. A B-node has none.
-    fn servers_of(&self, Attempt { nbt, name, .. }: Attempt<'_>) -> Vec<Ipv4Addr> {
+    pub(super) fn servers_of(&self, Attempt { nbt, name, .. }: Attempt<'_>) -> Vec<Ipv4Addr> {
         let mut servers = nbt.server_list().to_vec();
         let current = servers.iter().position(|&it| Some(it) == nbt.current_server());
         servers.rotate_left(current.unwrap_or(0));
@@ -93,7 +98,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the first of the client's servers that has an active record of the name.
-    fn answering_record(&self, attempt: Attempt<'_>) -> Option<(HostRef, NameRecord)> {
+    pub(super) fn answering_record(&self, attempt: Attempt<'_>) -> Option<(HostRef, NameRecord)> {
         self.servers_of(attempt).into_iter().find_map(|address| {
             let server = self.server_at(address)?;
             Some((server, self.active_record(server, attempt.name, &attempt.nbt.config().scope)?))
@@ -101,7 +106,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns whether the client's LMHOSTS file maps the name to `address`, or to any address.
-    fn in_lmhosts(
+    pub(super) fn in_lmhosts(
         &self,
         Attempt { nbt, name, .. }: Attempt<'_>,
         address: Option<Ipv4Addr>,
@@ -159,7 +164,7 @@ impl<'a> Case<'a, '_> {
         let neighbor = holders.iter().copied().find(|it| self.shares_subnet(client, it.host));
         let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
         if let Some(holder) = neighbor {
-            if self.broadcast_unanswered(attempt, holder) && !has_servers {
+            if !has_servers && self.broadcast_unanswered(attempt, holder) {
                 return true;
             } else if started.is_none() || !has_servers {
                 return self.passed(client, format!("{who} can resolve {name} by broadcast"));
@@ -171,14 +176,11 @@ impl<'a> Case<'a, '_> {
         self.beyond_router(attempt, holders.first().copied(), knows)
     }
 
-    /// Reports why `holder` does not answer a broadcast on its own subnet. If the client has
-    /// servers, only what also stops a query to them is reported.
+    /// Reports why `holder` does not answer a broadcast on its own subnet, if that is so.
     fn broadcast_unanswered(&mut self, attempt: Attempt<'_>, holder: Holder<'_>) -> bool {
         let Attempt { client, name, started, .. } = attempt;
         let (who, other) = (self.name(client), self.name(holder.host));
-        if !self.servers_of(attempt).is_empty() {
-            return false;
-        } else if holder.nbt.node_type() == NodeType::P {
+        if holder.nbt.node_type() == NodeType::P {
             let summary = format!(
                 "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
                  broadcast."
@@ -195,6 +197,15 @@ impl<'a> Case<'a, '_> {
             || self.ask(&question, &consequence)
     }
 
+    /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
+    pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostRef> {
+        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
+        let needs_one = nbt.node_type() != NodeType::P && !is_proxy(client);
+        self.plan
+            .host_refs()
+            .find(|&it| needs_one && is_proxy(it) && self.shares_subnet(client, it))
+    }
+
     /// Reports why a client that asks no server cannot resolve a name on another subnet. `knows` is
     /// a server that has the name.
     fn beyond_router(
@@ -205,10 +216,8 @@ impl<'a> Case<'a, '_> {
     ) -> bool {
         let Attempt { client, nbt, name, .. } = attempt;
         let who = self.name(client);
-        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
-        let mut proxies = self.plan.host_refs().filter(|&it| is_proxy(it) && !is_proxy(client));
         let broadcasts = nbt.node_type() != NodeType::P;
-        if let Some(proxy) = proxies.find(|&it| broadcasts && self.shares_subnet(client, it)) {
+        if let Some(proxy) = self.proxy_of(attempt) {
             let agent = self.name(proxy);
             self.passed(client, format!("{who} relies on the WINS proxy {agent}"));
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
@@ -224,6 +233,25 @@ impl<'a> Case<'a, '_> {
             }
             (true, None) => format!("it looks up {name} only by broadcast{place}"),
         };
+        let setting = |host| self.nbt_setting(host, "proxy", None);
+        let mut meant = self.plan.by_group().map(|(host, _)| (host, setting(host)));
+        let meant = meant.find(|(host, setting)| *host != client && setting.value.is_some());
+        if let Some((host, setting)) = meant
+            .filter(|_| broadcasts && nbt.current_server().is_none() && !nbt.config().profile.proxy)
+        {
+            let is = if self.shares_subnet(client, host) {
+                "is not enabled as one"
+            } else {
+                "is on another subnet"
+            };
+            let summary = format!(
+                "{who} looks up {name} only by broadcast, and its subnet has no WINS proxy: {} \
+                 {is}.",
+                self.name(host)
+            );
+            return self
+                .report(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
+        }
         let has_wins = self.plan.wins_servers().next().is_some();
         let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
         if let Some(holder) = holder.filter(|_| has_file || !has_wins) {
@@ -248,7 +276,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why none of the client's servers supplied the name.
-    fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
+    pub(super) fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
         let (who, config, since) = (self.name(client), nbt.config(), started.unwrap_or(self.at));
         let (servers, profile) = (self.servers_of(attempt), &config.profile);
@@ -296,7 +324,10 @@ impl<'a> Case<'a, '_> {
         }
         let resumes = nbt.servers_suspended_until();
         let suspended = SimTime(resumes.0.saturating_sub(profile.wins_down.0));
-        for &address in &servers[..first.unwrap_or(servers.len())] {
+        // If a server has the name, only its response can have been lost.
+        let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
+        for &address in &servers[source.map_or(0..first.unwrap_or(servers.len()), |it| it..it + 1)]
+        {
             let only = if servers.len() == 1 { "its only WINS server " } else { "" };
             let consequence = format!(
                 "{who} gets no answer for {name} from {only}{}.",
@@ -305,6 +336,21 @@ impl<'a> Case<'a, '_> {
             found |= self.server_silent(client, address, since, &consequence);
         }
         if found {
+            let is_alone =
+                first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
+            let is_spare = |&it: &HostRef| {
+                let address = self.plan.server_address(it);
+                !servers.contains(&address)
+                    && self.active_record(it, name, &config.scope).is_some()
+                    && connects(client, address, self.at, self.world)
+            };
+            if let Some(spare) = self.plan.wins_servers().find(is_spare).filter(|_| is_alone) {
+                let summary = format!(
+                    "{who} has no secondary WINS server, although {} has {name}.",
+                    self.plan.server_name(spare)
+                );
+                self.wrong_servers(client, "nbt.no-secondary", summary, Some(spare));
+            }
             return true;
         } else if suspended < since && resumes > since {
             let summary = format!(
@@ -322,11 +368,7 @@ impl<'a> Case<'a, '_> {
         let summary = format!(
             "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
         );
-        let is_impatient = started.is_some() && patience < SimDuration::from_secs(1)
-            || first.is_some_and(|first| {
-                started.is_some() && matches!(responses[first], Some((_, true)))
-            });
-        if is_impatient {
+        if started.is_some() && (source.is_some() || patience < SimDuration::from_secs(1)) {
             let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout));
             return self.report(
                 reason(client, Timer, "nbt.answer-too-late", summary)
@@ -341,205 +383,6 @@ impl<'a> Case<'a, '_> {
                 );
                 self.report(reason(client, Event, "nbt.no-response", summary))
             }
-        }
-    }
-
-    /// Reports why `method` supplied the unwanted `address`.
-    fn wrong_address(
-        &mut self,
-        attempt: Attempt<'a>,
-        method: LookupOutcome,
-        address: Ipv4Addr,
-    ) -> bool {
-        let Attempt { client, nbt, name, .. } = attempt;
-        let (who, profile) = (self.name(client), &nbt.config().profile);
-        let holders = self.holders(name);
-        let owner = holders.iter().find(|it| it.state != NameState::Conflict);
-        let is = owner.map_or(String::new(), |it| {
-            format!(", but {} has {}", self.name(it.host), it.nbt.address())
-        });
-        if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
-            && self.in_lmhosts(attempt, Some(address))
-        {
-            let summary = format!(
-                "The LMHOSTS file of {who} maps {name} to {}{is}.",
-                self.describe([address])
-            );
-            let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
-            let setting = self.nbt_setting(client, "lmhosts", None);
-            let corrected =
-                setting.value.as_ref().zip(owner).filter(|(lines, _)| lines.starts_with('['));
-            let corrected = corrected.map(|(lines, owner)| {
-                lines.replace(&format!("{address} "), &format!("{} ", owner.nbt.address()))
-            });
-            return self.report(cause.fix(setting, corrected));
-        }
-        if let Some(owner) = holders.iter().find(|it| it.nbt.has_address(address))
-            && self.world.adapters(owner.host.id()).count() > 1
-            && !connects(client, address, self.at, self.world)
-        {
-            let other = self.name(owner.host);
-            let summary = format!(
-                "{other} is multihomed and registers {name} with {address}, which {who} cannot \
-                 reach."
-            );
-            return self.report(reason(owner.host, Setting, "nbt.unreachable-adapter", summary));
-        }
-        let source =
-            self.answering_record(attempt).filter(|(_, record)| record.has_address(address));
-        if let (Some((server, record)), LookupOutcome::Wins | LookupOutcome::Cache) =
-            (source, method)
-        {
-            return self.wrong_record(server, &record, address);
-        }
-        let cached = nbt.cached().find(|entry| entry.0 == name);
-        let Some((.., expires)) = cached.filter(|_| method == LookupOutcome::Cache) else {
-            return self.duplicate(name);
-        };
-        let (life, until) = (profile.cache_life, clock(expires));
-        let summary = format!(
-            "{who} keeps the old address {address} of {name} in its name cache for {life}, until \
-             {until}{is}."
-        );
-        let setting = self.nbt_setting(client, "cache_life", Some(&life));
-        self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
-    }
-
-    /// Reports why the addresses `found` are not those that an expectation lists.
-    fn unexpected_answer(
-        &mut self,
-        attempt: Attempt<'a>,
-        method: LookupOutcome,
-        found: &[Ipv4Addr],
-    ) -> bool {
-        let Attempt { client, name, .. } = attempt;
-        let mut all =
-            self.plan.expects.iter().flat_map(|it| it.condition.facts.of::<ExpectedAnswer>());
-        let Some(expected) = all.find(|it| it.name == name && !it.matches(found)) else {
-            return false;
-        };
-        if let Some(&address) = found.iter().find(|it| expected.lacks.contains(it)) {
-            return self.wrong_address(attempt, method, address);
-        }
-        let holders = self.holders(name);
-        let listed = expected.starts_with.iter().chain(&expected.contains).copied();
-        let is_short = expected.count.is_some_and(|count| found.len() < count);
-        let members = holders.iter().map(|it| it.nbt.address()).filter(|_| is_short);
-        let missing = listed.chain(members).find(|address| !found.contains(address));
-        let (who, from_wins) =
-            (self.name(client), matches!(method, LookupOutcome::Wins | LookupOutcome::Cache));
-        let Some((server, record)) = self.answering_record(attempt).filter(|_| from_wins) else {
-            return match (missing, method) {
-                (None, _) => false,
-                (Some(_), LookupOutcome::Broadcast) if !self.servers_of(attempt).is_empty() => {
-                    self.servers_failed(attempt)
-                }
-                (Some(_), LookupOutcome::Broadcast) => {
-                    let consequence =
-                        format!("it gets only the first answer to its broadcast for {name}");
-                    self.not_using_wins(client, attempt.nbt, &consequence, None)
-                }
-                (Some(_), _) => self.wrong_address(attempt, method, found[0]),
-            };
-        };
-        let own = self.plan.server_name(server);
-        let Some(address) = missing else {
-            let Some(profile) = self.wins(server).map(|it| &it.core().profile) else {
-                return false;
-            };
-            let (key, value, why) = match (profile.randomize_1c, profile.prepend_1b) {
-                _ if name.suffix() != Suffix::DOMAIN_CONTROLLERS
-                    || found.starts_with(&expected.starts_with) =>
-                {
-                    return false;
-                }
-                (true, _) => ("randomize_1c", true, "rotates the list at random"),
-                (_, false) => {
-                    ("prepend_1b", false, "does not put the primary domain controller first")
-                }
-                (_, true) => (
-                    "prepend_1b",
-                    true,
-                    "puts the primary domain controller first, and then its own clients",
-                ),
-            };
-            let summary = format!("{own} {why} when it answers a query for {name}.");
-            let cause = reason(server, Setting, "wins.answer-order", summary);
-            return self.report(cause.fix(self.wins_setting(server, key, Some(&value)), [!value]));
-        };
-        if record.kind == NameKind::Group {
-            let summary = format!(
-                "{name} is a normal group on {own}, which stores no members and answers with \
-                 255.255.255.255."
-            );
-            return self.report(reason(server, Setting, "wins.normal-group", summary));
-        } else if record.has_address(address) {
-            return method == LookupOutcome::Cache && {
-                let life = attempt.nbt.config().profile.cache_life;
-                let summary = format!(
-                    "{who} keeps an answer for {name} without {address} in its name cache for \
-                     {life}."
-                );
-                let setting = self.nbt_setting(client, "cache_life", Some(&life));
-                self.report(
-                    reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]),
-                )
-            };
-        }
-        self.missing_address(server, &record, address)
-    }
-
-    /// Reports why a lookup that ended now was slow.
-    fn slow(&mut self, attempt: Attempt<'a>, method: LookupOutcome) -> bool {
-        let Attempt { client, nbt, name, started } = attempt;
-        let (who, profile, since) =
-            (self.name(client), &nbt.config().profile, started.unwrap_or(self.at));
-        let took = self.at.since(since);
-        if took < profile.server_timeout.min(profile.broadcast_timeout) {
-            return false;
-        }
-        let patience = profile.server_timeout * u64::from(profile.server_tries);
-        let has_answered = |address| {
-            let query = self.server_at(address).and_then(|it| self.past(it)?.queries.get(&name));
-            query.is_some_and(|&(at, _)| at >= since)
-        };
-        let is_asked = |_: &&Ipv4Addr| !self.servers_of(attempt).is_empty();
-        let silent =
-            nbt.server_list().iter().filter(is_asked).copied().find(|&it| !has_answered(it));
-        if let Some(address) = silent.filter(|_| took >= patience) {
-            let consequence = format!(
-                "{who} waits {patience} for {} before it tries another source.",
-                self.server_label(address)
-            );
-            if self.server_silent(client, address, since, &consequence) {
-                return true;
-            }
-        }
-        if method == LookupOutcome::Lmhosts {
-            let summary = format!(
-                "The LMHOSTS entry for {name} on {who} lacks #PRE, so {who} reads it only after \
-                 the network lookup has failed."
-            );
-            let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
-            return self.report(cause.blame(self.nbt_setting(client, "lmhosts", None)));
-        } else if method == LookupOutcome::Wins && nbt.node_type() == NodeType::M {
-            let wait = profile.broadcast_timeout * u64::from(profile.broadcast_tries);
-            let summary = format!(
-                "{who} is an M-node, so it broadcasts for {wait} before it asks WINS for {name}."
-            );
-            let setting = self.nbt_setting(client, "node_type", Some(&"\"M\""));
-            return match self.has_lease(client) && !nbt.config().keeps_node_type {
-                true => self.blame_node_type_option(client, "nbt.m-node", summary, setting),
-                false => {
-                    self.report(reason(client, Setting, "nbt.m-node", summary).fix(setting, ["H"]))
-                }
-            };
-        }
-        let Some(&address) = self.servers_of(attempt).first() else { return false };
-        let consequence = format!("{who} had to repeat its query for {name}.");
-        match method {
-            LookupOutcome::Wins => self.server_silent(client, address, since, &consequence),
-            _ => self.servers_failed(attempt),
         }
     }
 }

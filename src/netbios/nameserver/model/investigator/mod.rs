@@ -5,18 +5,22 @@
 //! | `holder` | the host that owns the name, and its registration |
 //! | `records` | a server's record: missing, wrong, or not yet removed |
 //! | `replication` | the hops from one server to another |
-//! | `lookup` | the client's choice of source, and the answer |
+//! | `pulls` | the timing of one hop |
+//! | `lookup` | the client's choice of source |
+//! | `answer` | an answer that is wrong or slow |
 //! | `conditions` | the conditions and metrics, each reduced to one name on that path |
 //!
 //! `history` keeps the facts that the final state does not show. `case` and `settings` have the
 //! helpers that all parts share. Unless stated otherwise, a method that returns `bool` returns
 //! whether it has reported a cause.
 
+mod answer;
 mod case;
 mod conditions;
 mod history;
 mod holder;
 mod lookup;
+mod pulls;
 mod records;
 mod replication;
 mod settings;

@@ -4,11 +4,12 @@ use super::case::{Case, Holder, clock, reason};
 use crate::nbt::{NameState, Registrar};
 use crate::wins::model::Operation;
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::{NameKind, NameRecord, OperatorAction, RecordState};
+use crate::wins::{MEMBERS_MAX, NameKind, NameRecord, OperatorAction, RecordState};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, keyword_of};
-use winstorm_scenario::HostRef;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, MissingName};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl Case<'_, '_> {
@@ -77,8 +78,8 @@ impl Case<'_, '_> {
             let is_mapped = mapped.iter().any(|it| it.name == name);
             let summary = if !is_mapped {
                 let kind = keyword_of(mapping.kind);
-                let names = winstorm_base::SortedSet::from_iter(mapped.iter().map(|it| it.name));
-                let names = winstorm_base::figures::abbreviate_list(names);
+                let names = SortedSet::from_iter(mapped.iter().map(|it| it.name));
+                let names = abbreviate_list(names);
                 format!(
                     "The static mapping on {own} (kind `{kind}`) creates {names}, but not {name}."
                 )
@@ -134,7 +135,7 @@ impl Case<'_, '_> {
              further one replaces an older one."
         );
         let setting = self.wins_setting(server, "members_max", Some(&limit));
-        let larger = Some(crate::wins::MEMBERS_MAX).filter(|&most| most > limit);
+        let larger = Some(MEMBERS_MAX).filter(|&most| most > limit);
         let cause = reason(server, Setting, "wins.member-list-full", summary).fix(setting, larger);
         record.kind.has_member_list() && record.members.len() >= limit && self.report(cause)
     }
@@ -382,6 +383,11 @@ impl Case<'_, '_> {
         let until = clock(self.at + SimDuration(record.stamp.0 - wall.0));
         let summary = format!("{subject} {state} until {until} (`{key}` is {interval}).");
         let setting = self.wins_setting(server, key, Some(&interval));
-        self.report(reason(server, Timer, code, summary).fix(setting, ["40min"]))
+        let cause = reason(server, Timer, code, summary).fix(setting, ["40min"]);
+        if record.is_active() {
+            self.ask_or_report(&MissingName(name), cause)
+        } else {
+            self.report(cause)
+        }
     }
 }

@@ -1,29 +1,25 @@
 //! Follows a record from server to server, and explains the first hop that it has not made.
 
-use super::case::{Case, Reason, clock, reason};
-use super::history::{PullFailure, Wait};
+use super::case::{Case, clock, reason};
+use super::history::Wait;
 use super::settings::array;
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
-use crate::wins::replication::REQUEST_TIMEOUT;
 use crate::wins::replication::apply::in_scope;
 use crate::wins::{
     NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, WinsProfile, owner_wanted,
 };
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime, SortedSet};
-use winstorm_scenario::document::{Item, quoted};
+use winstorm_base::{SimTime, SortedSet, keyword_of};
+use winstorm_scenario::HostRef;
+use winstorm_scenario::document::Item;
 use winstorm_scenario::metrics::BlamedSetting;
-use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostRef, Port, Unreachable};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_wire::NetbiosName;
-
-/// The pull intervals that are suggested as fixes, in seconds.
-const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
 
 impl<'a> Case<'a, '_> {
     /// Returns the entry for `other` in the partner list of `server`.
-    fn partner(&self, server: HostRef, other: HostRef) -> Option<Partner> {
+    pub(super) fn partner(&self, server: HostRef, other: HostRef) -> Option<Partner> {
         let is_other = |it: &&Partner| it.address == self.plan.server_address(other);
         match self.wins(server) {
             Some(wins) => wins.replication().partners().iter().find(is_other).cloned(),
@@ -92,8 +88,11 @@ impl<'a> Case<'a, '_> {
         };
         let record = copy(from).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record).unwrap_or(SimTime::ZERO);
+        let old = self.active_record(to, name, &record.scope);
+        let is_move = old.is_some_and(|it| it.kind.has_single_holder());
         let subject = match record.state {
             RecordState::Tombstone => format!("the tombstone of {name}"),
+            _ if is_move => format!("the new address of {name}"),
             _ => name.to_string(),
         };
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
@@ -128,7 +127,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns the override that adds `other` to the list `key` of `server`.
-    fn add_partner(&self, server: HostRef, key: &str, other: HostRef) -> String {
+    pub(super) fn add_partner(&self, server: HostRef, key: &str, other: HostRef) -> String {
         let path = self.wins_path(server, key);
         let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
         let listed = listed.filter_map(|it| it.or_key("host")?.text()).map(String::from);
@@ -183,7 +182,13 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the path of `key` in the entry for `other` in the list `list` of `server`, if the
     /// scenario sets that key.
-    fn entry_path(&self, server: HostRef, list: &str, other: HostRef, key: &str) -> Option<String> {
+    pub(super) fn entry_path(
+        &self,
+        server: HostRef,
+        list: &str,
+        other: HostRef,
+        key: &str,
+    ) -> Option<String> {
         let (path, name) = (self.wins_path(server, list), self.plan.server_name(other));
         let entries = self.plan.source.get(&path)?.items();
         let sets = |it: &Item| it.keys().get(key).is_some();
@@ -191,6 +196,20 @@ impl<'a> Case<'a, '_> {
         // A single entry may select its partners with a pattern.
         let index = named.or((entries.len() == 1).then_some(0)).filter(|&it| sets(&entries[it]))?;
         Some(format!("{path}.{}.{key}", index + 1))
+    }
+
+    /// Describes `key` in the entry for `other` in the list `list` of `server`. If the scenario does
+    /// not set the key, describes the whole list, whose entry may come from the `registry` value.
+    pub(super) fn entry_setting(
+        &self,
+        server: HostRef,
+        list: &str,
+        other: HostRef,
+        key: &str,
+        registry: &str,
+    ) -> BlamedSetting {
+        let path = self.entry_path(server, list, other, key);
+        self.setting(path.unwrap_or_else(|| self.wins_path(server, list)), None, Some(registry))
     }
 
     /// Reports a setting that excludes `record` from replication between `from` and `to`.
@@ -225,10 +244,8 @@ impl<'a> Case<'a, '_> {
             let summary = format!(
                 "{name} is a static mapping, and {source} sends only dynamic records to {own}."
             );
-            let path = self.entry_path(from, "push_to", to, "only_dynamic");
-            let path = path.unwrap_or_else(|| self.wins_path(from, "push_to"));
-            reason(from, Setting, "wins.only-dynamic", summary)
-                .fix(self.setting(path, None, Some("OnlyDynRecs")), [false])
+            let setting = self.entry_setting(from, "push_to", to, "only_dynamic", "OnlyDynRecs");
+            reason(from, Setting, "wins.only-dynamic", summary).fix(setting, [false])
         } else if record.is_static()
             && there.is_none()
             && !self.profile(from).statics_to_non_partners
@@ -309,7 +326,7 @@ impl<'a> Case<'a, '_> {
             Some(stored) if self.list_full(to, &stored) || self.duplicate(name) => return true,
             Some(stored) => {
                 let (state, addresses) =
-                    (winstorm_base::keyword_of(stored.state), self.describe(stored.addresses()));
+                    (keyword_of(stored.state), self.describe(stored.addresses()));
                 let summary = format!(
                     "{own} has pulled {name} from {owner}, but keeps its conflicting record \
                      ({state}, {addresses}, owned by {}).",
@@ -326,141 +343,5 @@ impl<'a> Case<'a, '_> {
             }
         };
         self.report(reason(to, kind, code, summary))
-    }
-
-    fn pull_interval(&self, from: HostRef, to: HostRef) -> Option<SimDuration> {
-        self.partner(to, from)?.pull?.interval.filter(|interval| !interval.is_zero())
-    }
-
-    /// Returns the setting for the interval at which `to` pulls from `from`.
-    fn interval_setting(&self, from: HostRef, to: HostRef) -> BlamedSetting {
-        let path = self.entry_path(to, "pull_from", from, "interval");
-        let path = path.unwrap_or_else(|| self.wins_path(to, "pull_interval"));
-        let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();
-        let in_registry = !is_set("partners")
-            && !is_set("pull_from")
-            && !self.plan.group_of(to).registry.is_empty();
-        let every = self.pull_interval(from, to);
-        self.setting(path, every.as_ref().map(|it| it as _), in_registry.then_some("TimeInterval"))
-    }
-
-    /// Blames the pull interval for `wait`, and suggests shorter ones.
-    fn shorten(&self, cause: Reason, Wait { from, to, since, until, .. }: Wait) -> Reason {
-        let waited = until.unwrap_or(self.at).since(since);
-        let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
-        let shorter = INTERVALS.map(SimDuration::from_secs).into_iter().filter(|it| *it < limit);
-        cause
-            .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
-    }
-
-    /// Returns the question why a pull that ended at `until` could not get through.
-    fn pull_question(&self, Wait { from, to, .. }: Wait, until: SimTime) -> Unreachable {
-        let since = if until == self.at {
-            until
-        } else {
-            SimTime(until.0.saturating_sub(REQUEST_TIMEOUT.0))
-        };
-        let port = Port::Tcp(crate::wire::replication::PORT);
-        Unreachable { from: self.node(to), to: self.plan.server_address(from), port, since, until }
-    }
-
-    /// Reports why no pull delivered `subject` during `wait`.
-    pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
-        let Wait { from, to, since, until, failure } = wait;
-        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
-        let address = self.plan.server_address(from);
-        let replication = self.wins(to).map(|it| it.replication());
-        let next = until.or(replication.and_then(|it| it.next_pull_from(address)));
-        let every = self.pull_interval(from, to);
-        let mut pulls = replication.into_iter().flat_map(|it| it.last_pulls());
-        let succeeded = pulls.find(|it| it.0 == address && until.is_none()).map(|it| it.1);
-        let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
-        if let Some(PullFailure { at, retries, suspended_until }) = failure {
-            let question = self.pull_question(wait, at);
-            let refused = self.past(from).into_iter().flat_map(|past| &past.refused);
-            let mut refused = refused.filter(|(peer, time)| {
-                **time >= question.since && self.server_at(**peer) == Some(to)
-            });
-            if let Some((peer, _)) = refused.find(|it| *it.0 != self.plan.server_address(to)) {
-                let summary = format!(
-                    "{source} refuses the pulls of {own}, because they come from its other address \
-                     {peer}, which is not listed as a partner."
-                );
-                return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
-            } else if let Some(end) = suspended_until.filter(|&end| end > since) {
-                let summary = format!(
-                    "{own} suspended its pulls from {source} at {} after {retries} failed {}, \
-                     until {}, so {subject} had to wait.",
-                    clock(at),
-                    if retries == 1 { "retry" } else { "retries" },
-                    clock(end)
-                );
-                let cause = reason(to, Timer, "wins.pulls-suspended", summary);
-                let setting = self.wins_setting(to, "pull_retries", Some(&retries));
-                return self.report(self.shorten(cause.fix(setting, [1000]), wait));
-            } else if at >= since {
-                let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
-                    format!(
-                        "is retried only after the pull interval of {every}, at {}",
-                        clock(next)
-                    )
-                });
-                let summary =
-                    format!("The pull by {own} from {source} failed at {} and {retry}.", clock(at));
-                let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
-                return self.ask_or_report(&question, cause);
-            }
-        }
-        let got = format!("{source} got {subject} at {}", clock(since));
-        let notifies = match self.partner(from, to).and_then(|it| it.push?.update_count) {
-            Some(count) => format!("{source} notifies {own} only after {count} changes"),
-            None => format!("{source} does not notify {own} of changes"),
-        };
-        let pull = self.partner(to, from).and_then(|it| it.pull);
-        let Some(every) = every else {
-            let summary =
-                format!("{own} has no periodic pull from {source}, and {notifies}; {got}.");
-            let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
-            return self.report(match pull {
-                Some(_) => self.shorten(cause, wait),
-                None => cause.blame(self.wins_setting(to, "pull_from", None)).suggest([
-                    self.add_partner(to, "pull_from", from),
-                    format!("{}=1min", self.wins_path(to, "pull_interval")),
-                ]),
-            });
-        };
-        let started = self.past(to).map_or(SimTime::ZERO, |past| past.started);
-        let is_busy = until.is_none() && replication.is_some_and(|it| it.pulls_waiting() > 0);
-        let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
-        if is_busy {
-            let summary = format!(
-                "{own} is still busy with a pull that has not yet delivered {subject}; {got}."
-            );
-            return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
-        } else if until
-            .is_some_and(|end| started > since && started <= end && end.since(started) < every)
-        {
-            let summary = format!("WINS was not running on {own} until {}; {got}.", clock(started));
-            let question =
-                Unreachable { since, until: started, ..self.pull_question(wait, started) };
-            return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
-        } else if pull.is_some_and(|it| it.first_at.is_some())
-            && next.is_some_and(|next| next > since.max(started) + every)
-        {
-            let summary = format!(
-                "{own} does not pull from {source}{due}, the start time of its pulls; {got}."
-            );
-            let path = self
-                .entry_path(to, "pull_from", from, "at")
-                .unwrap_or_else(|| self.wins_path(to, "pull_from"));
-            let cause = reason(to, Timer, "wins.pull-start-time", summary);
-            return self
-                .report(cause.fix(self.setting(path, None, Some("SpTime")), [quoted("00:00")]));
-        }
-        let summary = format!(
-            "{own} pulls from {source} only every {every}: {got}, and no pull is due{due}. \
-             {notifies}."
-        );
-        self.report(self.shorten(reason(to, Timer, "wins.pull-not-due", summary), wait))
     }
 }

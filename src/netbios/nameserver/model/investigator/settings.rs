@@ -10,6 +10,7 @@ use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::registry::registry_value_of;
 use std::fmt::Display;
+use winstorm_base::SimTime;
 use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
 use winstorm_scenario::document::{quoted, quoted_key, write_value};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
@@ -199,7 +200,7 @@ impl Case<'_, '_> {
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
             self.wrong_servers(host, "nbt.no-wins-server", summary, wanted)
-        } else if nbt.servers_suspended_until() == winstorm_base::SimTime::MAX {
+        } else if nbt.servers_suspended_until() == SimTime::MAX {
             let summary = format!(
                 "{who} has stopped using its only WINS server after an unanswered registration \
                  (Q155501), so {consequence}."

@@ -1,0 +1,239 @@
+//! Explains a lookup that found a name, but with unsuitable addresses or too slowly.
+
+use super::case::{Case, clock, reason};
+use super::lookup::Attempt;
+use crate::nbt::NameState;
+use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::questions::ExpectedAnswer;
+use crate::wins::NameKind;
+use crate::wins::model::plan::WinsPlanExt;
+use std::net::Ipv4Addr;
+use winstorm_scenario::MissingName;
+use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_wire::Suffix;
+use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_service::NodeType;
+
+impl<'a> Case<'a, '_> {
+    /// Reports why `method` supplied the unwanted `address`.
+    pub(super) fn wrong_address(
+        &mut self,
+        attempt: Attempt<'a>,
+        method: LookupOutcome,
+        address: Ipv4Addr,
+    ) -> bool {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let (who, profile) = (self.name(client), &nbt.config().profile);
+        let holders = self.holders(name);
+        let scope = &nbt.config().scope;
+        let foreign = holders
+            .iter()
+            .find(|it| it.nbt.has_address(address) && it.nbt.config().scope != *scope);
+        if let Some(other) =
+            foreign.filter(|_| holders.iter().all(|it| it.nbt.config().scope != *scope))
+        {
+            return self.other_scope(
+                name,
+                (other.host, &other.nbt.config().scope),
+                (Some(client), scope),
+            );
+        } else if method == LookupOutcome::Lmhosts
+            && holders.is_empty()
+            && self.ask(&MissingName(name), "")
+        {
+            return true;
+        }
+        let owner = holders.iter().find(|it| it.state != NameState::Conflict);
+        let is = owner.map_or(String::new(), |it| {
+            format!(", but {} has {}", self.name(it.host), it.nbt.address())
+        });
+        if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
+            && self.in_lmhosts(attempt, Some(address))
+        {
+            let summary = format!(
+                "The LMHOSTS file of {who} maps {name} to {}{is}.",
+                self.describe([address])
+            );
+            let cause = reason(client, Setting, "nbt.lmhosts-wrong-address", summary);
+            let setting = self.nbt_setting(client, "lmhosts", None);
+            let corrected =
+                setting.value.as_ref().zip(owner).filter(|(lines, _)| lines.starts_with('['));
+            let corrected = corrected.map(|(lines, owner)| {
+                lines.replace(&format!("{address} "), &format!("{} ", owner.nbt.address()))
+            });
+            return self.report(cause.fix(setting, corrected));
+        }
+        if let Some(owner) = holders.iter().find(|it| it.nbt.has_address(address))
+            && self.world.adapters(owner.host.id()).count() > 1
+            && !connects(client, address, self.at, self.world)
+        {
+            let other = self.name(owner.host);
+            let summary = format!(
+                "{other} is multihomed and registers {name} with {address}, which {who} cannot \
+                 reach."
+            );
+            return self.report(reason(owner.host, Setting, "nbt.unreachable-adapter", summary));
+        }
+        let source =
+            self.answering_record(attempt).filter(|(_, record)| record.has_address(address));
+        if let (Some((server, record)), LookupOutcome::Wins | LookupOutcome::Cache) =
+            (source, method)
+        {
+            return self.wrong_record(server, &record, address);
+        }
+        let cached = nbt.cached().find(|entry| entry.0 == name);
+        let Some((.., expires)) = cached.filter(|_| method == LookupOutcome::Cache) else {
+            let proxy = self.proxy_of(attempt).filter(|_| method == LookupOutcome::Broadcast);
+            let by_proxy = proxy.and_then(|proxy| self.attempt(proxy, name, None));
+            return self.duplicate(name)
+                || by_proxy
+                    .is_some_and(|it| self.wrong_address(it, LookupOutcome::Cache, address));
+        };
+        let (life, until) = (profile.cache_life, clock(expires));
+        let summary = format!(
+            "{who} keeps the old address {address} of {name} in its name cache for {life}, until \
+             {until}{is}."
+        );
+        let setting = self.nbt_setting(client, "cache_life", Some(&life));
+        self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
+    }
+
+    /// Reports why the addresses `found` are not those that an expectation lists.
+    pub(super) fn unexpected_answer(
+        &mut self,
+        attempt: Attempt<'a>,
+        method: LookupOutcome,
+        found: &[Ipv4Addr],
+    ) -> bool {
+        let Attempt { client, name, .. } = attempt;
+        let mut all =
+            self.plan.expects.iter().flat_map(|it| it.condition.facts.of::<ExpectedAnswer>());
+        let Some(expected) = all.find(|it| it.name == name && !it.matches(found)) else {
+            return false;
+        };
+        if let Some(&address) = found.iter().find(|it| expected.lacks.contains(it)) {
+            return self.wrong_address(attempt, method, address);
+        }
+        let holders = self.holders(name);
+        let listed = expected.starts_with.iter().chain(&expected.contains).copied();
+        let is_short = expected.count.is_some_and(|count| found.len() < count);
+        let members = holders.iter().map(|it| it.nbt.address()).filter(|_| is_short);
+        let missing = listed.chain(members).find(|address| !found.contains(address));
+        let (who, from_wins) =
+            (self.name(client), matches!(method, LookupOutcome::Wins | LookupOutcome::Cache));
+        let Some((server, record)) = self.answering_record(attempt).filter(|_| from_wins) else {
+            return match (missing, method) {
+                (None, _) => false,
+                (Some(_), LookupOutcome::Broadcast) if !self.servers_of(attempt).is_empty() => {
+                    self.servers_failed(attempt)
+                }
+                (Some(_), LookupOutcome::Broadcast) => {
+                    let consequence =
+                        format!("it gets only the first answer to its broadcast for {name}");
+                    self.not_using_wins(client, attempt.nbt, &consequence, None)
+                }
+                (Some(_), _) => self.wrong_address(attempt, method, found[0]),
+            };
+        };
+        let own = self.plan.server_name(server);
+        let Some(address) = missing else {
+            let Some(profile) = self.wins(server).map(|it| &it.core().profile) else {
+                return false;
+            };
+            let (key, value, why) = match (profile.randomize_1c, profile.prepend_1b) {
+                _ if name.suffix() != Suffix::DOMAIN_CONTROLLERS
+                    || found.starts_with(&expected.starts_with) =>
+                {
+                    return false;
+                }
+                (true, _) => ("randomize_1c", true, "rotates the list at random"),
+                (_, false) => {
+                    ("prepend_1b", false, "does not put the primary domain controller first")
+                }
+                (_, true) => (
+                    "prepend_1b",
+                    true,
+                    "puts the primary domain controller first, and then its own clients",
+                ),
+            };
+            let summary = format!("{own} {why} when it answers a query for {name}.");
+            let cause = reason(server, Setting, "wins.answer-order", summary);
+            return self.report(cause.fix(self.wins_setting(server, key, Some(&value)), [!value]));
+        };
+        if record.kind == NameKind::Group {
+            let summary = format!(
+                "{name} is a normal group on {own}, which stores no members and answers with \
+                 255.255.255.255."
+            );
+            return self.report(reason(server, Setting, "wins.normal-group", summary));
+        } else if record.has_address(address) {
+            return method == LookupOutcome::Cache && {
+                let life = attempt.nbt.config().profile.cache_life;
+                let summary = format!(
+                    "{who} keeps an answer for {name} without {address} in its name cache for \
+                     {life}."
+                );
+                let setting = self.nbt_setting(client, "cache_life", Some(&life));
+                self.report(
+                    reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]),
+                )
+            };
+        }
+        self.missing_address(server, &record, address)
+    }
+
+    /// Reports the server for which a lookup that ended now has waited in vain, if there is one.
+    pub(super) fn waited_for_server(&mut self, attempt: Attempt<'a>) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let (profile, since) = (&nbt.config().profile, started.unwrap_or(self.at));
+        let patience = profile.server_timeout * u64::from(profile.server_tries);
+        let has_answered = |address| {
+            let query = self.server_at(address).and_then(|it| self.past(it)?.queries.get(&name));
+            query.is_some_and(|&(at, _)| at >= since)
+        };
+        let Some(&address) = nbt.server_list().first() else { return false };
+        let (who, own) = (self.name(client), self.server_label(address));
+        let consequence =
+            format!("{who} waits {patience} for {own} before it tries another source.");
+        self.at.since(since) >= patience
+            && !self.servers_of(attempt).is_empty()
+            && !has_answered(address)
+            && self.server_silent(client, address, since, &consequence)
+    }
+
+    /// Reports any other reason why a lookup that ended now was slow.
+    pub(super) fn slow(&mut self, attempt: Attempt<'a>, method: LookupOutcome) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let (who, profile) = (self.name(client), &nbt.config().profile);
+        let since = started.unwrap_or(self.at);
+        if self.at.since(since) < profile.server_timeout.min(profile.broadcast_timeout) {
+            return false;
+        }
+        if method == LookupOutcome::Lmhosts {
+            let summary = format!(
+                "The LMHOSTS entry for {name} on {who} lacks #PRE, so {who} reads it only after \
+                 the network lookup has failed."
+            );
+            let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
+            return self.report(cause.blame(self.nbt_setting(client, "lmhosts", None)));
+        } else if method == LookupOutcome::Wins && nbt.node_type() == NodeType::M {
+            let wait = profile.broadcast_timeout * u64::from(profile.broadcast_tries);
+            let summary = format!(
+                "{who} is an M-node, so it broadcasts for {wait} before it asks WINS for {name}."
+            );
+            let setting = self.nbt_setting(client, "node_type", Some(&"\"M\""));
+            return match self.has_lease(client) && !nbt.config().keeps_node_type {
+                true => self.blame_node_type_option(client, "nbt.m-node", summary, setting),
+                false => {
+                    self.report(reason(client, Setting, "nbt.m-node", summary).fix(setting, ["H"]))
+                }
+            };
+        }
+        let Some(&address) = self.servers_of(attempt).first() else { return false };
+        let consequence = format!("{who} had to repeat its query for {name}.");
+        match method {
+            LookupOutcome::Wins => self.server_silent(client, address, since, &consequence),
+            _ => self.servers_failed(attempt),
+        }
+    }
+}

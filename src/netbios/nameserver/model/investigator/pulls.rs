@@ -1,0 +1,170 @@
+//! Explains why a server has not pulled from a partner: the schedule, failures and suspensions.
+
+use super::case::{Case, Reason, clock, reason};
+use super::history::{PullFailure, Wait};
+use crate::wins::UPDATE_COUNT;
+use crate::wins::model::plan::WinsPlanExt;
+use crate::wins::replication::REQUEST_TIMEOUT;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::quoted;
+use winstorm_scenario::metrics::BlamedSetting;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, Port, Unreachable};
+
+/// The pull intervals that are suggested as fixes, in seconds.
+const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
+
+impl Case<'_, '_> {
+    /// Returns the interval at which `to` pulls from `from`, if it does so periodically.
+    pub(super) fn pull_interval(&self, from: HostRef, to: HostRef) -> Option<SimDuration> {
+        self.partner(to, from)?.pull?.interval.filter(|interval| !interval.is_zero())
+    }
+
+    /// Returns the setting for the interval at which `to` pulls from `from`.
+    fn interval_setting(&self, from: HostRef, to: HostRef) -> BlamedSetting {
+        let path = self.entry_path(to, "pull_from", from, "interval");
+        let path = path.unwrap_or_else(|| self.wins_path(to, "pull_interval"));
+        let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();
+        let in_registry = !is_set("partners")
+            && !is_set("pull_from")
+            && !self.plan.group_of(to).registry.is_empty();
+        let every = self.pull_interval(from, to);
+        self.setting(path, every.as_ref().map(|it| it as _), in_registry.then_some("TimeInterval"))
+    }
+
+    /// Blames the pull interval for `wait`, and suggests shorter ones.
+    fn shorten(&self, cause: Reason, Wait { from, to, since, until, .. }: Wait) -> Reason {
+        let waited = until.unwrap_or(self.at).since(since);
+        let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
+        let shorter = INTERVALS.map(SimDuration::from_secs).into_iter().filter(|it| *it < limit);
+        cause
+            .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
+    }
+
+    /// Returns the question why a pull that ended at `until` could not get through.
+    pub(super) fn pull_question(&self, Wait { from, to, .. }: Wait, until: SimTime) -> Unreachable {
+        let since = if until == self.at {
+            until
+        } else {
+            SimTime(until.0.saturating_sub(REQUEST_TIMEOUT.0))
+        };
+        let port = Port::Tcp(crate::wire::replication::PORT);
+        Unreachable { from: self.node(to), to: self.plan.server_address(from), port, since, until }
+    }
+
+    /// Reports why no pull delivered `subject` during `wait`.
+    pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
+        let Wait { from, to, since, until, failure } = wait;
+        let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
+        let address = self.plan.server_address(from);
+        let replication = self.wins(to).map(|it| it.replication());
+        let next = until.or(replication.and_then(|it| it.next_pull_from(address)));
+        let every = self.pull_interval(from, to);
+        let mut pulls = replication.into_iter().flat_map(|it| it.last_pulls());
+        let succeeded = pulls.find(|it| it.0 == address && until.is_none()).map(|it| it.1);
+        let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
+        if let Some(PullFailure { at, retries, suspended_until }) = failure {
+            let question = self.pull_question(wait, at);
+            let refused = self.past(from).into_iter().flat_map(|past| &past.refused);
+            let mut refused = refused.filter(|(peer, time)| {
+                **time >= question.since && self.server_at(**peer) == Some(to)
+            });
+            if let Some((peer, _)) = refused.find(|it| *it.0 != self.plan.server_address(to)) {
+                let summary = format!(
+                    "{source} refuses the pulls of {own}, because they come from its other address \
+                     {peer}, which is not listed as a partner."
+                );
+                return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
+            } else if let Some(end) = suspended_until.filter(|&end| end > since) {
+                let summary = format!(
+                    "{own} suspended its pulls from {source} at {} after {retries} failed {}, \
+                     until {}, so {subject} had to wait.",
+                    clock(at),
+                    if retries == 1 { "retry" } else { "retries" },
+                    clock(end)
+                );
+                let cause = reason(to, Timer, "wins.pulls-suspended", summary);
+                let setting = self.wins_setting(to, "pull_retries", Some(&retries));
+                return self.report(self.shorten(cause.fix(setting, [1000]), wait));
+            } else if at >= since {
+                let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
+                    format!(
+                        "is retried only after the pull interval of {every}, at {}",
+                        clock(next)
+                    )
+                });
+                let summary =
+                    format!("The pull by {own} from {source} failed at {} and {retry}.", clock(at));
+                let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
+                return self.ask_or_report(&question, cause);
+            }
+        }
+        let got = format!("{source} got {subject} at {}", clock(since));
+        let push = self.partner(from, to).and_then(|it| it.push);
+        let count = push.as_ref().and_then(|it| it.update_count);
+        let notifies = match count {
+            Some(count) => format!("{source} notifies {own} only after {count} changes"),
+            None => format!("{source} does not notify {own} of changes"),
+        };
+        let pull = self.partner(to, from).and_then(|it| it.pull);
+        let Some(every) = every else {
+            let summary =
+                format!("{own} has no periodic pull from {source}, and {notifies}; {got}.");
+            let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
+            return self.report(match pull {
+                Some(_) => self.shorten(cause, wait),
+                None => cause.blame(self.wins_setting(to, "pull_from", None)).suggest([
+                    self.add_partner(to, "pull_from", from),
+                    format!("{}=1min", self.wins_path(to, "pull_interval")),
+                ]),
+            });
+        };
+        let started = self.past(to).map_or(SimTime::ZERO, |past| past.started);
+        let is_busy = until.is_none() && replication.is_some_and(|it| it.pulls_waiting() > 0);
+        let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
+        if is_busy {
+            let summary = format!(
+                "{own} is still busy with a pull that has not yet delivered {subject}; {got}."
+            );
+            return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
+        } else if until
+            .is_some_and(|end| started > since && started <= end && end.since(started) < every)
+        {
+            let summary = format!("WINS was not running on {own} until {}; {got}.", clock(started));
+            let question =
+                Unreachable { since, until: started, ..self.pull_question(wait, started) };
+            return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
+        } else if started > since && pull.as_ref().is_some_and(|it| !it.at_start) {
+            let summary = format!(
+                "{own} started at {} without pulling from {source}, because `on_start` is off, and \
+                 no pull is due{due}; {got}.",
+                clock(started)
+            );
+            let setting =
+                self.entry_setting(to, "pull_from", from, "on_start", "InitTimeReplication");
+            return self.report(
+                reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
+            );
+        } else if pull.is_some_and(|it| it.first_at.is_some())
+            && next.is_some_and(|next| next > since.max(started) + every)
+        {
+            let summary = format!(
+                "{own} does not pull from {source}{due}, the start time of its pulls; {got}."
+            );
+            let setting = self.entry_setting(to, "pull_from", from, "at", "SpTime");
+            let cause = reason(to, Timer, "wins.pull-start-time", summary);
+            return self.report(cause.fix(setting, [quoted("00:00")]));
+        }
+        let summary = format!(
+            "{own} pulls from {source} only every {every}: {got}, and no pull is due{due}. \
+             {notifies}."
+        );
+        let mut cause = reason(to, Timer, "wins.pull-not-due", summary);
+        if let Some(count) = count.filter(|&count| count > UPDATE_COUNT) {
+            let path = self.entry_path(from, "push_to", to, "after_changes");
+            let path = path.unwrap_or_else(|| self.wins_path(from, "push_after_changes"));
+            cause = cause.fix(self.setting(path, Some(&count), None), [UPDATE_COUNT]);
+        }
+        self.report(self.shorten(cause, wait))
+    }
+}
