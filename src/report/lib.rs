@@ -8,6 +8,7 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod canvas;
+mod causes;
 mod chart;
 mod command;
 mod diagnosis;
@@ -31,6 +32,7 @@ mod share;
 mod shell;
 mod state;
 mod strips;
+mod style;
 mod summary;
 mod sweep;
 mod ticks;
