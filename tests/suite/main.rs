@@ -46,6 +46,7 @@ mod loopback_support;
 mod metric_rules;
 mod metrics;
 mod misleading_results;
+mod name_causes;
 mod net_faults;
 mod net_support;
 mod net_topology;
