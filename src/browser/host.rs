@@ -92,6 +92,11 @@ impl BrowserHost {
         self.endpoints.get(usize::from(adapter)).map(|own| own.served_list(kind))
     }
 
+    /// Returns the cluster network names that are announced on `adapter`.
+    pub fn virtual_names(&self, adapter: u8) -> &[NetbiosName] {
+        self.endpoints.get(usize::from(adapter)).map_or(&[], |own| &own.virtual_names)
+    }
+
     /// Returns the topics that the browser [listens](BrowserOutput::Listen) for on `adapter`.
     pub fn topics(&self, adapter: u8) -> impl Iterator<Item = NetbiosName> {
         let endpoint = self.endpoints.get(usize::from(adapter));
@@ -223,6 +228,9 @@ impl Machine for BrowserHost {
                     cx.restart();
                 });
                 self.sessions.close_all(&mut done);
+            }
+            BrowserInput::VirtualNames { adapter, names, is_graceful } => {
+                self.with_endpoint(adapter, now, out, |cx| cx.set_virtual_names(names, is_graceful))
             }
             BrowserInput::Runs(runs) => {
                 self.computer.runs = runs;

@@ -36,6 +36,15 @@ pub enum BrowserInput<'a> {
     /// The first adapter has a new address. The adapter's browser restarts, but the interval
     /// between its announcements is not reset.
     Moved(Ipv4Addr),
+    /// Replaces the cluster network names that the host announces on an adapter.
+    VirtualNames {
+        /// The adapter on whose subnet the names are online.
+        adapter: u8,
+        /// The names, with suffix `<00>`.
+        names: &'a [NetbiosName],
+        /// Whether the host announces that the names that are no longer listed are leaving.
+        is_graceful: bool,
+    },
     /// Starts (`true`) or stops (`false`) the browser. The host continues to announce itself as a
     /// server in either case (MS-BRWS 3.3.7).
     Runs(bool),

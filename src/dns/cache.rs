@@ -14,8 +14,13 @@ pub(crate) struct AnswerCache(SortedMap<DnsName, (SimTime, DnsAnswer)>);
 impl AnswerCache {
     /// Returns the cached answer for `name`, with its TTL reduced to the time remaining.
     pub(crate) fn get(&self, name: &DnsName, now: SimTime) -> Option<DnsAnswer> {
-        let (until, answer) = self.0.get(name).filter(|(until, _)| now < *until)?;
+        let (until, answer) = self.entry(name, now)?;
         Some(DnsAnswer { ttl: until.since(now).secs() as u32, ..answer.clone() })
+    }
+
+    /// Returns the cached answer for `name` as it was received, and the time at which it expires.
+    pub(crate) fn entry(&self, name: &DnsName, now: SimTime) -> Option<&(SimTime, DnsAnswer)> {
+        self.0.get(name).filter(|(until, _)| now < *until)
     }
 
     /// Stores `answer` for its TTL, but no longer than `max`.

@@ -25,13 +25,14 @@ mod name;
 mod server;
 
 pub use client::{
-    CallerKind, NameSource, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
+    CallerKind, NameSource, QueryStep, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
     ResolverProfile, RetrySchedule, Servers, SourceOrder,
 };
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 pub use name::{BadDnsName, CONTROLLERS, DnsName};
 pub use server::{
-    DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, WinsLookup, Zone, ZoneData,
+    DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, UpdateRefusal, WinsLookup, Zone,
+    ZoneData,
 };
 
 /// The port on which DNS servers listen (RFC 1035 4.2).

@@ -118,6 +118,41 @@ impl BrowserContext<'_> {
             self.broadcast(self.host.domain, frame);
         }
         self.list_itself();
+        for name in self.own.virtual_names.clone() {
+            self.announce_virtual_name(name, true);
+        }
+    }
+
+    /// Replaces the cluster network names of this adapter, and announces the changes.
+    pub(crate) fn set_virtual_names(&mut self, names: &[NetbiosName], is_graceful: bool) {
+        let before = std::mem::replace(&mut self.own.virtual_names, names.into());
+        if !self.own.is_started {
+            return;
+        }
+        for &name in before.iter().filter(|name| is_graceful && !names.contains(name)) {
+            self.announce_virtual_name(name, false);
+        }
+        for &name in names.iter().filter(|name| !before.contains(name)) {
+            self.announce_virtual_name(name, true);
+        }
+    }
+
+    /// Announces a cluster network name as a server that is not a browser, or as leaving.
+    fn announce_virtual_name(&mut self, name: NetbiosName, is_online: bool) {
+        if self.profile.hidden {
+            return;
+        }
+        let (period, server_type) = match is_online {
+            true => (self.own_period(), self.profile.server_type),
+            false => (SimDuration::ZERO, ServerType::NONE),
+        };
+        let name = PaddedName::new(name.base());
+        let body = ServerAnnouncement { name, server_type, ..self.announcement(period, b"") };
+        if self.is_master() {
+            self.record_announcement(ListKind::Servers, &body);
+        } else {
+            self.broadcast(self.group(Suffix::LOCAL_MASTER), BrowseFrame::HostAnnouncement(body));
+        }
     }
 
     /// Adds this host to its own server list, if it keeps one from announcements.

@@ -210,6 +210,8 @@ pub(crate) struct OpenBrowse {
 /// The browser of one adapter (Q133241).
 #[derive(Debug, Default)]
 pub(crate) struct Endpoint {
+    /// The cluster network names that are announced on this adapter, with suffix `<00>`.
+    pub virtual_names: Box<[NetbiosName]>,
     pub adapter: u8,
     pub datagrams: DatagramService,
     pub timers: [Option<SimTime>; Timer::ALL.len()],

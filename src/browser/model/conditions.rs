@@ -10,7 +10,7 @@ use super::metrics::census::ElectorateState;
 use super::metrics::requests::ExpectedServers;
 use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
 use super::service::{browser_statuses, lists};
-use super::targets::{browsers_in, group, named_browsers, read_filter};
+use super::targets::{browsers_in, group, listed_servers, named_browsers, read_filter};
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use winstorm_base::EnumNames;
@@ -148,7 +148,8 @@ static LISTED: Spec = spec(
         key(
             "hosts",
             Hosts,
-            "The servers to look for. Specify `hosts`, `domains` or both. Default: none.",
+            "The servers to look for: hosts, or network names of clusters. Specify `hosts`, \
+             `domains` or both. Default: none.",
         ),
         key("domains", Refs("domain"), "The domains or workgroups to look for. Default: none."),
         key(
@@ -339,11 +340,10 @@ fn entries_in(
     table: &Table,
     span: Span,
 ) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
-    let hosts = table.optional("hosts", |node| named_browsers(builder, node))?;
-    let mut phrases = Vec::from_iter(hosts.as_ref().map(|hosts| builder.describer().hosts(hosts)));
-    let servers =
-        hosts.iter().flatten().map(|&host| (ListKind::Servers, builder.plan.listed_as(host)));
-    let mut entries = Vec::from_iter(servers);
+    let (servers, phrase) = table.optional("hosts", |node| listed_servers(builder, node))?.unzip();
+    let mut phrases = Vec::from_iter(phrase);
+    let mut entries =
+        Vec::from_iter(servers.into_iter().flatten().map(|it| (ListKind::Servers, it)));
     for node in table.items("domains") {
         let name = group(builder, node)?;
         entries.push((ListKind::Domains, name));
@@ -362,7 +362,7 @@ fn entries_in(
 
 fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
     let hosts = named_browsers(builder, table.get("hosts")?)?;
-    let shows = table.optional("shows", |node| named_browsers(builder, node))?;
+    let shows = table.optional("shows", |node| listed_servers(builder, node))?;
     let is_selected = |host: &HostRef| host.index_in(&hosts).is_some();
     if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
         let hint = "add a `browse` step or a `browsing` workload";
@@ -370,11 +370,10 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
             Diagnostic::new(table.span("hosts"), "none of these hosts ever requests a browse list");
         builder.out.add(diagnostic.hint(hint).based_on(Basis::Scenario));
     }
-    let what = shows.as_ref().map_or("a list".into(), |shows| builder.describer().hosts(shows));
+    let (names, what) = shows.unwrap_or((Vec::new(), "a list".into()));
     let (who, does) =
         (builder.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
     let description = format!("browsing from {who} {does} {what}");
-    let names = Vec::from_iter(shows.iter().flatten().map(|&host| builder.plan.listed_as(host)));
     let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
     let mismatch = move |view: &View<'_>| {
         let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();

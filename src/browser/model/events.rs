@@ -28,6 +28,8 @@ pub(super) struct BrowserStatus {
     pub is_domain_master: bool,
     /// Whether the host announces itself and should therefore appear in lists.
     pub is_visible: bool,
+    /// The cluster network names that are online on the adapter's subnet, with suffix `<00>`.
+    pub virtual_names: Vec<NetbiosName>,
 }
 
 impl BrowserStatus {

@@ -19,16 +19,18 @@ use crate::{
 use std::any::Any;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
+use winstorm_base::{Machine, Now, Outbox, SimTime, SortedSet, SpareOutbox, SuspendedRngStream};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostState, LogEntry, Received, Service, StopKind,
-    Subscription, World,
+    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service,
+    StopKind, Subscription, World,
 };
-use winstorm_wire::name_notices::{NetbiosSwitched, PrimaryController};
+use winstorm_wire::name_notices::{
+    NetbiosSwitched, PrimaryController, VirtualNameChange, VirtualNameStatus,
+};
 use winstorm_wire::{NetbiosName, Suffix};
 
 #[derive(Debug)]
@@ -46,6 +48,16 @@ pub(super) struct BrowserService {
     machine: Option<BrowserHost>,
     adapters: Vec<BoundAdapter>,
     streams: SessionStreams,
+    virtual_addresses: Vec<VirtualAddress>,
+}
+
+/// A cluster address that the host holds.
+#[derive(Debug)]
+struct VirtualAddress {
+    number: u16,
+    subnet: SubnetId,
+    /// The network names that are online at the address, with suffix `<00>`.
+    names: Vec<NetbiosName>,
 }
 
 /// An adapter that the state machine is bound to.
@@ -103,6 +115,7 @@ impl BrowserService {
             machine: None,
             adapters: Vec::new(),
             streams: SessionStreams::default(),
+            virtual_addresses: Vec::new(),
         }
     }
 
@@ -129,6 +142,17 @@ impl BrowserService {
 
     pub(super) fn handle_input(&mut self, input: BrowserInput<'_>, cx: &mut HostContext<'_>) {
         self.drive(cx, |machine, now, out| machine.handle(input, now, out));
+    }
+
+    /// Passes the network names that are online on this host to the browser of each adapter.
+    fn announce_virtual_names(&mut self, is_graceful: bool, cx: &mut HostContext<'_>) {
+        for adapter in 0..self.adapters.len() as u8 {
+            let subnet = self.adapters[usize::from(adapter)].at.1;
+            let addresses = self.virtual_addresses.iter().filter(|it| it.subnet == subnet);
+            let names = SortedSet::from_iter(addresses.flat_map(|it| it.names.iter().copied()));
+            let names = &Vec::from_iter(names);
+            self.handle_input(BrowserInput::VirtualNames { adapter, names, is_graceful }, cx);
+        }
     }
 
     fn drive(
@@ -232,6 +256,7 @@ impl BrowserService {
             role: machine.role(adapter),
             is_domain_master: machine.is_domain_master(),
             is_visible: !config.profile.hidden,
+            virtual_names: machine.virtual_names(adapter).to_vec(),
         };
         if reported.as_ref() == Some(&status) {
             return;
@@ -354,7 +379,7 @@ impl Service for BrowserService {
         {
             cx.emit_event(AdapterEvent(adapter, EventKind::Status(None)));
         }
-        (self.machine, self.streams) = Default::default();
+        (self.machine, self.streams, self.virtual_addresses) = Default::default();
         cx.end_work();
     }
 
@@ -393,6 +418,22 @@ impl Service for BrowserService {
         } else if let Some(&PrimaryController(is_primary)) = notice.downcast_ref() {
             self.role = DomainRole::controller(is_primary);
             self.handle_input(BrowserInput::PrimaryController(is_primary), cx);
+        } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
+            && name.suffix() == Suffix::SERVER
+            && let Some(address) = self.virtual_addresses.iter_mut().find(|it| it.number == number)
+        {
+            let name = name.with_suffix(Suffix::WORKSTATION);
+            address.names.retain(|&own| own != name);
+            address.names.extend((state == VirtualNameStatus::Held).then_some(name));
+            self.announce_virtual_names(state == VirtualNameStatus::Released, cx);
+        } else if let Some(&HostNotice::AddressUp { number, interface, .. }) = notice.downcast_ref()
+        {
+            let subnet = cx.adapter_of(interface).1;
+            self.virtual_addresses.push(VirtualAddress { number, subnet, names: Vec::new() });
+        } else if let Some(&HostNotice::AddressDown { number, .. }) = notice.downcast_ref() {
+            // Another node may already announce the names, so they are dropped silently.
+            self.virtual_addresses.retain(|it| it.number != number);
+            self.announce_virtual_names(false, cx);
         }
     }
 }

@@ -8,12 +8,12 @@ use crate::BrowserRole;
 use std::sync::Arc;
 use winstorm_netbios::nbt::model::client_config::read_domain;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::document::{Item, Span, Table, text_node};
+use winstorm_scenario::document::{Item, Span, Table, Toml, text_node};
 use winstorm_scenario::{
     DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Reported, Selection,
 };
 use winstorm_sim::World;
-use winstorm_wire::NetbiosName;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The selectors with which a scenario picks browsers by their current role. Each tuple holds the
 /// selector's keyword, its description in reports, and a function that tests whether a browser has
@@ -103,6 +103,39 @@ pub(super) fn browsers_in(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<
 pub(super) fn named_browsers(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Vec<HostRef>> {
     let hosts = builder.host_set(node);
     (have_service(builder, &hosts, node.span) && !hosts.is_empty()).then_some(hosts)
+}
+
+/// Reads a non-empty set of servers that can appear in browse lists: hosts that run the browser
+/// service, and network names of clusters. Returns their names and a description of the set.
+pub(super) fn listed_servers(
+    builder: &mut PlanBuilder<'_>,
+    node: &Item,
+) -> Option<(Vec<NetbiosName>, String)> {
+    let (mut names, mut others) = (Vec::new(), Vec::new());
+    for item in node.items() {
+        let text = item.text().filter(|text| !builder.hosts_by_name.contains_key(*text));
+        let page = builder.plan.code_page;
+        let name = text.and_then(|text| NetbiosName::new_in(text, Suffix::WORKSTATION, page).ok());
+        match name.and_then(|name| builder.plan.virtual_server_named(&name)) {
+            Some(server) => {
+                let address = builder.plan.virtual_servers()[server.index()].address;
+                let clusters = builder.plan.failover_sets().iter();
+                let nodes = clusters.filter(|it| it.addresses.contains(&address));
+                let nodes = Vec::from_iter(nodes.flat_map(|it| it.hosts.iter().copied()));
+                have_service(builder, &nodes, item.span).then_some(())?;
+                names.extend(name);
+            }
+            None => others.push(item.clone()),
+        }
+    }
+    let mut phrases = Vec::from_iter(names.iter().map(|name| name.text()));
+    if names.is_empty() || !others.is_empty() {
+        let rest = Item { span: node.span, value: Toml::List(others) };
+        let hosts = named_browsers(builder, if names.is_empty() { node } else { &rest })?;
+        phrases.push(builder.describer().hosts(&hosts));
+        names.extend(hosts.iter().map(|&host| builder.plan.listed_as(host)));
+    }
+    Some((names, phrases.join(", ")))
 }
 
 fn have_service(builder: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) -> bool {

@@ -1,7 +1,7 @@
 //! Hardware addresses of simulated DHCP clients, and the broadcast topics derived from them.
 
 use crate::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
-use winstorm_scenario::Plan;
+use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::{Addressees, Topic, World};
 
 /// The broadcast topic to which servers and relay agents subscribe.
@@ -35,8 +35,12 @@ pub(super) fn client_of(host: u32) -> ClientId {
     ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
 }
 
+/// Returns the simulated host with the given hardware address or client identifier.
+pub(super) fn host_of(adapter: &[u8]) -> Option<HostRef> {
+    Some(HostRef(u32::from_be_bytes(*adapter.last_chunk()?)))
+}
+
 /// Returns the name of the host with the given hardware address.
 pub(super) fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
-    let host = u32::from_be_bytes(*adapter.last_chunk()?);
-    Some(plan.hosts.get(host as usize)?.name.clone())
+    Some(plan.hosts.get(host_of(adapter)?.index())?.name.clone())
 }

@@ -1,7 +1,7 @@
 //! Validation of DHCP across the whole plan, such as clients that no server serves and settings
 //! that apply to no host.
 
-use crate::{ConfigError, ScopeConfig};
+use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
@@ -33,6 +33,14 @@ pub(super) struct ServerFact {
     pub scopes: Vec<(Span, ScopeConfig)>,
 }
 
+/// A marker on a step that records which options the step changes.
+pub(super) struct OptionChange {
+    pub servers: Vec<HostRef>,
+    /// The scope that is changed, or `None` for all.
+    pub scope: Option<ScopeSubnet>,
+    pub options: Options,
+}
+
 impl ServerFact {
     /// Returns the DHCP servers in `plan`, each with its hosts.
     pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &ServerFact)> {
@@ -45,7 +53,7 @@ impl ServerFact {
     }
 }
 
-fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
+pub(super) fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
     let installed = plan.installed.iter();
     installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
 }

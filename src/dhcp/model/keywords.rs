@@ -1,6 +1,6 @@
 //! The DHCP keywords of scenario files.
 
-use super::checks::{ClientFact, RelayFact, ServerFact, diagnose};
+use super::checks::{ClientFact, OptionChange, RelayFact, ServerFact, diagnose};
 use super::client::install_client;
 use super::relay::relay;
 use super::server::{ServerService, change_server_options, install_server};
@@ -159,6 +159,7 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     }
     let there = table.text("subnet").map_or(String::new(), |subnet| format!(" on {subnet}"));
     let description = format!("{name}: DHCP options{there} set to {}", describe_options(table));
+    let change = OptionChange { servers: hosts.clone(), scope, options: options.clone() };
     let step = Step::new(description, move |context| {
         let set =
             |it: &mut ServerService, cx: &mut HostContext<'_>| it.set_options(&options, scope, cx);
@@ -166,7 +167,7 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
             context.note("no effect: the DHCP server is not running");
         }
     });
-    Some(step.with_fact(PropagationDelay(renewal)))
+    Some(step.with_fact(PropagationDelay(renewal)).with_fact(change))
 }
 
 /// Returns a server configuration with the given server-wide options and no scopes.

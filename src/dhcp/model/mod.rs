@@ -7,6 +7,7 @@ mod client;
 mod events;
 mod formatter;
 mod invariants;
+mod investigator;
 mod keywords;
 mod metrics;
 mod packets;
@@ -39,6 +40,7 @@ pub static DHCP: Plugin = Plugin {
         ranks: &[("dhcp.", Rank::First(25))],
         events: events::all,
         formatter: formatter::formatter,
+        investigator: investigator::investigator,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

@@ -141,6 +141,11 @@ impl DhcpServer {
         Ok(())
     }
 
+    /// Returns the configuration in effect.
+    pub fn config(&self) -> &DhcpConfig {
+        &self.config
+    }
+
     /// Returns all leases in scope order, including expired ones and bad addresses.
     pub fn leases(&self) -> impl Iterator<Item = (Ipv4Addr, &StoredLease)> {
         self.pools.iter().flat_map(Pool::leases)

@@ -1,7 +1,7 @@
 //! The configuration, inputs and outputs of a resolver.
 
 use super::profile::ResolverProfile;
-use crate::name::DnsName;
+use crate::{DnsName, DnsStatus};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime, SortedMap};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
@@ -31,6 +31,10 @@ pub enum ResolverInput<'a> {
     Addresses(Vec<Ipv4Addr>),
     /// The host has obtained a DHCP lease with these DNS servers and this DNS domain.
     Lease { servers: &'a [Ipv4Addr], domain: Option<DnsName> },
+    /// A cluster's network name has come online at a virtual address of this host.
+    VirtualNameOnline { name: NetbiosName, address: Ipv4Addr },
+    /// A network name, or every name if `name` is `None`, has left a virtual address.
+    VirtualNameOffline { name: Option<NetbiosName>, address: Ipv4Addr },
     /// A program looks up a name. [`ResolverOutput::Resolved`] returns the same `request` number.
     Resolve { request: u32, name: NetbiosName, caller: CallerKind },
     /// The NetBIOS lookup requested by [`ResolverOutput::AskNetbios`] has finished.
@@ -53,6 +57,8 @@ pub enum ResolverOutput {
     /// Look up a name through NetBT. The host must respond with a [`ResolverInput::Netbios`] that
     /// has the same `request` number.
     AskNetbios { request: u32, name: NetbiosName, sources: LookupSources },
+    /// The lookup with this `request` number has made progress with a fully qualified name.
+    Progress { request: u32, name: DnsName, step: QueryStep },
     /// A lookup has finished.
     Resolved {
         /// The request number from [`ResolverInput::Resolve`].
@@ -64,4 +70,15 @@ pub enum ResolverOutput {
         /// The source that resolved the name, or the reason why DNS failed.
         way: LookupOutcome,
     },
+}
+
+/// A step in the resolution of one fully qualified name through DNS.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum QueryStep {
+    /// The resolver's cache supplied the answer, which may be negative.
+    Cached,
+    /// The resolver began to query its servers.
+    Sent,
+    /// The server at this address responded.
+    Answered(Ipv4Addr, DnsStatus),
 }

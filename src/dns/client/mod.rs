@@ -6,18 +6,19 @@ mod search;
 mod shared_state;
 mod update;
 
-pub use io::{ResolverConfig, ResolverInput, ResolverOutput};
+pub use io::{QueryStep, ResolverConfig, ResolverInput, ResolverOutput};
 pub use profile::{NameSource, ResolverProfile, RetrySchedule, Servers, SourceOrder};
 pub use winstorm_wire::name_calls::CallerKind;
+
+pub(crate) use shared_state::ResolverState;
 
 use super::cache::AnswerCache;
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
 use io::ResolverOutbox;
 use search::{NameSearch, SearchContext, mdns_name};
-use shared_state::ResolverState;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use update::DynamicUpdate;
+use update::{DynamicUpdate, VirtualName};
 use winstorm_base::{Machine, Now, SimTime, earliest};
 
 /// The maximum number of lookups in progress. Further lookups fail immediately.
@@ -32,6 +33,7 @@ pub struct Resolver {
     pub(crate) state: ResolverState,
     searches: Vec<NameSearch>,
     update: DynamicUpdate,
+    virtual_names: Vec<VirtualName>,
 }
 
 impl Resolver {
@@ -47,7 +49,8 @@ impl Resolver {
             cache: AnswerCache::default(),
             last_id,
         };
-        Resolver { state, searches: Vec::new(), update: DynamicUpdate::default() }
+        let (searches, update, virtual_names) = Default::default();
+        Resolver { state, searches, update, virtual_names }
     }
 
     /// Returns the ports on which the resolver answers link-local queries, each with the host's
@@ -75,7 +78,10 @@ impl Resolver {
                     search.on_answer(from, id, &name, &answer, cx);
                 }
             }
-            (CLIENT_PORT, DnsBody::Updated(status)) => self.update.on_answer(id, status, now),
+            (CLIENT_PORT, DnsBody::Updated(status)) => {
+                self.update.on_answer(id, status, now);
+                self.virtual_names.iter_mut().for_each(|it| it.update.on_answer(id, status, now));
+            }
             (_, DnsBody::Query)
                 if self.names_on_link().any(|own| own.0 == port && own.1 == name) =>
             {
@@ -106,6 +112,33 @@ impl Machine for Resolver {
                     self.update = DynamicUpdate::at(now.time);
                 }
             }
+            ResolverInput::VirtualNameOnline { name, address } => {
+                // A name that is not valid in DNS cannot be registered.
+                if let Ok(name) = name.text_in(state.config.code_page).parse() {
+                    let update = DynamicUpdate::at(now.time);
+                    match self.virtual_names.iter_mut().find(|it| it.name == name) {
+                        Some(known) if known.addresses.contains(&address) => {}
+                        Some(known) => {
+                            known.addresses.push(address);
+                            known.update = update;
+                        }
+                        None => {
+                            let addresses = vec![address];
+                            self.virtual_names.push(VirtualName { name, addresses, update });
+                        }
+                    }
+                }
+            }
+            // The record stays in DNS, as does that of a host that shuts down.
+            ResolverInput::VirtualNameOffline { name, address } => {
+                let name = name.map(|name| name.text_in(state.config.code_page).to_lowercase());
+                self.virtual_names.retain_mut(|it| {
+                    if name.as_ref().is_none_or(|name| name == it.name.as_str()) {
+                        it.addresses.retain(|&own| own != address);
+                    }
+                    !it.addresses.is_empty()
+                });
+            }
             ResolverInput::Resolve { request, name, caller } => {
                 let mut search = NameSearch::new(request, name, caller, state, now.time);
                 match self.searches.len() < SEARCHES_MAX {
@@ -126,12 +159,17 @@ impl Machine for Resolver {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut ResolverOutbox) {
-        self.update.advance(&mut self.state, now.time, out);
+        self.update.advance(None, &mut self.state, now.time, out);
+        for VirtualName { name, addresses, update } in &mut self.virtual_names {
+            update.advance(Some((name, addresses)), &mut self.state, now.time, out);
+        }
         let cx = &mut SearchContext { state: &mut self.state, now: now.time, out };
         self.searches.retain_mut(|search| search.advance(cx));
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        earliest(&[self.update.due, self.searches.iter().map(NameSearch::next_deadline).min()])
+        let searches = self.searches.iter().map(NameSearch::next_deadline).min();
+        let virtual_names = self.virtual_names.iter().filter_map(|it| it.update.due).min();
+        earliest(&[self.update.due, searches, virtual_names])
     }
 }

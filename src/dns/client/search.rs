@@ -1,6 +1,6 @@
 //! A single name lookup and its progress through the stages of the resolution order.
 
-use super::io::{ResolverOutbox, ResolverOutput};
+use super::io::{QueryStep, ResolverOutbox, ResolverOutput};
 use super::profile::{NameSource, ResolverProfile};
 use super::shared_state::{ResolverState, send_to};
 use crate::name::CONTROLLERS;
@@ -178,11 +178,17 @@ impl NameSearch {
     fn next_candidate(&mut self, cx: &mut SearchContext<'_>) {
         while let Some(name) = self.candidates.pop_front().filter(|_| self.found.is_empty()) {
             let Some(cached) = cx.state.cache.get(&name, cx.now) else {
+                self.report(&name, QueryStep::Sent, cx);
                 return self.ask(PORT, Some(name), cx);
             };
+            self.report(&name, QueryStep::Cached, cx);
             self.way = NotInDns;
             self.accept_addresses(&cached.addresses, Cache);
         }
+    }
+
+    fn report(&self, name: &DnsName, step: QueryStep, cx: &mut SearchContext<'_>) {
+        cx.out.push(ResolverOutput::Progress { request: self.request, name: name.clone(), step });
     }
 
     /// Opens a query, which `advance` then sends. `name` is `None` if the name being looked up has
@@ -257,6 +263,7 @@ impl NameSearch {
                 self.way = DnsSilent;
             }
         }
+        self.report(name, QueryStep::Answered(*from.ip(), answer.status), cx);
         self.open.remove(index);
         self.next_candidate(cx);
     }

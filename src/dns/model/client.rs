@@ -1,11 +1,11 @@
 //! The resolver of a simulated host.
 
 use crate::{
-    CLIENT_PORT, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, Resolver, ResolverConfig,
+    CLIENT_PORT, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, QueryStep, Resolver, ResolverConfig,
     ResolverInput, ResolverOutput,
 };
 use std::any::Any;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime, hash_bytes};
 use winstorm_netbios::nbt::model::NbtProtocolEvent;
@@ -13,10 +13,23 @@ use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Addressees, HostContext, HostState, Received, Service, StopKind, Subscription, Topic, World,
+    Addressees, HostContext, HostNotice, HostState, ProtocolEvent, Received, Service, StopKind,
+    Subscription, Topic, World,
 };
-use winstorm_wire::name_calls::{NameCall, NameReply};
-use winstorm_wire::name_notices::NetworkSettings;
+use winstorm_wire::name_calls::{CallerKind, NameCall, NameReply};
+use winstorm_wire::name_notices::{NetworkSettings, VirtualNameChange, VirtualNameStatus};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// An event of the lookup with the request number in the first field.
+#[derive(Clone, Debug)]
+pub(super) enum ResolverEvent {
+    /// A program of this kind has passed a name to the resolver.
+    Started(u32, NetbiosName, CallerKind),
+    /// The lookup has made progress with a fully qualified name.
+    Progress(u32, DnsName, QueryStep),
+}
+
+impl ProtocolEvent for ResolverEvent {}
 
 #[derive(Debug)]
 pub(crate) struct ResolverService {
@@ -29,6 +42,8 @@ pub(crate) struct ResolverService {
     subnets: Vec<SubnetId>,
     /// Whether the host was moved while it was paused, and must rebind when it resumes.
     has_moved: bool,
+    /// The cluster addresses that the host holds, each with its number.
+    virtual_addresses: Vec<(u16, Ipv4Addr)>,
 }
 
 /// Opens the LLMNR and mDNS ports so that a query is delivered only to the hosts that have the
@@ -50,7 +65,8 @@ impl ResolverService {
     pub(super) fn new(config: Arc<ResolverConfig>, computer: &str) -> ResolverService {
         let machine = Resolver::new(config.clone(), computer, 0);
         let computer = computer.into();
-        ResolverService { config, computer, machine, subnets: Vec::new(), has_moved: false }
+        let (subnets, virtual_addresses) = Default::default();
+        ResolverService { config, computer, machine, subnets, has_moved: false, virtual_addresses }
     }
 
     pub(super) fn handle_input(&mut self, input: ResolverInput<'_>, cx: &mut HostContext<'_>) {
@@ -83,12 +99,33 @@ impl ResolverService {
                 ResolverOutput::AskNetbios { request, name, sources: part } => {
                     cx.notify(NameCall::LookUp { request, name, part });
                 }
+                ResolverOutput::Progress { request, ref name, step } => {
+                    cx.emit_event(ResolverEvent::Progress(request, name.clone(), step));
+                }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
                     let addresses = cx.store_addresses(addresses.iter().copied());
                     cx.emit_event(NbtProtocolEvent::Resolved { request, started, addresses, way });
                 }
             }
         }
+    }
+
+    /// Tells the resolver that `name`, or every name if `None`, is not online at the cluster
+    /// address `number`, or that `name` is online there.
+    fn set_virtual_name(
+        &mut self,
+        number: u16,
+        name: Option<NetbiosName>,
+        is_online: bool,
+        cx: &mut HostContext<'_>,
+    ) {
+        let known = self.virtual_addresses.iter().find(|it| it.0 == number);
+        let Some(&(_, address)) = known else { return };
+        let input = match name {
+            Some(name) if is_online => ResolverInput::VirtualNameOnline { name, address },
+            name => ResolverInput::VirtualNameOffline { name, address },
+        };
+        self.handle_input(input, cx);
     }
 
     /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
@@ -135,6 +172,7 @@ impl Service for ResolverService {
 
     fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
         self.listen(Vec::new(), cx);
+        self.virtual_addresses.clear();
         // A restarted host must not repeat the transaction IDs that it used before.
         let last_id = hash_bytes(&cx.time().0.to_le_bytes()) as u16;
         self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
@@ -159,6 +197,16 @@ impl Service for ResolverService {
         } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
             let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
             self.handle_input(ResolverInput::Lease { servers: domain_servers, domain }, cx);
+        } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
+            && name.suffix() == Suffix::SERVER
+        {
+            self.set_virtual_name(number, Some(name), state == VirtualNameStatus::Held, cx);
+        } else if let Some(&HostNotice::AddressUp { number, interface, .. }) = notice.downcast_ref()
+        {
+            self.virtual_addresses.push((number, cx.adapter_of(interface).2));
+        } else if let Some(&HostNotice::AddressDown { number, .. }) = notice.downcast_ref() {
+            self.set_virtual_name(number, None, false, cx);
+            self.virtual_addresses.retain(|it| it.0 != number);
         }
     }
 }
@@ -167,6 +215,7 @@ impl Service for ResolverService {
 pub(super) const HOOK: ResolverHook = ResolverHook {
     resolve: |host, LookupRequest { request, name, program, use_cache }, world, sched| {
         world.with(host, sched, |resolver: &mut ResolverService, cx| {
+            cx.emit_event(ResolverEvent::Started(request, name, program));
             if !use_cache {
                 resolver.handle_input(ResolverInput::Flush, cx);
             }

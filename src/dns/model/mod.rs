@@ -2,6 +2,7 @@
 
 mod client;
 mod formatter;
+mod investigator;
 mod keywords;
 mod metrics;
 mod packets;
@@ -38,6 +39,7 @@ pub static DNS: Plugin = Plugin {
     reporting: Reporting {
         ranks: &[("dns.", Rank::Middle)],
         formatter: formatter::formatter,
+        investigator: investigator::investigator,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

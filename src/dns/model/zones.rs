@@ -26,6 +26,17 @@ pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
 
 type ZoneRecords = SortedMap<DnsName, ZoneData>;
 
+/// The fact that a step changes a zone.
+pub(super) struct ZoneChange {
+    pub servers: Vec<HostRef>,
+    /// The name of the zone, or `None` for GlobalNames.
+    pub zone: Option<DnsName>,
+    /// The names whose records the step sets or deletes.
+    pub names: Vec<DnsName>,
+    /// Whether the step replaces or removes the zone's WINS record.
+    pub sets_wins: bool,
+}
+
 pub(super) fn dns_server(
     builder: &mut PlanBuilder<'_>,
     host: HostRef,
@@ -200,6 +211,12 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), table.text("zone")?);
     let names = names_defined_by(&builder.plan, &records);
     declare_aliases(&mut builder.plan, &names);
+    let fact = ZoneChange {
+        servers: servers.clone(),
+        zone: zone.clone(),
+        names: records.keys().cloned().collect(),
+        sets_wins: wins.is_some(),
+    };
     let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
@@ -218,7 +235,7 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             });
         }
     });
-    Some(names.into_iter().fold(step, Step::with_fact))
+    Some(names.into_iter().fold(step.with_fact(fact), Step::with_fact))
 }
 
 /// Describes a DNS record with a phrase that can follow the record's name, such as `is at 10.1.0.5`

@@ -6,6 +6,8 @@ mod zone;
 
 pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
 
+pub(crate) use zone::{Authority, Source};
+
 use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
 use pending::{ClientRequest, Upstream, UpstreamKind};
@@ -16,7 +18,7 @@ use winstorm_base::sorted_map::Entry;
 use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime, SortedMap};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
-use zone::{Authority, Source, ttl_seconds};
+use zone::ttl_seconds;
 
 /// How long to wait for a forwarder's response (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
@@ -50,7 +52,22 @@ pub enum DnsServerEvent {
     /// The server accepted a dynamic update from a host.
     Updated,
     /// The server refused a dynamic update for the given reason.
-    UpdateRefused(&'static str),
+    UpdateRefused(UpdateRefusal),
+}
+
+/// The reason why a server refused a dynamic update.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum UpdateRefusal {
+    #[error("the server has no such zone")]
+    NoZone,
+    #[error("the zone does not allow dynamic updates")]
+    Disabled,
+    #[error("the name exists in GlobalNames")]
+    GlobalName,
+    #[error("the name is an alias")]
+    Alias,
+    #[error("the zone is full")]
+    Full,
 }
 
 type DnsOut = Outbox<DnsServerOutput>;
@@ -61,7 +78,7 @@ type DnsOut = Outbox<DnsServerOutput>;
 pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
-    cache: AnswerCache,
+    pub(crate) cache: AnswerCache,
     pending: SortedMap<u16, Upstream>,
     backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
     last_id: u16,
@@ -131,7 +148,7 @@ impl DnsServer {
             Authority::Forwarders(all) => {
                 let servers = eligible_forwarders(all, &client);
                 if servers.is_empty() {
-                    return refuse(client, "the server has no such zone", out);
+                    return refuse(client, UpdateRefusal::NoZone, out);
                 }
                 let (kind, timeout) = (UpstreamKind::Forward(update), FORWARDER_TIMEOUT);
                 let request =
@@ -145,14 +162,14 @@ impl DnsServer {
         let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
         match zone.records.get(&name) {
             _ if !zone.dynamic_update => {
-                return refuse(client, "the zone does not allow dynamic updates", out);
+                return refuse(client, UpdateRefusal::Disabled, out);
             }
             _ if is_blocked && !is_replica => {
-                return refuse(client, "the name exists in GlobalNames", out);
+                return refuse(client, UpdateRefusal::GlobalName, out);
             }
-            Some(ZoneData::Alias(_)) => return refuse(client, "the name is an alias", out),
+            Some(ZoneData::Alias(_)) => return refuse(client, UpdateRefusal::Alias, out),
             None if zone.records.len() >= RECORDS_MAX => {
-                return refuse(client, "the zone is full", out);
+                return refuse(client, UpdateRefusal::Full, out);
             }
             _ => zone.records.insert(name.clone(), ZoneData::Registered(addresses, ttl)),
         };
@@ -308,7 +325,7 @@ fn eligible_forwarders(forwarders: &[Ipv4Addr], client: &ClientRequest) -> VecDe
     forwarders.iter().copied().filter(|&server| !has_asked(server)).collect()
 }
 
-fn refuse(client: ClientRequest, why: &'static str, out: &mut DnsOut) {
+fn refuse(client: ClientRequest, why: UpdateRefusal, out: &mut DnsOut) {
     out.push(DnsServerOutput::Observe(client.name.clone(), DnsServerEvent::UpdateRefused(why)));
     reply(client, DnsBody::Updated(DnsStatus::Refused), out);
 }

@@ -88,7 +88,7 @@ pub struct DnsServerConfig {
 }
 
 /// The source of the answer for a name.
-pub(super) enum Source<'a> {
+pub(crate) enum Source<'a> {
     Local(DnsAnswer),
     Alias(&'a DnsName),
     Wins(&'a Zone),
@@ -96,7 +96,7 @@ pub(super) enum Source<'a> {
 }
 
 /// The server that holds the records for a name.
-pub(super) enum Authority<'a> {
+pub(crate) enum Authority<'a> {
     /// This server, in the zone with this index.
     Zone(usize),
     /// Another server, which is reached through these forwarders.
@@ -105,7 +105,7 @@ pub(super) enum Authority<'a> {
 
 impl DnsServerConfig {
     /// Returns the authority for `name`, as given by the most specific zone that contains it.
-    pub(super) fn authority(&self, name: &DnsName) -> Authority<'_> {
+    pub(crate) fn authority(&self, name: &DnsName) -> Authority<'_> {
         let enclosing = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
         match enclosing.max_by_key(|(_, zone)| zone.name.as_str().len()) {
             Some((index, zone)) if zone.forwarders.is_empty() => Authority::Zone(index),
@@ -120,7 +120,7 @@ impl DnsServerConfig {
     /// `is_target` is `true` if `name` is the target of an alias. The GlobalNames zone is then
     /// skipped. Otherwise, a GlobalNames alias from `erp` to `erp.plant` would match its own target
     /// again.
-    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> Source<'_> {
+    pub(crate) fn find(&self, name: &DnsName, is_target: bool) -> Source<'_> {
         let zone = match self.authority(name) {
             Authority::Zone(index) => &self.zones[index],
             Authority::Forwarders(forwarders) => return Source::Forwarders(forwarders),

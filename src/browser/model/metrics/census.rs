@@ -8,7 +8,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
-use winstorm_wire::NetbiosName;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
 /// which elect one master browser.
@@ -26,8 +26,9 @@ pub(in crate::model) struct ElectorateState {
 pub(in crate::model) struct BrowserCensus {
     /// The duration of the run.
     run: SimDuration,
-    /// The computer names of all hosts that run the browser service, sorted. Elsewhere in the
-    /// metrics, a server is identified by its index in this vector.
+    /// The computer names of all hosts that run the browser service and the network names of
+    /// clusters, sorted. Elsewhere in the metrics, a server is identified by its index in this
+    /// vector.
     pub names: Vec<NetbiosName>,
     server_of: SortedMap<HostId, usize>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
@@ -59,8 +60,10 @@ impl ElectorateState {
 
 impl BrowserCensus {
     pub(super) fn new(plan: &Plan) -> BrowserCensus {
-        let names =
-            Vec::from_iter(SortedSet::from_iter(plan.browsers().map(|h| plan.listed_as(h))));
+        let clustered =
+            plan.virtual_servers().iter().map(|it| it.name.with_suffix(Suffix::WORKSTATION));
+        let names = plan.browsers().map(|host| plan.listed_as(host)).chain(clustered);
+        let names = Vec::from_iter(SortedSet::from_iter(names));
         let number = |host| names.partition_point(|name| *name < plan.listed_as(host));
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
@@ -106,9 +109,11 @@ impl BrowserCensus {
             let gone = lists.close(id);
             self.lingered(at, gone);
         }
-        let is_visible = new.is_some_and(|status| status.is_visible);
-        if is_visible != old.is_some_and(|status| status.is_visible) {
-            self.announced(at, self.server_of[&id.0], &there, is_visible);
+        let [before, after] = [old.as_ref(), new].map(|status| self.announced_by(id, status));
+        for (servers, others, begins) in [(&before, &after, false), (&after, &before, true)] {
+            for &server in servers.iter().filter(|server| !others.contains(server)) {
+                self.announced(at, server, &there, begins);
+            }
         }
         self.electorates[index].sample(at);
     }
@@ -138,6 +143,15 @@ impl BrowserCensus {
         times
     }
 
+    /// Returns the servers that a browser with this status announces: its host, and the network
+    /// names that are online there.
+    fn announced_by(&self, id: BrowserId, status: Option<&BrowserStatus>) -> Vec<usize> {
+        let Some(status) = status.filter(|status| status.is_visible) else { return Vec::new() };
+        let clustered =
+            status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
+        clustered.chain([self.server_of[&id.0]]).collect()
+    }
+
     fn announced(&mut self, at: SimTime, server: usize, there: &Electorate, begins: bool) {
         for electorate in &mut self.electorates {
             if electorate.announced(server, there, begins) {
@@ -164,8 +178,10 @@ impl BrowserCensus {
                 mastership: Mastership::default(),
                 lists: ListAudit::new(self.names.len(), self.run),
             };
-            for (id, (status, _)) in self.statuses.iter().filter(|(_, (it, _))| it.is_visible) {
-                new.announced(self.server_of[&id.0], &status.electorate, true);
+            for (id, (status, _)) in &self.statuses {
+                for server in self.announced_by(*id, Some(status)) {
+                    new.announced(server, &status.electorate, true);
+                }
             }
             self.electorates.push(new);
             self.electorates.len() - 1

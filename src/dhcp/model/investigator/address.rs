@@ -1,0 +1,458 @@
+//! Follows a client's request through a relay agent to a scope, and explains where it stopped.
+
+use super::case::{Case, Conflict, Refused, Scope, Wait, user_of};
+use crate::model::addressing::host_of;
+use crate::model::checks::{RelayFact, facts};
+use crate::model::client::lease_of;
+use crate::model::server::server_of;
+use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
+use std::net::Ipv4Addr;
+use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::amounts::clock;
+use winstorm_scenario::document::{quoted, quoted_key};
+use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::{HostRef, HostUnavailable, Port, Unreachable, host_name_at};
+use winstorm_sim::net::SubnetId;
+
+/// A period that includes all transmissions of a client's attempt to find a server.
+const ATTEMPT: SimDuration = SimDuration::from_secs(70);
+/// The maximum number of addresses that a suggested range adds.
+const SUGGESTED_MAX: usize = 1000;
+
+impl Case<'_, '_> {
+    /// Explains why a client had no address during `wait`.
+    pub(super) fn explain_wait(&mut self, wait: &Wait) {
+        let (client, who) = (wait.client, self.name(wait.client));
+        let subnet = &self.plan.subnets[wait.subnet.index()];
+        let (host, is_over) = (self.world.host(client.id()), wait.until <= self.inquiry.at);
+        if let Some(lease) =
+            lease_of(host).filter(|it| !is_over && !subnet.prefix.contains(it.address))
+        {
+            let summary = format!(
+                "{who} moved to {} but keeps its lease of {} from another subnet, because {} does not notice a move until it renews or restarts.",
+                subnet.name,
+                lease.address,
+                self.plan.group_of(client).profile
+            );
+            return self.blame(
+                client,
+                "dhcp.move-unnoticed",
+                summary,
+                self.path(client, "profile"),
+                Some("w2k".into()),
+            );
+        }
+        // A lost address explains the wait until the client has tried in vain to get another.
+        match wait.loss.filter(|_| wait.gave_up.is_none()) {
+            Some((address, LossReason::InUse)) if self.history.conflicts.contains_key(&address) => {
+                return self.conflict(&self.history.conflicts[&address]);
+            }
+            Some((_, LossReason::Refused)) if self.history.refusals.contains_key(&client) => {
+                return self.refused(&self.history.refusals[&client]);
+            }
+            _ => {}
+        }
+        let scopes = self.scopes(subnet.prefix.network());
+        if scopes.is_empty() {
+            return self.no_scope(wait);
+        }
+        // Each server of a split scope has failed for a reason of its own.
+        let found = scopes.into_iter().filter(|&scope| self.stopped_before(scope, wait)).count();
+        if found > 0 || is_over {
+            return;
+        }
+        let (code, summary) = match wait.gave_up {
+            Some(at) => (
+                "dhcp.retry-not-due",
+                format!(
+                    "{who} got no response from a DHCP server until {}, and tries again only every 5 min.",
+                    clock(at)
+                ),
+            ),
+            None => (
+                "dhcp.not-finished",
+                format!(
+                    "{who} has needed an address since {} and has not finished obtaining one.",
+                    clock(wait.since)
+                ),
+            ),
+        };
+        self.inquiry.stopped(client, CauseKind::Timer, code, summary);
+    }
+
+    /// Returns the relay agents on `subnet`, each with its servers.
+    fn relays(&self, subnet: SubnetId) -> Vec<(HostRef, Vec<Ipv4Addr>)> {
+        let all = facts::<RelayFact>(self.plan)
+            .flat_map(|(hosts, it)| hosts.iter().map(|&host| (host, it.servers.clone())));
+        all.filter(|(host, _)| self.is_on(*host, subnet)).collect()
+    }
+
+    fn is_on(&self, host: HostRef, subnet: SubnetId) -> bool {
+        self.world.adapters(host.id()).any(|(_, on, _)| on == subnet)
+    }
+
+    /// Returns the addresses at which `server` may receive requests, the most likely one first.
+    fn addresses_of(&self, server: HostRef) -> Vec<Ipv4Addr> {
+        match self.plan.failover_set_of(server).filter(|_| self.service(server).is_clustered) {
+            Some(cluster) => cluster.addresses.iter().rev().copied().collect(),
+            None => self.plan.hosts[server.index()].adapters().map(|it| it.1).collect(),
+        }
+    }
+
+    /// Returns the free addresses of `subnet` that directly follow `after`, as first and last.
+    fn free_range(&self, subnet: SubnetId, after: Ipv4Addr) -> Option<(Ipv4Addr, Ipv4Addr)> {
+        let prefix = self.plan.subnets[subnet.index()].prefix;
+        let is_free = |it: &Ipv4Addr| {
+            self.world.net.is_free(*it) && !self.plan.hosts.iter().any(|host| host.has_address(*it))
+        };
+        let above = (after..prefix.broadcast()).skip(1).take(SUGGESTED_MAX);
+        let mut free = above.skip_while(|it| !is_free(it)).take_while(is_free);
+        let first = free.next()?;
+        Some((first, free.last().unwrap_or(first)))
+    }
+
+    fn no_scope(&mut self, wait: &Wait) {
+        let (who, subnet, servers) =
+            (self.name(wait.client), &self.plan.subnets[wait.subnet.index()], self.servers());
+        let relayed = Vec::from_iter(self.relays(wait.subnet).into_iter().flat_map(|it| it.1));
+        let is_asked = |it: &&HostRef| {
+            self.is_on(**it, wait.subnet)
+                || self.addresses_of(**it).iter().any(|it| relayed.contains(it))
+        };
+        let Some(&server) = servers.iter().find(is_asked).or(servers.first()) else {
+            let summary =
+                format!("{who} gets its address from DHCP, but no host is a DHCP server.");
+            return self.blame(
+                wait.client,
+                "dhcp.no-server",
+                summary,
+                self.path(wait.client, "dhcp"),
+                Some("false".into()),
+            );
+        };
+        let summary = format!(
+            "{} has no scope for the subnet {} ({}), where {who} asks for an address.",
+            self.name(server),
+            subnet.name,
+            subnet.prefix
+        );
+        let path = self.path(server, "dhcp_server.scopes");
+        let middle = u32::from(subnet.prefix.network()).midpoint(subnet.prefix.broadcast().into());
+        let scope = self.free_range(wait.subnet, middle.into()).map(|(first, last)| {
+            self.appended(
+                &path,
+                format!("{{ subnet = {}, range = \"{first}..{last}\" }}", quoted(&subnet.name)),
+            )
+        });
+        self.blame(server, "dhcp.no-scope", summary, path, scope);
+    }
+
+    /// Reports why the client got no lease from `scope`. Returns `false` if there is no reason.
+    fn stopped_before(&mut self, scope: Scope<'_>, wait: &Wait) -> bool {
+        let (client, server) = (wait.client, scope.server);
+        let (who, whom, subnet) =
+            (self.name(client), self.name(server), &self.plan.subnets[wait.subnet.index()].name);
+        let (relays, addresses) = (self.relays(wait.subnet), self.addresses_of(server));
+        let routers = || {
+            self.plan
+                .routers
+                .iter()
+                .filter(|it| it.attached.iter().any(|(on, _)| *on == wait.subnet))
+        };
+        let is_direct =
+            self.is_on(server, wait.subnet) || routers().any(|it| it.config.forward_broadcasts);
+        let relay = relays.iter().find_map(|(relay, all)| {
+            Some((*relay, *all.iter().find(|it| addresses.contains(it))?))
+        });
+        let target = quoted(&if self.service(server).is_clustered {
+            addresses[0].to_string()
+        } else {
+            whom.into()
+        });
+        let last = wait.until.min(self.inquiry.at);
+        let is_recent = |&(first, latest): &(SimTime, SimTime)| {
+            first <= last
+                && latest >= wait.since
+                && wait.gave_up.is_none_or(|at| latest + ATTEMPT >= at)
+        };
+        if !scope.config.is_active {
+            let summary = format!(
+                "The scope of {whom} for the subnet {subnet} is not active, so it leases no address to {who}."
+            );
+            self.blame(
+                server,
+                "dhcp.scope-inactive",
+                summary,
+                self.path(server, &scope.key("active")),
+                Some("true".into()),
+            );
+        } else if facts::<RelayFact>(self.plan).any(|(hosts, _)| hosts.contains(&server)) {
+            let summary = format!(
+                "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server receives no requests."
+            );
+            self.blame(
+                server,
+                "dhcp.relay-takes-port",
+                summary,
+                self.path(server, "dhcp_relay"),
+                None,
+            );
+        } else if let Some((agent, all)) = relays.first().filter(|_| !is_direct && relay.is_none())
+        {
+            let all =
+                abbreviate_list(all.iter().map(|&it| host_name_at(self.plan, self.world, it)));
+            let summary = format!(
+                "{} relays the requests from {subnet} to {all} but not to {whom}, which has the scope for that subnet.",
+                self.name(*agent)
+            );
+            let path = self.path(*agent, "dhcp_relay");
+            let wanted = self.appended(&path, target);
+            self.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
+        } else if let Some(router) = routers().next().filter(|_| !is_direct && relay.is_none()) {
+            let summary = format!(
+                "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at the router and never reach {whom}."
+            );
+            let path = format!("router.{}.dhcp_relay", quoted_key(&router.name));
+            self.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
+        } else if self.history.exhausted.get(&(server, scope.config.subnet)).is_some_and(is_recent)
+        {
+            self.exhausted(server, scope.config.subnet);
+        } else {
+            return self.unanswered(scope, wait, relay.filter(|_| !is_direct));
+        }
+        true
+    }
+
+    /// Reports a failure of the server, of the relay agent or of the network between them. `relay`
+    /// is the agent and the address to which it forwards, if the request needs one.
+    fn unanswered(
+        &mut self,
+        scope: Scope<'_>,
+        wait: &Wait,
+        relay: Option<(HostRef, Ipv4Addr)>,
+    ) -> bool {
+        let (client, server, who) = (wait.client, scope.server, self.name(wait.client));
+        let has_expired = matches!(wait.loss, Some((_, LossReason::Expired)));
+        let (since, until) = match wait.gave_up {
+            Some(at) => (SimTime(at.0.saturating_sub(ATTEMPT.0)), at),
+            // The client last tried to renew in the final eighth of its lease.
+            None if has_expired => {
+                let eighth = scope.config.lease.unwrap_or_default() / 8;
+                (SimTime(wait.since.0.saturating_sub(eighth.0)), wait.since)
+            }
+            None => (wait.since, wait.until.min(self.inquiry.at)),
+        };
+        let context = match has_expired {
+            true => format!(
+                "The lease of {who} expired at {}, and no DHCP server renewed it.",
+                clock(wait.since)
+            ),
+            false => format!("{who} got no response from a DHCP server."),
+        };
+        let own = self.plan.hosts[server.index()].address;
+        let (from, to) = relay.unwrap_or((server, own));
+        let packets =
+            |from, to| Unreachable { from, to, port: Port::Udp(SERVER_PORT), since, until };
+        let (unicast, broadcast) = (packets(from, to), packets(client, Ipv4Addr::BROADCAST));
+        let (is_waiting, unavailable) = (wait.until == SimTime::MAX, HostUnavailable(server));
+        let questions: [&dyn std::any::Any; 3] = [&unicast, &broadcast, &unavailable];
+        let lease = has_expired.then(|| self.lease_time(scope));
+        let fix = lease
+            .as_ref()
+            .map(|it| vec![format!("{}={}", it.path, (self.plan.duration * 2).to_exact_string())]);
+        for question in &questions[..2 + usize::from(is_waiting)] {
+            if let Some(cause) = self.inquiry.ask(*question) {
+                cause.summary = format!("{context} {}", cause.summary);
+                cause.settings.extend(lease);
+                cause.candidates.extend(fix);
+                return true;
+            }
+        }
+        let is_stopped = is_waiting && !self.is_running(server);
+        if is_stopped {
+            let summary =
+                format!("{context} The DHCP service on {} is not running.", self.name(server));
+            let cause =
+                self.inquiry.stopped(server, CauseKind::Event, "dhcp.service-stopped", summary);
+            cause.settings.extend(lease);
+            cause.candidates.extend(fix);
+        } else {
+            self.inquiry
+                .passed(server, format!("{} has an active scope for {who}", self.name(server)));
+        }
+        is_stopped
+    }
+
+    /// Reports that a scope of `server` ran out of addresses, and what uses them.
+    pub(super) fn exhausted(&mut self, server: HostRef, subnet: ScopeSubnet) {
+        let scope = self.scope(server, subnet.address).expect("the server has reported this scope");
+        let (config, host) = (scope.config, self.world.host(server.id()));
+        let is_reserved = |address| config.reservations.iter().any(|it| it.address == address);
+        let (mut users, mut absent, mut bad) = (Vec::new(), 0, 0);
+        for (address, lease) in server_of(host).iter().flat_map(|it| it.leases()) {
+            match lease.holder.as_ref().and_then(|it| host_of(it.client.as_bytes())) {
+                _ if !subnet.contains(address) || is_reserved(address) => {}
+                None => bad += 1,
+                Some(holder) if self.world.host(holder.id()).address() == address => {
+                    users.push(self.name(holder))
+                }
+                Some(_) => absent += 1,
+            }
+        }
+        let excluded = config.exclusions.iter().map(|it| it.len() as usize).sum();
+        let leased = format!("leased to {}", abbreviate_list(&users));
+        let uses = [
+            (users.len(), leased.as_str()),
+            (absent, "still held for hosts that are off or have left"),
+            (excluded, "excluded"),
+            (config.reservations.len(), "reserved"),
+            (bad, "found to be in use by other hosts"),
+        ];
+        let uses = Vec::from_iter(
+            uses.iter().filter(|it| it.0 > 0).map(|(count, how)| format!("; {count} {how}")),
+        );
+        let summary = format!(
+            "The scope {subnet} on {} ran out of addresses: its range has {}{}.",
+            self.name(server),
+            pluralize(config.range.len().into(), "address"),
+            uses.concat()
+        );
+        let free = self
+            .world
+            .net
+            .subnet_of(subnet.address)
+            .and_then(|it| self.free_range(it, config.range.last));
+        let [range, exclude] = ["range", "exclude"].map(|key| self.path(server, &scope.key(key)));
+        let fixes = [
+            (excluded > 0).then(|| format!("{exclude}=[]")),
+            free.map(|(_, last)| format!("{range}={}..{last}", config.range.first)),
+        ];
+        let mut settings = vec![self.setting(range)];
+        settings.extend((excluded > 0).then(|| self.setting(exclude)));
+        settings.extend((absent > 0).then(|| self.lease_time(scope)));
+        let cause =
+            self.inquiry.stopped(server, CauseKind::Setting, "dhcp.scope-exhausted", summary);
+        cause.settings = settings;
+        cause.candidates.extend(fixes.into_iter().flatten().map(|fix| vec![fix]));
+    }
+
+    pub(super) fn conflict(&mut self, &Conflict { server, address, user, lessor }: &Conflict) {
+        let scope = self.scope(server, address).expect("the server has offered the address");
+        let (whom, user) = (self.name(server), user.map_or("a router", |it| self.name(it)));
+        let path = self.path(server, &scope.key("exclude"));
+        let other = lessor.and_then(|lessor| {
+            self.scopes(address)
+                .into_iter()
+                .find(|it| self.addresses_of(it.server).contains(&lessor))
+        });
+        match other {
+            Some(other) if other.server != server => self.overlap(scope, other, address),
+            Some(_) => {
+                let summary = format!(
+                    "{whom} offered {address}, although {user} still had a lease of it that the server had lost."
+                );
+                self.blame(
+                    server,
+                    "dhcp.lease-forgotten",
+                    summary,
+                    self.path(server, "dhcp_server.conflict_detection"),
+                    Some("1".into()),
+                );
+            }
+            None => {
+                let summary = format!(
+                    "{user} has the static address {address}, which is in the range of {whom} ({}) and not excluded.",
+                    scope.config.range
+                );
+                let is_static = |it: &Ipv4Addr| {
+                    let is_excluded =
+                        scope.config.exclusions.iter().any(|range| range.contains(*it));
+                    scope.config.range.contains(*it) && !is_excluded
+                };
+                let hosts = self.plan.hosts.iter().flat_map(|it| it.adapters().map(|it| it.1));
+                let all = SortedSet::from_iter(hosts.chain([address]).filter(is_static));
+                let wanted = self.appended(
+                    &path,
+                    Vec::from_iter(all.iter().map(|it| format!("\"{it}\""))).join(", "),
+                );
+                self.blame(server, "dhcp.static-address-in-range", summary, path, Some(wanted));
+            }
+        }
+    }
+
+    /// Reports that two servers can both lease `address`.
+    fn overlap(&mut self, one: Scope<'_>, other: Scope<'_>, address: Ipv4Addr) {
+        let summary = format!(
+            "The ranges of {} ({}) and {} ({}) overlap, and the servers do not share their leases, so both leased {address}.",
+            self.name(one.server),
+            one.config.range,
+            self.name(other.server),
+            other.config.range
+        );
+        let subnet = self.world.net.subnet_of(address);
+        let free = subnet
+            .and_then(|it| self.free_range(it, one.config.range.last.max(other.config.range.last)));
+        let wanted = free.map(|(first, last)| format!("{first}..{last}"));
+        self.blame(
+            one.server,
+            "dhcp.scopes-overlap",
+            summary,
+            self.path(one.server, &one.key("range")),
+            wanted,
+        );
+    }
+
+    /// Explains a DHCPNAK.
+    pub(super) fn refused(&mut self, &Refused { server, client, address, reason }: &Refused) {
+        let refusal = format!("{} refused {address} to {}", self.name(server), self.name(client));
+        let own = self.scope(server, address);
+        let other = self
+            .scopes(address)
+            .into_iter()
+            .find(|it| it.server != server && it.config.range.contains(address));
+        let (code, why) = match (reason, own, other) {
+            (Refusal::NotGivenOut, Some(own), _) if !own.config.is_active => {
+                let summary = format!("{refusal}, because its scope is not active.");
+                return self.blame(
+                    server,
+                    "dhcp.scope-inactive",
+                    summary,
+                    self.path(server, &own.key("active")),
+                    Some("true".into()),
+                );
+            }
+            (Refusal::Taken, Some(own), Some(other)) if own.config.range.contains(address) => {
+                return self.overlap(own, other, address);
+            }
+            (Refusal::NotGivenOut, Some(own), Some(other)) => {
+                let summary = format!(
+                    "{refusal}, because the address is outside its range; it belongs to {}, which serves the same subnet.",
+                    self.name(other.server)
+                );
+                return self.blame(
+                    server,
+                    "dhcp.refused-by-other-server",
+                    summary,
+                    self.path(server, &own.key("range")),
+                    None,
+                );
+            }
+            (Refusal::WrongSubnet, ..) => {
+                ("dhcp.refused-after-move", "the client has moved to another subnet".into())
+            }
+            (Refusal::NotGivenOut, ..) => {
+                ("dhcp.refused-outside-range", "the server does not lease that address".into())
+            }
+            (Refusal::Taken, ..) => {
+                let user =
+                    user_of(address, self.world).map_or("another client", |it| self.name(it));
+                (
+                    "dhcp.refused-address-taken",
+                    format!("the address is leased to or reserved for {user}"),
+                )
+            }
+        };
+        self.inquiry.stopped(server, CauseKind::Event, code, format!("{refusal}, because {why}."));
+    }
+}

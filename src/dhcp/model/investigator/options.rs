@@ -1,0 +1,211 @@
+//! Traces an option in a client's lease to the setting of the server or the step that it came from.
+
+use super::case::{Case, Scope, user_of};
+use crate::model::checks::OptionChange;
+use crate::model::client::lease_of;
+use crate::{Lease, OptionCode, Options};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, keyword_of};
+use winstorm_scenario::amounts::clock;
+use winstorm_scenario::metrics::{CauseKind, Origin};
+use winstorm_scenario::{HostRef, LeaseOption, MissingAddress, host_name_at};
+use winstorm_wire::name_service::NodeType;
+
+/// The options that a scenario can set: the code, the key and the meaning.
+const OPTIONS: [(u8, &str, &str); 6] = [
+    (6, "dns", "DNS servers"),
+    (15, "domain", "DNS domain"),
+    (43, "netbios", "NetBIOS switch"),
+    (44, "wins", "WINS servers"),
+    (46, "node_type", "node type"),
+    (47, "netbios_scope", "NetBIOS scope"),
+];
+
+impl Case<'_, '_> {
+    pub(super) fn explain_option(
+        &mut self,
+        &LeaseOption { host, option, ref wanted }: &LeaseOption,
+    ) {
+        let Some(lease) = lease_of(self.world.host(host.id())) else {
+            self.inquiry.ask(&MissingAddress(host));
+            return;
+        };
+        let scopes = self.scopes(lease.address);
+        let lessor = user_of(lease.server, self.world);
+        let is_lessor = |it: &&Scope<'_>| {
+            let cluster = self.plan.failover_set_of(it.server);
+            Some(it.server) == lessor
+                || self.plan.hosts[it.server.index()].has_address(lease.server)
+                || cluster.is_some_and(|it| it.addresses.contains(&lease.server))
+        };
+        let known = OPTIONS.into_iter().find(|it| it.0 == option);
+        let Some((&scope, (_, key, meaning))) = scopes.iter().find(is_lessor).zip(known) else {
+            return;
+        };
+        let (server, who, whom) = (scope.server, self.name(host), self.name(scope.server));
+        let (held, offered) = (self.leased_value(lease, option), self.offered_value(scope, option));
+        let describe = |value: &Option<String>| value.clone().unwrap_or("nothing".into());
+        let what = format!("option {option} ({meaning})");
+        if let Some(changed) = self.changed_at(scope, option) {
+            if held != offered {
+                let summary = format!(
+                    "{whom} changed {what} to {} at {}, but the lease of {who} still has {}",
+                    describe(&offered),
+                    clock(changed),
+                    describe(&held)
+                );
+                return self.outdated_lease(host, lease, scope, changed, &summary);
+            }
+            let summary = format!(
+                "A step set {what} on {whom} to {} at {}, and {who} received that with its lease.",
+                describe(&held),
+                clock(changed)
+            );
+            self.inquiry.stopped(server, CauseKind::Event, "dhcp.option-changed", summary);
+            return;
+        }
+        if held.is_none() && offered.is_some() {
+            let summary = format!(
+                "{whom} has {what}, but {who} ({}) does not request it.",
+                self.plan.group_of(host).profile
+            );
+            return self.blame(
+                host,
+                "dhcp.option-not-requested",
+                summary,
+                self.path(host, "profile"),
+                None,
+            );
+        }
+        let [in_scope, in_server] =
+            [scope.key(key), format!("dhcp_server.{key}")].map(|key| self.path(server, &key));
+        let is_set = |path: &str| self.plan.source.get(path).is_some();
+        let overrides = is_set(&in_scope) && is_set(&in_server);
+        let rival = scopes.iter().filter(|it| it.server != server && it.config.is_active);
+        let rival = rival
+            .filter_map(|&it| Some((it.server, self.offered_value(it, option)?)))
+            .find(|it| Some(&it.1) != held.as_ref());
+        let (code, summary) = match (&held, &rival) {
+            (_, Some((other, value))) => (
+                "dhcp.other-server",
+                format!(
+                    "{who} took its lease from {whom}, which sets {what} to {}, and not from {}, which sets it to {value}.",
+                    describe(&held),
+                    self.name(*other)
+                ),
+            ),
+            (None, None) => (
+                "dhcp.option-missing",
+                format!(
+                    "The lease of {who} has no {what}, because {whom} does not set it for that scope."
+                ),
+            ),
+            (Some(value), None) if overrides => (
+                "dhcp.scope-option",
+                format!(
+                    "The lease of {who} sets {what} to {value}, because the scope on {whom} overrides the server's value."
+                ),
+            ),
+            (Some(value), None) => (
+                "dhcp.option-value",
+                format!("The lease of {who} from {whom} sets {what} to {value}."),
+            ),
+        };
+        let mut setting = self.setting(if is_set(&in_scope) { in_scope } else { in_server });
+        if held.is_some() {
+            setting.origin.insert(0, Origin::Lease { server: whom.into(), option });
+        }
+        let fixes = wanted.iter().map(|value| format!("{}={value}", setting.path));
+        let disable = rival.map(|_| format!("{}=false", self.path(server, &scope.key("active"))));
+        let fixes = Vec::from_iter(fixes.chain(disable).map(|fix| vec![fix]));
+        self.inquiry.stopped(server, CauseKind::Setting, code, summary).blame(setting).candidates =
+            fixes;
+    }
+
+    /// Reports that a lease predates the change of an option at `changed`. `state` is a clause that
+    /// describes the two values.
+    fn outdated_lease(
+        &mut self,
+        host: HostRef,
+        lease: &Lease,
+        scope: Scope<'_>,
+        changed: SimTime,
+        state: &str,
+    ) {
+        let confirmed = self.history.confirmed.get(&host).copied().unwrap_or(SimTime::ZERO);
+        let renewal = confirmed + SimDuration::from_secs(lease.renewal_secs.into());
+        if confirmed >= changed {
+            let summary = format!(
+                "{state}: {} applies a new value only when it restarts.",
+                self.plan.group_of(host).profile
+            );
+            self.inquiry.stopped(host, CauseKind::Event, "dhcp.option-needs-restart", summary);
+            return;
+        } else if renewal <= self.inquiry.at {
+            let summary =
+                format!("{state}: its renewal has gone unanswered since {}.", clock(renewal));
+            self.inquiry.stopped(host, CauseKind::Event, "dhcp.renewal-unanswered", summary);
+            return;
+        }
+        let summary = format!("{state} and is not due for renewal until {}.", clock(renewal));
+        let setting = self.lease_time(scope);
+        // A client renews after half its lease, so this lease is renewed well before the failure.
+        let enough = SimDuration::from_mins((self.inquiry.at.since(changed).secs() / 120).max(1));
+        let fix = format!("{}={}", setting.path, enough.to_exact_string());
+        self.inquiry
+            .stopped(host, CauseKind::Timer, "dhcp.renewal-not-due", summary)
+            .blame(setting)
+            .suggest([fix]);
+    }
+
+    /// Returns the time of the latest step so far that changed `option` for `scope`.
+    fn changed_at(&self, scope: Scope<'_>, option: u8) -> Option<SimTime> {
+        let steps = self.plan.facts::<OptionChange>().filter(|(at, step)| {
+            *at <= self.inquiry.at
+                && step.servers.contains(&scope.server)
+                && step.scope.is_none_or(|it| it == scope.config.subnet)
+                && step.options.get(option.into()).is_some()
+        });
+        steps.map(|(at, _)| at).max()
+    }
+
+    fn describe_servers(&self, addresses: impl Iterator<Item = Ipv4Addr>) -> String {
+        Vec::from_iter(addresses.map(|it| host_name_at(self.plan, self.world, it))).join(" and ")
+    }
+
+    /// Describes the value of `option` in `lease`, if it has one.
+    fn leased_value(&self, lease: &Lease, option: u8) -> Option<String> {
+        let options = &lease.options;
+        let text = match option.into() {
+            OptionCode::DomainNameServer => {
+                self.describe_servers(options.dns_servers.iter().copied())
+            }
+            OptionCode::NetBiosNameServers => {
+                self.describe_servers(options.wins_servers.iter().copied())
+            }
+            OptionCode::NetBiosNodeType => keyword_of(options.node_type?).into(),
+            OptionCode::DomainName => String::from_utf8_lossy(&options.domain).into(),
+            OptionCode::NetBiosScope => options.scope.text().to_uppercase(),
+            _ => options.netbios_off.then_some("off")?.into(),
+        };
+        Some(text).filter(|it| !it.is_empty())
+    }
+
+    /// Describes the value of `option` that `scope` gives to new leases, if it has one.
+    fn offered_value(&self, scope: Scope<'_>, option: u8) -> Option<String> {
+        let code = option.into();
+        let levels = [&scope.config.options, &self.config(scope.server).options];
+        let options: &Options = levels.into_iter().find(|it| it.get(code).is_some())?;
+        Some(match code {
+            OptionCode::DomainNameServer | OptionCode::NetBiosNameServers => {
+                self.describe_servers(options.addresses(code))
+            }
+            OptionCode::NetBiosNodeType => {
+                keyword_of(NodeType::from_number(options.byte(code)?.into())?).into()
+            }
+            OptionCode::DomainName => String::from_utf8_lossy(options.text(code)?).into(),
+            OptionCode::NetBiosScope => String::from_utf8_lossy(options.text(code)?).to_uppercase(),
+            _ => options.switches_netbios_off().then_some("off")?.into(),
+        })
+    }
+}

@@ -1,0 +1,266 @@
+//! An investigation in progress: access to resolvers, servers and name owners, and the reporting of
+//! settings that are to blame.
+
+use super::history::History;
+use crate::client::ResolverState;
+use crate::model::client::ResolverService;
+use crate::model::plan::DnsPlanExt;
+use crate::model::server::DnsService;
+use crate::model::zones::ZoneChange;
+use crate::server::Authority;
+use crate::{DnsName, DnsServer, ZoneData};
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_scenario::document::{quoted, quoted_key, write_value};
+use winstorm_scenario::metrics::{CauseKind, Origin};
+use winstorm_scenario::{HostRef, Inquiry, LeaseOption, Plan, host_name_at};
+use winstorm_sim::World;
+use winstorm_wire::{NetbiosName, Suffix};
+
+pub(super) const SERVERS: &str = "dns.servers";
+pub(super) const DOMAIN: &str = "dns.domain";
+
+pub(super) struct Case<'i, 'a> {
+    pub inquiry: &'i mut Inquiry<'a>,
+    pub plan: &'a Plan,
+    pub world: &'a World,
+    pub history: &'i History,
+}
+
+/// The host that has a name, which is a node if the name belongs to a cluster.
+#[derive(Copy, Clone)]
+pub(super) struct Owner {
+    pub host: HostRef,
+    /// The address that the name should resolve to.
+    pub address: Ipv4Addr,
+}
+
+/// A key of a host that is to blame, and the ways to correct the failure.
+#[derive(Default)]
+pub(super) struct Blame {
+    key: String,
+    /// The value that the host's profile gives the key.
+    default: Option<String>,
+    /// A value for the key that might be right.
+    wanted: Option<String>,
+    /// Overrides of other keys that might help instead.
+    alternatives: Vec<String>,
+}
+
+impl Blame {
+    pub(super) fn key(key: impl Into<String>) -> Blame {
+        Blame { key: key.into(), ..Blame::default() }
+    }
+
+    pub(super) fn by_default(self, value: &str) -> Blame {
+        Blame { default: Some(value.into()), ..self }
+    }
+
+    pub(super) fn wanted(self, value: impl Into<Option<String>>) -> Blame {
+        Blame { wanted: value.into(), ..self }
+    }
+
+    pub(super) fn or(mut self, alternative: impl Into<Option<String>>) -> Blame {
+        self.alternatives.extend(alternative.into());
+        self
+    }
+}
+
+/// Formats values as a TOML array of strings.
+pub(super) fn array(items: impl IntoIterator<Item = impl ToString>) -> String {
+    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| quoted(&it.to_string()))).join(", "))
+}
+
+/// Returns the key of the zone with this index, followed by `key`.
+pub(super) fn zone_key(index: usize, key: &str) -> String {
+    format!("dns_server.zones.{}.{key}", index + 1)
+}
+
+impl<'a> Case<'_, 'a> {
+    pub(super) fn name(&self, host: HostRef) -> &'a str {
+        self.plan.name_of(host)
+    }
+
+    pub(super) fn names_at(&self, addresses: &[Ipv4Addr]) -> String {
+        abbreviate_list(addresses.iter().map(|&it| host_name_at(self.plan, self.world, it)))
+    }
+
+    /// Returns the host that has `address` now, or else by the scenario.
+    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+        let net = &self.world.net;
+        let now = net.interface_at(address).map(|it| HostRef(net.interface(it).2.0));
+        now.or_else(|| {
+            self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
+        })
+    }
+
+    pub(super) fn resolver(&self, host: HostRef) -> Option<&'a ResolverState> {
+        Some(&self.world.host(host.id()).service::<ResolverService>()?.machine.state)
+    }
+
+    /// Returns the DNS server on `host`, which must have one.
+    pub(super) fn server(&self, host: HostRef) -> &'a DnsServer {
+        &self.world.host(host.id()).service::<DnsService>().expect("a DNS server").machine
+    }
+
+    pub(super) fn server_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+        self.host_at(address).filter(|&host| self.plan.dns_server_of(host).is_some())
+    }
+
+    pub(super) fn servers(&self) -> Vec<HostRef> {
+        self.plan.dns_servers().map(|(host, _)| host).collect()
+    }
+
+    /// Returns the index of the zone that holds `name` on `server`, unless the name is forwarded.
+    pub(super) fn zone_of(&self, server: HostRef, name: &DnsName) -> Option<usize> {
+        match self.server(server).config.authority(name) {
+            Authority::Zone(index) => Some(index),
+            Authority::Forwarders(_) => None,
+        }
+    }
+
+    /// Returns a server with a record of `name`, and that record.
+    pub(super) fn find_record(&self, name: &DnsName) -> Option<(HostRef, &'a ZoneData)> {
+        self.servers().into_iter().find_map(|server| {
+            let zone = &self.server(server).config.zones[self.zone_of(server, name)?];
+            Some((server, zone.records.get(name)?))
+        })
+    }
+
+    /// Returns a server that has the first label of `name` in its GlobalNames zone.
+    pub(super) fn find_global(&self, name: &DnsName) -> Option<(HostRef, &'a ZoneData)> {
+        let find = |server| {
+            Some((server, self.server(server).config.global_names.get(&name.first_label())?))
+        };
+        self.servers().into_iter().find_map(find)
+    }
+
+    /// Returns a server with a record that consists of `label` and any suffix, and its name.
+    pub(super) fn find_label(&self, label: &DnsName) -> Option<(HostRef, &'a DnsName)> {
+        self.servers().into_iter().find_map(|server| {
+            let mut names =
+                self.server(server).config.zones.iter().flat_map(|it| it.records.keys());
+            Some((server, names.find(|name| name.first_label() == *label)?))
+        })
+    }
+
+    /// Returns a list, in scenario syntax, of the server that is best suited to answer for `name`.
+    pub(super) fn server_for(&self, name: &DnsName) -> Option<String> {
+        let has_zone = || self.servers().into_iter().find(|&it| self.zone_of(it, name).is_some());
+        let server = self.find_record(name).map(|(server, _)| server).or_else(has_zone)?;
+        Some(array([self.name(server)]))
+    }
+
+    pub(super) fn netbios_name(&self, name: &DnsName) -> Option<NetbiosName> {
+        NetbiosName::new_in(name.first_label().as_str(), Suffix::WORKSTATION, self.plan.code_page)
+            .ok()
+    }
+
+    /// Returns the owner of the first label of `name`.
+    pub(super) fn owner(&self, name: &DnsName) -> Option<Owner> {
+        let name = self.netbios_name(name)?;
+        let computer = name.text_in(self.plan.code_page);
+        let has_name = |it: &HostRef| self.plan.hosts[it.index()].computer == computer;
+        if let Some(host) = self.plan.host_refs().find(has_name) {
+            return Some(Owner { host, address: self.world.host(host.id()).address() });
+        }
+        let server = &self.plan.virtual_servers()[self.plan.virtual_server_named(&name)?.index()];
+        let address = (server.state_now)(server.id, self.world).address?;
+        Some(Owner { host: self.host_at(address)?, address })
+    }
+
+    /// Returns the name that the owner of the first label of `name` has in its own domain.
+    pub(super) fn own_name(&self, name: &DnsName) -> Option<DnsName> {
+        name.first_label().with_suffix(self.resolver(self.owner(name)?.host)?.domain()?)
+    }
+
+    /// Returns the time of the latest step so far that changed a zone of `server` and `matches`.
+    pub(super) fn changed_at(
+        &self,
+        server: HostRef,
+        matches: impl Fn(&ZoneChange) -> bool,
+    ) -> Option<SimTime> {
+        let steps = self.plan.facts::<ZoneChange>().filter(|(at, _)| *at <= self.inquiry.at);
+        steps.filter(|(_, it)| it.servers.contains(&server) && matches(it)).map(|it| it.0).max()
+    }
+
+    /// Returns the key of the record of `name` on `server`, whether or not the record exists.
+    pub(super) fn record_key(&self, server: HostRef, name: &DnsName) -> Option<String> {
+        let index = self.zone_of(server, name)?;
+        let key = |name: &str| zone_key(index, &format!("records.{}", quoted_key(name)));
+        let suffix = format!(".{}", self.server(server).config.zones[index].name);
+        let short = name.as_str().strip_suffix(&suffix).unwrap_or(name.as_str());
+        // A record can be written with or without the name of its zone, in either case.
+        let spellings =
+            [short.into(), short.to_uppercase(), name.to_string()].map(|it: String| key(&it));
+        Some(spellings.into_iter().find(|key| self.is_set(server, key)).unwrap_or(key(short)))
+    }
+
+    /// Returns the override that gives `name` a static record with its owner's address.
+    pub(super) fn add_record(&self, server: HostRef, name: &DnsName) -> Option<String> {
+        Some(self.set(server, &self.record_key(server, name)?, &self.right_address(name)?))
+    }
+
+    /// Returns the address of the owner of `name`, in scenario syntax.
+    pub(super) fn right_address(&self, name: &DnsName) -> Option<String> {
+        Some(quoted(&self.owner(name)?.address.to_string()))
+    }
+
+    pub(super) fn is_set(&self, host: HostRef, key: &str) -> bool {
+        self.plan.source.get(&self.inquiry.key_of(host, key)).is_some()
+    }
+
+    /// Returns the override that sets `key` for `host` and the other hosts of its template.
+    pub(super) fn set(&self, host: HostRef, key: &str, value: &str) -> String {
+        format!("host.{}.{key}={value}", quoted_key(&self.plan.group_of(host).template))
+    }
+
+    /// Reports a cause that is a setting of `host`. If the host takes the setting from its lease,
+    /// the cause is the option on the DHCP server.
+    pub(super) fn blame(
+        &mut self,
+        host: HostRef,
+        code: &'static str,
+        summary: String,
+        blame: Blame,
+    ) {
+        let Blame { key, default, wanted, alternatives } = blame;
+        let option = [(SERVERS, 6), (DOMAIN, 15)].into_iter().find(|it| it.0 == key);
+        if let Some((_, option)) = option.filter(|_| !self.is_set(host, &key))
+            && let question = (LeaseOption { host, option, wanted: Vec::from_iter(wanted.clone()) })
+            && let Some(cause) = self.inquiry.ask(&question)
+        {
+            cause.summary = format!("{summary} {}", cause.summary);
+            return cause.candidates.extend(alternatives.into_iter().map(|it| vec![it]));
+        }
+        let is_leased = self.resolver(host).is_some_and(|it| match option {
+            Some((SERVERS, _)) => !it.leased_servers.is_empty(),
+            Some(_) => it.leased_domain.is_some(),
+            None => false,
+        });
+        let overrides = if is_leased { " Its static setting overrides its lease." } else { "" };
+        let (summary, path) = (summary + overrides, self.inquiry.key_of(host, &key));
+        let profile = self.plan.group_of(host).profile.to_string();
+        let otherwise =
+            if default.is_some() { Origin::Profile { profile } } else { Origin::Default };
+        let value = self.plan.source.get(&path).map(write_value).or(default);
+        let setting = self.inquiry.setting(path, value, otherwise);
+        let fixes =
+            wanted.map(|value| self.set(host, &key, &value)).into_iter().chain(alternatives);
+        let cause = self.inquiry.stopped(host, CauseKind::Setting, code, summary).blame(setting);
+        cause.candidates.extend(fixes.map(|fix| vec![fix]));
+    }
+
+    /// Reports a cause that is an event.
+    pub(super) fn event(&mut self, host: HostRef, code: &'static str, summary: String) {
+        self.inquiry.stopped(host, CauseKind::Event, code, summary);
+    }
+
+    /// Asks `question`, and puts `context` before the summary of the cause. Returns `false` if there
+    /// is no cause.
+    pub(super) fn ask_after(&mut self, context: &str, question: &dyn std::any::Any) -> bool {
+        let cause = self.inquiry.ask(question);
+        cause.map(|cause| cause.summary = format!("{context} {}", cause.summary)).is_some()
+    }
+}

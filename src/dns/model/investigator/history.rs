@@ -1,0 +1,109 @@
+//! The events of resolvers and servers that an investigation needs and the final state lacks.
+
+use crate::model::client::ResolverEvent;
+use crate::model::server::DnsProtocolEvent;
+use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, QueryStep, UpdateRefusal};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_netbios::nbt::model::NbtProtocolEvent;
+use winstorm_scenario::HostRef;
+use winstorm_sim::{DiskWiped, HostEvent};
+use winstorm_wire::NetbiosName;
+
+#[derive(Default)]
+pub(super) struct History {
+    /// The lookups in progress, by client and request number.
+    open: SortedMap<(HostRef, u32), (NetbiosName, Attempt)>,
+    /// The latest finished lookup of each name by each client.
+    pub lookups: SortedMap<(HostRef, NetbiosName), Attempt>,
+    /// The server that last responded to each client.
+    pub responders: SortedMap<HostRef, Ipv4Addr>,
+    /// The latest response of each server for each name.
+    pub answers: SortedMap<(HostRef, DnsName), (SimTime, DnsStatus)>,
+    /// The result of the latest WINS lookup of each server for each name.
+    pub wins: SortedMap<(HostRef, DnsName), (SimTime, DnsServerEvent)>,
+    /// The names that each server has ever obtained from WINS.
+    pub found_in_wins: SortedSet<(HostRef, DnsName)>,
+    /// The latest dynamic update of each name: its time, the server and the result.
+    pub updates: SortedMap<DnsName, (SimTime, HostRef, Result<(), UpdateRefusal>)>,
+    /// The time at which each host's disk was last wiped.
+    pub wiped: SortedMap<HostRef, SimTime>,
+}
+
+/// A lookup that went through a resolver.
+pub(super) struct Attempt {
+    pub caller: CallerKind,
+    pub started: SimTime,
+    pub ended: SimTime,
+    /// The fully qualified names that were tried, in order.
+    pub queries: Vec<Query>,
+}
+
+/// The progress of a lookup with one fully qualified name.
+pub(super) struct Query {
+    pub name: DnsName,
+    pub started: SimTime,
+    /// The latest step, and its time.
+    pub step: (QueryStep, SimTime),
+}
+
+impl History {
+    pub(super) fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
+        let host = HostRef(host.0);
+        if let Some(event) = kind.protocol_event() {
+            self.on_resolver_event(at, host, event);
+        } else if let Some(&NbtProtocolEvent::Resolved { request, .. }) = kind.protocol_event()
+            && let Some((name, attempt)) = self.open.remove(&(host, request))
+        {
+            self.lookups.insert((host, name), Attempt { ended: at, ..attempt });
+        } else if let Some(DnsProtocolEvent(name, event)) = kind.protocol_event() {
+            self.on_server_event(at, host, name.clone(), *event);
+        } else if let Some(DiskWiped) = kind.protocol_event() {
+            self.wiped.insert(host, at);
+        }
+    }
+
+    fn on_resolver_event(&mut self, at: SimTime, host: HostRef, event: &ResolverEvent) {
+        match *event {
+            ResolverEvent::Started(request, name, caller) => {
+                let attempt = Attempt { caller, started: at, ended: at, queries: Vec::new() };
+                self.open.insert((host, request), (name, attempt));
+            }
+            ResolverEvent::Progress(request, ref name, step) => {
+                let Some((_, attempt)) = self.open.get_mut(&(host, request)) else { return };
+                if let QueryStep::Answered(server, _) = step {
+                    self.responders.insert(host, server);
+                    attempt.queries.last_mut().expect("a query was sent").step = (step, at);
+                } else {
+                    attempt.queries.push(Query {
+                        name: name.clone(),
+                        started: at,
+                        step: (step, at),
+                    });
+                }
+            }
+        }
+    }
+
+    fn on_server_event(
+        &mut self,
+        at: SimTime,
+        host: HostRef,
+        name: DnsName,
+        event: DnsServerEvent,
+    ) {
+        match event {
+            DnsServerEvent::Answered(status) => _ = self.answers.insert((host, name), (at, status)),
+            DnsServerEvent::WinsAnswered(_) | DnsServerEvent::WinsSilent => {
+                if let DnsServerEvent::WinsAnswered(Some(_)) = event {
+                    self.found_in_wins.insert((host, name.clone()));
+                }
+                self.wins.insert((host, name), (at, event));
+            }
+            DnsServerEvent::Updated => _ = self.updates.insert(name, (at, host, Ok(()))),
+            DnsServerEvent::UpdateRefused(why) => {
+                _ = self.updates.insert(name, (at, host, Err(why)))
+            }
+        }
+    }
+}

@@ -1,0 +1,543 @@
+//! Follows a lookup through the client's resolver, and decides which of its methods should have
+//! found the name.
+
+use super::case::{Blame, Case, DOMAIN, SERVERS, array, zone_key};
+use super::history::{Attempt, Query};
+use super::path::{End, Trail};
+use crate::client::ResolverState;
+use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, NameSource, QueryStep};
+use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::questions::UnresolvedName;
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_scenario::amounts::clock;
+use winstorm_scenario::document::quoted;
+use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{FailedLookup, HostRef, HostUnavailable, MissingAddress, MissingName};
+use winstorm_wire::name_calls::LookupOutcome;
+
+/// The shortest timeout of any resolver. A query that takes this long has waited for a server.
+const SLOW: SimDuration = SimDuration::from_secs(1);
+
+/// A lookup under investigation.
+struct Lookup<'l> {
+    client: HostRef,
+    failed: &'l FailedLookup,
+    attempt: &'l Attempt,
+    resolver: &'l ResolverState,
+    /// The name in DNS form, or `None` if it is not valid in DNS.
+    label: Option<DnsName>,
+    /// The sources that the calling program uses, in order.
+    sources: Vec<NameSource>,
+}
+
+impl Lookup<'_> {
+    fn uses_netbios(&self) -> bool {
+        let is_netbios =
+            |it: &_| matches!(it, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast);
+        self.sources.iter().any(is_netbios)
+    }
+
+    fn order_key(&self) -> &'static str {
+        let own = self.resolver.config.profile.smb_order != [[NameSource::Sockets]];
+        if self.attempt.caller == CallerKind::Smb && own { "dns.smb_order" } else { "dns.order" }
+    }
+
+    fn period(&self, query: &Query) -> (SimTime, SimTime) {
+        (
+            query.started,
+            if query.step.0 == QueryStep::Sent { self.attempt.ended } else { query.step.1 },
+        )
+    }
+}
+
+impl Case<'_, '_> {
+    pub(super) fn explain_lookup(&mut self, failed: &FailedLookup) {
+        let client = failed.client;
+        let label: Option<DnsName> = failed.name.text_in(self.plan.code_page).parse().ok();
+        let Some(resolver) = self.resolver(client) else {
+            return label
+                .iter()
+                .filter(|_| failed.found.is_empty())
+                .for_each(|it| self.no_resolver(client, it));
+        };
+        if self.is_unavailable(client) {
+            return;
+        }
+        let Some(attempt) = self.history.lookups.get(&(client, failed.name)) else {
+            self.inquiry.ask(&UnresolvedName { client, name: failed.name });
+            return;
+        };
+        let profile = &resolver.config.profile;
+        let sources = match attempt.caller {
+            CallerKind::Sockets | CallerKind::Smb => {
+                profile.stages(attempt.caller == CallerKind::Smb).concat()
+            }
+            CallerKind::Locator if profile.locates_by_dns => {
+                vec![NameSource::Dns, NameSource::Netbios]
+            }
+            CallerKind::Locator | CallerKind::Netbios => vec![NameSource::Netbios],
+        };
+        let lookup = Lookup { client, failed, attempt, resolver, label, sources };
+        match failed.result {
+            LookupResult::Right => self.slow(&lookup),
+            LookupResult::Failed | LookupResult::RightlyAbsent => self.not_found(&lookup),
+            LookupResult::Stale | LookupResult::Wrong | LookupResult::Ghost => self.wrong(&lookup),
+        }
+    }
+
+    /// Reports why `host` is not on the network, if it is not.
+    fn is_unavailable(&mut self, host: HostRef) -> bool {
+        self.inquiry.ask(&HostUnavailable(host)).is_some()
+            || self.inquiry.ask(&MissingAddress(host)).is_some()
+    }
+
+    fn no_resolver(&mut self, client: HostRef, label: &DnsName) {
+        let Some((server, name)) = self.find_label(label) else { return };
+        let (who, holder) = (self.name(client), self.name(server));
+        let summary = format!(
+            "{who} has no `dns` settings and uses only NetBIOS; {holder} has the record of {name}."
+        );
+        let wanted = name
+            .parent()
+            .map(|it| format!("{{ servers = {}, domain = \"{it}\" }}", array([holder])));
+        self.blame(client, "dns.no-resolver", summary, Blame::key("dns").wanted(wanted));
+    }
+
+    fn ask_netbios(&mut self, lookup: &Lookup<'_>) -> bool {
+        let name = match lookup.attempt.caller {
+            CallerKind::Sockets => {
+                lookup.failed.name.with_suffix(lookup.resolver.config.profile.sockets_suffix)
+            }
+            _ => lookup.failed.name,
+        };
+        self.inquiry.ask(&UnresolvedName { client: lookup.client, name }).is_some()
+    }
+
+    /// Explains a lookup that every method failed to answer. Each method that the scenario relies
+    /// on contributes a cause, beginning with the method on whose path a server has the name.
+    fn not_found(&mut self, lookup: &Lookup<'_>) {
+        let (client, name) = (lookup.client, lookup.failed.name);
+        let is_computer = !name.suffix().is_domain_suffix();
+        let label = lookup.label.as_ref().filter(|_| is_computer);
+        let owner = label.and_then(|label| self.owner(label));
+        let is_clustered = self.plan.virtual_server_named(&name).is_some();
+        if is_clustered && self.inquiry.ask(&MissingName(name)).is_some()
+            || owner.is_some_and(|owner| self.is_unavailable(owner.host))
+        {
+            return;
+        }
+        let subnet = |host: HostRef| self.world.host(host.id()).subnet();
+        let neighbor = owner.map(|it| it.host).filter(|&it| subnet(it) == subnet(client));
+        let has_zones = !self.servers().is_empty();
+        let has_servers = !lookup.resolver.servers().is_empty();
+        let uses_dns = lookup.sources.contains(&NameSource::Dns);
+        let is_in_dns = label
+            .is_some_and(|it| self.find_label(it).is_some() || self.find_global(it).is_some())
+            || lookup.attempt.queries.iter().any(|it| self.find_record(&it.name).is_some());
+        let registers = owner
+            .and_then(|it| self.resolver(it.host))
+            .is_some_and(|it| it.config.profile.register);
+        let asks_wins = lookup
+            .attempt
+            .queries
+            .iter()
+            .any(|it| self.trail(lookup, it).is_some_and(|it| it.end == End::Wins));
+        let nbt = self.plan.nbt_of(client);
+        let has_wins = nbt.is_some() && self.plan.wins_servers().next().is_some();
+        let could_use_netbios = has_wins
+            || nbt.is_some_and(|it| it.lmhosts.is_some() || neighbor.is_some())
+            || !has_zones && !has_servers;
+        let is_dns_first =
+            !could_use_netbios || uses_dns && (is_in_dns || asks_wins || registers && has_servers);
+        if is_dns_first {
+            self.dns_failure(lookup);
+        }
+        // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
+        let relies_on_wins =
+            self.world.host(client.id()).nbt().is_some_and(|it| it.current_server().is_some());
+        if lookup.uses_netbios() && (!is_dns_first || relies_on_wins) {
+            self.ask_netbios(lookup);
+        } else if !is_dns_first {
+            let summary = format!(
+                "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
+                self.name(client)
+            );
+            let blame = Blame::key(lookup.order_key()).wanted(array(["hosts", "dns", "netbios"]));
+            self.blame(client, "dns.netbios-not-queried", summary, blame);
+        }
+        if !is_dns_first && (is_in_dns || has_servers && uses_dns) {
+            self.dns_failure(lookup);
+        }
+        if let Some(owner) =
+            owner.filter(|_| !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins))
+        {
+            self.link_failure(lookup, owner.host, neighbor.is_some());
+        }
+    }
+
+    /// Explains why neither LLMNR nor mDNS found `owner`, if the client can use them.
+    fn link_failure(&mut self, lookup: &Lookup<'_>, owner: HostRef, is_neighbor: bool) {
+        let (client, who, whom) = (lookup.client, self.name(lookup.client), self.name(owner));
+        let asks =
+            lookup.sources.iter().any(|it| matches!(it, NameSource::Llmnr | NameSource::Mdns));
+        let answers = self.resolver(owner).is_some_and(|it| it.config.profile.llmnr);
+        let enable = || Blame::key("dns.llmnr").by_default("false").wanted("true".to_string());
+        if asks && !is_neighbor {
+            let summary = format!(
+                "{who} has no DNS server, and its LLMNR and mDNS queries end at the router; {whom} is on another subnet."
+            );
+            self.blame(client, "dns.link-local-only", summary, Blame::key(SERVERS));
+        } else if asks && !answers {
+            let summary =
+                format!("{who} has no DNS server, and {whom} does not answer LLMNR queries.");
+            self.blame(owner, "dns.llmnr-off", summary, enable());
+        } else if !asks && is_neighbor && self.is_set(client, "dns.llmnr") {
+            let summary = format!("{who} has no DNS server, and has LLMNR switched off.");
+            self.blame(client, "dns.llmnr-off", summary, enable());
+        }
+    }
+
+    /// Returns the server that answered `query`, and the time from which the answer dates.
+    fn responder(&self, lookup: &Lookup<'_>, query: &Query) -> Option<(HostRef, SimTime)> {
+        let (address, since) = match query.step.0 {
+            QueryStep::Sent => return None,
+            QueryStep::Cached => (*self.history.responders.get(&lookup.client)?, SimTime::ZERO),
+            QueryStep::Answered(address, _) => (address, query.started),
+        };
+        Some((self.server_at(address)?, since))
+    }
+
+    fn trail(&self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
+        self.responder(lookup, query).map(|(server, since)| self.follow(server, &query.name, since))
+    }
+
+    /// Follows `query` and reports the hops that worked.
+    fn walk(&mut self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
+        let (server, _) = self.responder(lookup, query)?;
+        let hop =
+            format!("{} asked {} for {}", self.name(lookup.client), self.name(server), query.name);
+        self.inquiry.passed(lookup.client, hop);
+        let trail = self.trail(lookup, query)?;
+        trail.hops.iter().for_each(|(host, hop)| self.inquiry.passed(*host, hop.clone()));
+        Some(trail)
+    }
+
+    /// Explains why DNS did not find the name.
+    fn dns_failure(&mut self, lookup: &Lookup<'_>) {
+        let queries = &lookup.attempt.queries;
+        let label = lookup.label.as_ref().filter(|_| lookup.attempt.caller != CallerKind::Locator);
+        let own = label.and_then(|label| self.own_name(label));
+        let is_failed = |it: &&Query| {
+            matches!(it.step.0, QueryStep::Sent | QueryStep::Answered(_, DnsStatus::Failed))
+        };
+        let ends = |end: End| {
+            queries.iter().find(|it| self.trail(lookup, it).is_some_and(|it| it.end == end))
+        };
+        let is_global = label.is_some_and(|label| self.find_global(label).is_some());
+        let intended = queries
+            .iter()
+            .find(|it| self.find_record(&it.name).is_some() || own.as_ref() == Some(&it.name))
+            .or_else(|| queries.iter().find(is_failed))
+            .or_else(|| {
+                queries
+                    .iter()
+                    .find(|it| self.trail(lookup, it).is_some_and(|it| it.alias.is_some()))
+            })
+            .or_else(|| ends(End::Wins))
+            .or_else(|| ends(End::Missing).filter(|_| is_global));
+        let elsewhere =
+            label.and_then(|label| self.find_label(label)).filter(|_| intended.is_none());
+        match intended.or_else(|| ends(End::Missing)).or(queries.first()) {
+            Some(query) if elsewhere.is_none() => self.failed_query(lookup, query),
+            _ => self.not_queried(lookup, elsewhere),
+        }
+    }
+
+    /// Explains why the client did not ask DNS for the name that a server has, or for any name.
+    fn not_queried(&mut self, lookup: &Lookup<'_>, record: Option<(HostRef, &DnsName)>) {
+        let (client, who, resolver) = (lookup.client, self.name(lookup.client), lookup.resolver);
+        let has =
+            record.map_or(String::new(), |(at, name)| format!("; {} has {name}", self.name(at)));
+        let any_zone = || {
+            self.servers()
+                .into_iter()
+                .find_map(|it| Some((it, self.server(it).config.zones.first()?.name.clone())))
+        };
+        let (server, domain) =
+            record.and_then(|(at, name)| Some((at, name.parent()?))).or_else(any_zone).unzip();
+        let (version, caller) = (self.plan.group_of(client).profile, lookup.attempt.caller);
+        let suffixes = resolver.suffixes();
+        let (code, why, blame) = if caller == CallerKind::Netbios || lookup.label.is_none() {
+            let summary = format!(
+                "{who} resolves {} only through NetBIOS, because the program or the name requires it{has}.",
+                lookup.failed.name
+            );
+            self.inquiry.stopped(client, CauseKind::Setting, "dns.netbios-only", summary);
+            return;
+        } else if !lookup.sources.contains(&NameSource::Dns) {
+            let (what, blame) = match caller {
+                CallerKind::Locator => (
+                    "to find domain controllers",
+                    Blame::key("dns.locates_by_dns").by_default("false").wanted("true".to_string()),
+                ),
+                CallerKind::Smb => (
+                    "for file sharing",
+                    Blame::key(lookup.order_key())
+                        .by_default(&array(["netbios"]))
+                        .wanted(array(["hosts", "dns", "netbios"])),
+                ),
+                _ => (
+                    "for socket programs",
+                    Blame::key("dns.order").wanted(array(["hosts", "dns", "netbios"])),
+                ),
+            };
+            ("dns.not-queried", format!("({version}) does not use DNS {what}"), blame)
+        } else if resolver.servers().is_empty() {
+            let blame = Blame::key(SERVERS).wanted(server.map(|it| array([self.name(it)])));
+            ("dns.no-server", "has no DNS server".into(), blame)
+        } else if lookup.attempt.queries.is_empty() || suffixes.is_empty() {
+            let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
+            ("dns.no-suffix", "has no DNS suffix to append to a single-label name".into(), blame)
+        } else {
+            let search = array(suffixes.iter().chain(&domain));
+            let tried = abbreviate_list(&suffixes);
+            let is_parent = resolver
+                .config
+                .domain
+                .as_ref()
+                .zip(domain.as_ref())
+                .is_some_and(|(own, it)| own.is_in(it));
+            let other = self.set(client, "dns.search", &search);
+            if !resolver.config.search.is_empty() {
+                let why = format!("tries only the suffixes in its search list ({tried})");
+                ("dns.search-list", why, Blame::key("dns.search").wanted(search))
+            } else if is_parent {
+                let devolution = resolver.config.profile.devolution.to_string();
+                let why = format!(
+                    "tries only {tried}, because its devolution is limited to {devolution} levels"
+                );
+                let blame =
+                    Blame::key("dns.devolution").by_default(&devolution).wanted("255".to_string());
+                ("dns.devolution", why, blame.or(other))
+            } else {
+                let why = format!("has no search list and tries only the suffix {tried}");
+                let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
+                ("dns.other-suffix", why, blame.or(other))
+            }
+        };
+        self.blame(client, code, format!("{who} {why}{has}."), blame);
+    }
+
+    fn failed_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
+        let (client, name, period) = (lookup.client, &query.name, lookup.period(query));
+        let Some((trail, (first, _))) = self.walk(lookup, query).zip(self.responder(lookup, query))
+        else {
+            return self.silent_servers(lookup, query);
+        };
+        let was_cached = query.step.0 == QueryStep::Cached;
+        match trail.end {
+            End::Record(_) if was_cached => self.cached_answer(lookup, name, &trail),
+            End::Record(_) | End::Silent(_) | End::Loop => {
+                if !self.delayed_upstream(&trail, period) {
+                    let summary = format!(
+                        "{} got the record of {name} only after {} had asked.",
+                        self.name(trail.server),
+                        self.name(client)
+                    );
+                    self.event(trail.server, "dns.record-too-late", summary);
+                }
+            }
+            End::Wins => match self.history.wins.get(&(trail.server, trail.name.clone())) {
+                Some((_, DnsServerEvent::WinsAnswered(Some(_)))) if was_cached => {
+                    self.cached_answer(lookup, name, &trail)
+                }
+                _ => self.failed_wins_lookup(trail.server, &trail.name),
+            },
+            End::Missing => self.missing_record(&trail),
+            End::NoZone if self.wrong_alias(&trail) => {}
+            End::NoZone => self.no_zone(client, first, &trail),
+        }
+    }
+
+    fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
+        if let Some(&first) = lookup.resolver.servers().first() {
+            self.silent_server(lookup.client, first, &query.name, lookup.period(query));
+        }
+    }
+
+    /// Reports that the client's cache has an answer for `name` that the servers no longer give.
+    fn cached_answer(&mut self, lookup: &Lookup<'_>, name: &DnsName, trail: &Trail) {
+        let (client, is_negative) = (lookup.client, lookup.failed.found.is_empty());
+        let entry = lookup.resolver.cache.entry(name, lookup.attempt.started);
+        let until = entry.map_or(String::new(), |(until, _)| format!(" until {}", clock(*until)));
+        let profile = &lookup.resolver.config.profile;
+        let (code, what, key, life) = match is_negative {
+            true => (
+                "dns.negative-cache",
+                "a negative response".into(),
+                "dns.negative_cache_life",
+                profile.negative_cache_life,
+            ),
+            false => (
+                "dns.cached-answer",
+                abbreviate_list(&lookup.failed.found),
+                "dns.cache_life",
+                profile.cache_life,
+            ),
+        };
+        let summary = format!(
+            "{} has cached {what} for {name}{until}, so it did not ask {} for the current record.",
+            self.name(client),
+            self.name(trail.server)
+        );
+        let ttl = self
+            .zone_of(trail.server, &trail.name)
+            .map(|it| self.set(trail.server, &zone_key(it, "ttl"), "0s"));
+        let blame =
+            Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());
+        self.blame(client, code, summary, blame.or(ttl));
+    }
+
+    /// Explains a lookup that returned a wrong address.
+    fn wrong(&mut self, lookup: &Lookup<'_>) {
+        let (client, who, failed) = (lookup.client, self.name(lookup.client), lookup.failed);
+        let (name, found) = (failed.name.text(), abbreviate_list(&failed.found));
+        let is_cached = |it: &&Query| {
+            let entry = lookup.resolver.cache.entry(&it.name, lookup.attempt.started);
+            it.step.0 == QueryStep::Cached
+                && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
+        };
+        match (failed.method, lookup.attempt.queries.last()) {
+            (LookupOutcome::Number, _) => {
+                let summary = format!(
+                    "The name {name} consists only of digits, so socket programs on {who} read it as the address {found}."
+                );
+                let owner = lookup
+                    .label
+                    .as_ref()
+                    .and_then(|it| self.owner(it))
+                    .map_or(client, |it| it.host);
+                self.blame(
+                    owner,
+                    "dns.numeric-name",
+                    summary,
+                    Blame::key("computer").wanted(quoted(&format!("N{name}"))),
+                );
+            }
+            (LookupOutcome::HostsFile, _) => {
+                let label = lookup.label.as_ref();
+                let right = label.and_then(|it| self.owner(it)).map(|it| it.address);
+                let line = |(it, &address): (&DnsName, &Ipv4Addr)| {
+                    format!("{} {it}", right.filter(|_| Some(it) == label).unwrap_or(address))
+                };
+                let lines = array(lookup.resolver.config.hosts_file.iter().map(line));
+                let instead = right.filter(|it| !failed.found.contains(it));
+                let instead = instead.map_or(String::new(), |it| format!(" instead of {it}"));
+                let summary = format!(
+                    "The hosts file of {who} maps {name} to {found}{instead}, and takes precedence over the servers."
+                );
+                self.blame(
+                    client,
+                    "dns.hosts-file",
+                    summary,
+                    Blame::key("dns.hosts_file").wanted(lines),
+                );
+            }
+            (LookupOutcome::Dns, Some(query)) => self.wrong_query(lookup, query),
+            (LookupOutcome::Cache, Some(query)) if is_cached(&query) => {
+                self.wrong_query(lookup, query)
+            }
+            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => {
+                let summary = format!(
+                    "{} has the computer name {name} too, and answered the link-local query of {who}.",
+                    self.names_at(&failed.found)
+                );
+                if let Some(host) =
+                    self.host_at(failed.found[0]).filter(|_| failed.result == LookupResult::Wrong)
+                {
+                    self.blame(host, "dns.duplicate-name", summary, Blame::key("computer"));
+                }
+            }
+            _ => _ = self.ask_netbios(lookup),
+        }
+    }
+
+    fn wrong_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
+        let Some(trail) = self.walk(lookup, query) else { return };
+        let (client, found) = (lookup.client, &lookup.failed.found);
+        let right = self.owner(&trail.name).map(|it| it.address);
+        let is_outdated = match &trail.end {
+            End::Record(now) => now != found && right.is_none_or(|it| now.contains(&it)),
+            _ => true,
+        };
+        let shadowed = self.own_name(&query.name).filter(|own| {
+            *own != query.name && trail.alias.is_none() && self.find_record(own).is_some()
+        });
+        if is_outdated && query.step.0 == QueryStep::Cached {
+            self.cached_answer(lookup, &query.name, &trail);
+        } else if let Some((server, until)) = trail.cached.filter(|_| is_outdated) {
+            let (from, key) = match trail.end {
+                End::Wins => ("WINS", "wins_cache"),
+                _ => (self.name(trail.server), "ttl"),
+            };
+            let summary = format!(
+                "{} has cached {} for {} from {from} until {}.",
+                self.name(server),
+                abbreviate_list(found),
+                trail.name,
+                clock(until)
+            );
+            let fix = self
+                .zone_of(trail.server, &trail.name)
+                .map(|it| self.set(trail.server, &zone_key(it, key), "0s"));
+            let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.server-cache", summary);
+            cause.candidates.extend(fix.map(|it| vec![it]));
+        } else if let End::Record(now) = &trail.end {
+            self.wrong_record(&trail, now);
+            if let Some(own) = shadowed {
+                let summary = format!(
+                    "{} finds {} before it tries {own}, the name of the intended host.",
+                    self.name(client),
+                    query.name
+                );
+                let search = array(own.parent().into_iter().chain(lookup.resolver.suffixes()));
+                self.blame(
+                    client,
+                    "dns.suffix-order",
+                    summary,
+                    Blame::key("dns.search").wanted(search),
+                );
+            }
+        } else if trail.end == End::Wins {
+            self.failed_wins_lookup(trail.server, &trail.name);
+        }
+    }
+
+    /// Explains why a lookup that found the right address took long.
+    fn slow(&mut self, lookup: &Lookup<'_>) {
+        let is_slow = |it: &&Query| lookup.period(it).1.since(it.started) >= SLOW;
+        let by_dns = lookup.failed.method == LookupOutcome::Dns;
+        if let Some(query) = lookup.attempt.queries.iter().find(is_slow) {
+            let first = lookup.resolver.servers().first().and_then(|&it| self.server_at(it));
+            let by_first = self.responder(lookup, query).is_some_and(|it| Some(it.0) == first);
+            let trail = self.walk(lookup, query).filter(|_| by_first);
+            if !trail.is_some_and(|it| self.delayed_upstream(&it, lookup.period(query))) {
+                self.silent_servers(lookup, query);
+            }
+        } else if lookup.attempt.ended.since(lookup.attempt.started) >= SLOW
+            && lookup.uses_netbios()
+        {
+            self.ask_netbios(lookup);
+            if !by_dns && !lookup.attempt.queries.is_empty() {
+                self.dns_failure(lookup);
+            }
+        } else if !by_dns && lookup.uses_netbios() {
+            self.ask_netbios(lookup);
+        }
+    }
+}

@@ -1,0 +1,402 @@
+//! Explains why a zone lacks a record or has a wrong one: static records, dynamic updates, and their
+//! replication between the servers of a zone.
+
+use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, array, zone_key};
+use super::path::Trail;
+use crate::server::Authority;
+use crate::{CONTROLLERS, DnsName, PORT, UpdateRefusal, ZoneData};
+use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_scenario::amounts::clock;
+use winstorm_scenario::document::{quoted, quoted_key, write_value};
+use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::{HostProfile, HostRef, Port, Unreachable};
+
+/// A period that includes the latest attempt of a host that keeps retrying its dynamic update.
+const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
+
+/// Returns a record's data in scenario syntax.
+fn record_value(data: &ZoneData) -> String {
+    match data {
+        ZoneData::Alias(to) => quoted(to.as_str()),
+        ZoneData::Addresses(all) | ZoneData::Registered(all, _) => array(all),
+    }
+}
+
+fn global_key(name: &DnsName) -> String {
+    format!("dns_server.global_names.{}", quoted_key(name.first_label().as_str()))
+}
+
+impl Case<'_, '_> {
+    /// Explains why the zone at the end of `trail` has no record of the name.
+    pub(super) fn missing_record(&mut self, trail: &Trail) {
+        let &Trail { server, ref name, .. } = trail;
+        let (index, who) =
+            (self.zone_of(server, name).expect("the trail ends in a zone"), self.name(server));
+        let zone = &self.server(server).config.zones[index];
+        let is_service = name.as_str().starts_with(CONTROLLERS);
+        let label = if is_service {
+            CONTROLLERS.into()
+        } else {
+            name.first_label().as_str().to_uppercase()
+        };
+        let lacks = format!("The zone {} on {who} has no record of {label}", zone.name);
+        let key = self.record_key(server, name).expect("the trail ends in a zone");
+        let is_zone = |it: &Option<DnsName>| it.as_ref().is_none_or(|it| *it == zone.name);
+        let is_name = |it: &DnsName| it == name || *it == name.first_label();
+        if let Some(at) =
+            self.changed_at(server, |it| is_zone(&it.zone) && it.names.iter().any(is_name))
+        {
+            self.event(
+                server,
+                "dns.record-deleted",
+                format!("{lacks}: a step deleted it at {}.", clock(at)),
+            );
+        } else if let Some(at) = self.changed_at(server, |it| is_zone(&it.zone) && it.sets_wins)
+            && self.history.found_in_wins.contains(&(server, name.clone()))
+        {
+            let summary = format!(
+                "{lacks} and got it from WINS, until a step removed the zone's WINS lookup at {}.",
+                clock(at)
+            );
+            self.blame(
+                server,
+                "dns.wins-lookup-removed",
+                summary,
+                Blame::key(key).wanted(self.right_address(name)),
+            );
+        } else if let Some((other, data @ (ZoneData::Addresses(_) | ZoneData::Alias(_)))) =
+            self.find_record(name)
+        {
+            let summary = format!(
+                "{lacks}. {} has a static record, which is not copied to other servers.",
+                self.name(other)
+            );
+            self.blame(
+                server,
+                "dns.static-record-not-copied",
+                summary,
+                Blame::key(key).wanted(record_value(data)),
+            );
+        } else if let Some((other, _)) = self.find_record(name) {
+            self.not_replicated(other, server, name, &lacks);
+        } else if let Some((other, data)) = self.find_global(name).filter(|_| trail.alias.is_none())
+        {
+            let summary = format!(
+                "{lacks}, and the name is in GlobalNames on {} but not on {who}.",
+                self.name(other)
+            );
+            self.blame(
+                server,
+                "dns.global-name-missing",
+                summary,
+                Blame::key(global_key(name)).wanted(record_value(data)),
+            );
+        } else if is_service {
+            let summary = format!("{lacks}, the service record that lists the domain controllers.");
+            let controller =
+                self.plan.host_refs().find(|it| self.world.host(it.id()).is_primary_controller());
+            let wanted = controller.map(|it| quoted(&self.plan.hosts[it.index()].computer));
+            self.blame(server, "dns.no-controller-record", summary, Blame::key(key).wanted(wanted));
+        } else if !self.wrong_alias(trail) {
+            match self.owner(name) {
+                Some(owner) => self.not_registered(owner, server, name, &lacks),
+                None => self.blame(
+                    server,
+                    "dns.no-record",
+                    format!("{lacks}, and no host has that name."),
+                    Blame::key(key),
+                ),
+            }
+        }
+    }
+
+    /// Reports the first alias on `trail` if it does not lead to the owner of the name. Returns
+    /// `false` if there is no such alias.
+    pub(super) fn wrong_alias(&mut self, trail: &Trail) -> bool {
+        let (Some((server, alias)), target) = (&trail.alias, &trail.name) else { return false };
+        let is_wrong = match self.owner(alias) {
+            Some(_) if alias.first_label() != target.first_label() => true,
+            _ if self.find_record(target).is_some() => false,
+            _ => {
+                self.owner(target).is_none()
+                    || self.own_name(target).is_some_and(|own| own != *target)
+            }
+        };
+        if is_wrong {
+            let is_global =
+                self.server(*server).config.global_names.contains_key(&alias.first_label());
+            let key =
+                self.record_key(*server, alias).filter(|_| !is_global).unwrap_or(global_key(alias));
+            let own = self.own_name(alias).or(self.own_name(target)).filter(|own| own != alias);
+            let wanted = own.map(|it| quoted(it.as_str())).or(self.right_address(alias));
+            let summary = format!(
+                "{} has {alias} as an alias of {target}, which is not the name of the intended host.",
+                self.name(*server)
+            );
+            self.blame(*server, "dns.wrong-alias", summary, Blame::key(key).wanted(wanted));
+        }
+        is_wrong
+    }
+
+    /// Explains why the record at the end of `trail` has the wrong `addresses`.
+    pub(super) fn wrong_record(&mut self, trail: &Trail, addresses: &[Ipv4Addr]) {
+        let &Trail { server, ref name, .. } = trail;
+        if self.wrong_alias(trail) {
+            return;
+        }
+        let index = self.zone_of(server, name).expect("the trail ends in a zone");
+        let record = self.server(server).config.zones[index].records.get(name);
+        let (who, owner) = (self.name(server), self.owner(name));
+        let has = format!("{who} has {name} at {}", abbreviate_list(addresses));
+        let is_registered =
+            matches!(record, Some(ZoneData::Registered(all, _)) if all == addresses);
+        let is_static = matches!(record, Some(ZoneData::Addresses(all)) if all == addresses);
+        let is_down = owner.is_none_or(|it| !self.world.host(it.host.id()).is_up());
+        let Some(owner) = owner.filter(|_| !is_down) else {
+            let summary = format!(
+                "{has} although its owner is down, because DNS keeps a record when its host stops."
+            );
+            return self.event(server, "dns.record-outlives-host", summary);
+        };
+        if addresses.contains(&owner.address) {
+            let summary = format!(
+                "{has}, one address for each adapter, and the client cannot reach the one that it chose."
+            );
+            return self.event(server, "dns.unreachable-address", summary);
+        }
+        let update = self.history.updates.get(name).copied();
+        let has = format!("{has}, but the name is at {}", owner.address);
+        let has_update = update.is_some_and(|(_, at, result)| {
+            let zones = &self.server(at).config.zones;
+            let is_current = |it: &ZoneData| matches!(it, ZoneData::Registered(all, _) if all.contains(&owner.address));
+            result.is_ok() && at != server && zones.iter().any(|zone| zone.records.get(name).is_some_and(is_current))
+        });
+        if let Some((_, other, _)) = update.filter(|_| has_update && (is_registered || is_static)) {
+            return self.not_replicated(other, server, name, &has);
+        } else if is_registered {
+            return self.not_registered(owner, server, name, &has);
+        } else if let Some(at) = self.changed_at(server, |it| {
+            it.names.iter().any(|it| it == name || *it == name.first_label())
+        }) {
+            return self.event(
+                server,
+                "dns.record-changed",
+                format!("{has}. A step set that record at {}.", clock(at)),
+            );
+        }
+        let (key, kind) = match self.record_key(server, name).filter(|_| is_static) {
+            Some(key) => (key, "static"),
+            None => (global_key(name), "in GlobalNames"),
+        };
+        if let Some((_, at, Err(why))) = update.filter(|_| is_static) {
+            self.refused_update(at, name, why);
+        }
+        let blame = Blame::key(key).wanted(self.right_address(name));
+        self.blame(server, "dns.static-record", format!("{has}. The record is {kind}."), blame);
+    }
+
+    /// Explains why the dynamic record of `name` on `from` has not reached `to`. `state` is a
+    /// clause that says what `to` has instead.
+    fn not_replicated(&mut self, from: HostRef, to: HostRef, name: &DnsName, state: &str) {
+        let index = self.zone_of(to, name).expect("the server has the zone");
+        let (source, zone) = (self.name(from), &self.server(to).config.zones[index]);
+        let since = self.history.updates.get(name).map_or(SimTime::ZERO, |update| update.0);
+        let (address, until) = (self.plan.hosts[to.index()].address, self.inquiry.at);
+        let context =
+            format!("{state}; {source} has not passed on the update of {}.", clock(since));
+        if self
+            .zone_of(from, name)
+            .is_some_and(|it| self.server(from).config.zones[it].name != zone.name)
+        {
+            let summary = format!(
+                "{state}. The record is in a subdomain on {source}, for which {} has no conditional forwarder.",
+                self.name(to)
+            );
+            let blame = Blame::key("dns_server.zones").wanted(self.with_forwarder(to, name));
+            self.blame(to, "dns.no-delegation", summary, blame);
+        } else if !zone.dynamic_update {
+            let summary = format!(
+                "{state}. It does not allow dynamic updates, so it gets none from {source}."
+            );
+            self.updates_disabled(to, name, summary);
+        } else if !self.lost_in_wipe(to, name, state)
+            && !self.ask_after(
+                &context,
+                &Unreachable { from, to: address, port: Port::Udp(PORT), since, until },
+            )
+        {
+            self.event(from, "dns.not-replicated", context);
+        }
+    }
+
+    /// Returns the zones of `server`, with a conditional forwarder for the domain of `name` added.
+    fn with_forwarder(&self, server: HostRef, name: &DnsName) -> Option<String> {
+        let zones = self.plan.source.get(&self.inquiry.key_of(server, "dns_server.zones"))?;
+        let mut zones = Vec::from_iter(zones.items().iter().map(write_value));
+        zones.push(format!(
+            "{{ name = \"{}\", forwarders = {} }}",
+            name.parent()?,
+            self.server_for(name)?
+        ));
+        Some(format!("[{}]", zones.join(", ")))
+    }
+
+    /// Reports that `server` lost the registered record of `name` with its disk, if it did.
+    fn lost_in_wipe(&mut self, server: HostRef, name: &DnsName, state: &str) -> bool {
+        let updated = self.history.updates.get(name).filter(|update| update.2.is_ok());
+        let wiped =
+            self.history.wiped.get(&server).filter(|&&at| updated.is_some_and(|it| it.0 < at));
+        if let Some(at) = wiped {
+            let summary = format!(
+                "{state}. The server's disk was wiped at {}, and hosts register again only once a day.",
+                clock(*at)
+            );
+            self.event(server, "dns.zone-wiped", summary);
+        }
+        wiped.is_some()
+    }
+
+    /// Explains why `owner` has not registered its address as `name`, which `server` should have.
+    /// `state` is a clause that says what the server has instead.
+    pub(super) fn not_registered(
+        &mut self,
+        owner: Owner,
+        server: HostRef,
+        name: &DnsName,
+        state: &str,
+    ) {
+        let (host, who) = (owner.host, self.name(owner.host));
+        let version = self.plan.group_of(host).profile;
+        let (record, servers) = (self.add_record(server, name), array([self.name(server)]));
+        let domain = name.parent().map(|it| quoted(it.as_str()));
+        let resolver = self.resolver(host);
+        let is_capable = version >= HostProfile::W2k && version != HostProfile::Samba;
+        if !is_capable && resolver.is_none_or(|it| !it.config.profile.register) {
+            let summary =
+                format!("{state}, and {who} runs {version}, which does not register in DNS.");
+            let blame = Blame::key(self.record_key(server, name).expect("the server has the zone"));
+            return self.blame(
+                server,
+                "dns.owner-cannot-register",
+                summary,
+                blame.wanted(self.right_address(name)),
+            );
+        }
+        let Some(resolver) = resolver else {
+            let summary = format!(
+                "{state}, and {who} does not register in DNS because it has no `dns` settings."
+            );
+            let wanted =
+                domain.map(|domain| format!("{{ servers = {servers}, domain = {domain} }}"));
+            return self.blame(
+                host,
+                "dns.owner-without-resolver",
+                summary,
+                Blame::key("dns").wanted(wanted).or(record),
+            );
+        };
+        let (code, why, blame) = match resolver.domain() {
+            _ if !resolver.config.profile.register => {
+                let blame = Blame::key("dns.register").wanted("true".to_string());
+                ("dns.registration-off", "has dynamic registration switched off".into(), blame)
+            }
+            _ if resolver.servers().is_empty() => {
+                let why = "has no DNS server to register with".into();
+                ("dns.owner-without-server", why, Blame::key(SERVERS).wanted(servers))
+            }
+            None => {
+                let why = "has no DNS domain to register in".into();
+                ("dns.owner-without-domain", why, Blame::key(DOMAIN).wanted(domain))
+            }
+            Some(own) if name.parent().as_ref() != Some(own) => {
+                let why = format!("registers in the domain {own} instead");
+                ("dns.owner-in-other-domain", why, Blame::key(DOMAIN).wanted(domain))
+            }
+            Some(_) => return self.failed_update(host, resolver.servers()[0], server, name, state),
+        };
+        self.blame(host, code, format!("{state}, and {who} {why}."), blame.or(record));
+    }
+
+    /// Explains why the update that `host` sends to `to` has had no effect on `server`.
+    fn failed_update(
+        &mut self,
+        host: HostRef,
+        to: Ipv4Addr,
+        server: HostRef,
+        name: &DnsName,
+        state: &str,
+    ) {
+        if let Some(&(_, at, Err(why))) = self.history.updates.get(name) {
+            self.refused_update(at, name, why);
+        } else if !self.lost_in_wipe(server, name, state) {
+            let until = self.inquiry.at;
+            let period = (SimTime(until.0.saturating_sub(RETRY_PERIOD.0)), until);
+            self.inquiry.passed(host, format!("{} tries to register {name}", self.name(host)));
+            if self.unreachable_server((host, SERVERS), to, name, period) {
+                return;
+            }
+            let first = self.server_at(to).expect("an address without a server is a cause");
+            if let Authority::Forwarders(&[next, ..]) = self.server(first).config.authority(name)
+                && self.unreachable_server(
+                    (first, &self.forwarders_key(first, name)),
+                    next,
+                    name,
+                    period,
+                )
+            {
+                return;
+            }
+            let summary = format!(
+                "{state}. {} has not answered a dynamic update of {name} yet, and {} retries only every 5 min.",
+                self.name(first),
+                self.name(host)
+            );
+            self.inquiry.stopped(host, CauseKind::Timer, "dns.update-not-due", summary);
+        }
+    }
+
+    /// Reports that `server` refused the dynamic update of `name`.
+    pub(super) fn refused_update(&mut self, server: HostRef, name: &DnsName, why: UpdateRefusal) {
+        let summary =
+            format!("{} refused the dynamic update of {name}, because {why}.", self.name(server));
+        let (code, blame) = match why {
+            UpdateRefusal::Disabled => return self.updates_disabled(server, name, summary),
+            UpdateRefusal::Full => return self.event(server, "dns.zone-full", summary),
+            UpdateRefusal::GlobalName => (
+                "dns.update-blocked",
+                Blame::key("dns_server.block_updates").wanted("false".to_string()),
+            ),
+            UpdateRefusal::Alias => {
+                let key = self.record_key(server, name).expect("the alias is in a zone");
+                ("dns.update-of-alias", Blame::key(key))
+            }
+            UpdateRefusal::NoZone => {
+                let wanted = self.server_for(name);
+                let owner = self.owner(name).zip(wanted.as_ref());
+                let other = owner.map(|(owner, servers)| self.set(owner.host, SERVERS, servers));
+                (
+                    "dns.update-without-zone",
+                    Blame::key("dns_server.forwarders").wanted(wanted).or(other),
+                )
+            }
+        };
+        self.blame(server, code, summary, blame);
+    }
+
+    fn updates_disabled(&mut self, server: HostRef, name: &DnsName, summary: String) {
+        let key = zone_key(
+            self.zone_of(server, name).expect("the server has the zone"),
+            "dynamic_update",
+        );
+        let blame = Blame::key(key).by_default("false").wanted("true".to_string());
+        self.blame(
+            server,
+            "dns.updates-disabled",
+            summary,
+            blame.or(self.add_record(server, name)),
+        );
+    }
+}
