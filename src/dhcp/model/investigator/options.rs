@@ -3,12 +3,12 @@
 use super::case::{Case, Scope, user_of};
 use crate::model::checks::OptionChange;
 use crate::model::client::lease_of;
-use crate::{Lease, OptionCode, Options};
+use crate::{Lease, OptionCode, Options, SERVER_PORT};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{HostRef, LeaseOption, MissingAddress, host_name_at};
+use winstorm_scenario::{HostRef, LeaseOption, MissingAddress, Port, Unreachable, host_name_at};
 use winstorm_wire::name_service::NodeType;
 
 /// The options that a scenario can set: the code, the key and the meaning.
@@ -44,7 +44,7 @@ impl Case<'_, '_> {
         };
         let (server, who, whom) = (scope.server, self.name(host), self.name(scope.server));
         let (held, offered) = (self.leased_value(lease, option), self.offered_value(scope, option));
-        let describe = |value: &Option<String>| value.clone().unwrap_or("nothing".into());
+        let describe = |value: &Option<String>| value.clone().unwrap_or("empty".into());
         let what = format!("option {option} ({meaning})");
         if let Some(changed) = self.changed_at(scope, option) {
             if held != offered {
@@ -56,9 +56,12 @@ impl Case<'_, '_> {
                 );
                 return self.outdated_lease(host, lease, scope, changed, &summary);
             }
+            let change = match &held {
+                Some(value) => format!("set {what} on {whom} to {value}"),
+                None => format!("removed {what} from {whom}"),
+            };
             let summary = format!(
-                "A step set {what} on {whom} to {} at {}, and {who} received that with its lease.",
-                describe(&held),
+                "A step {change} at {}, and the lease of {who} reflects that.",
                 clock(changed)
             );
             self.inquiry.stopped(server, CauseKind::Event, "dhcp.option-changed", summary);
@@ -89,7 +92,7 @@ impl Case<'_, '_> {
             (_, Some((other, value))) => (
                 "dhcp.other-server",
                 format!(
-                    "{who} took its lease from {whom}, which sets {what} to {}, and not from {}, which sets it to {value}.",
+                    "{who} took its lease from {whom}, where {what} is {}, and not from {}, where it is {value}.",
                     describe(&held),
                     self.name(*other)
                 ),
@@ -144,7 +147,18 @@ impl Case<'_, '_> {
         } else if renewal <= self.inquiry.at {
             let summary =
                 format!("{state}: its renewal has gone unanswered since {}.", clock(renewal));
-            self.inquiry.stopped(host, CauseKind::Event, "dhcp.renewal-unanswered", summary);
+            let (to, port, until) = (lease.server, Port::Udp(SERVER_PORT), self.inquiry.at);
+            match self.inquiry.ask(&Unreachable { from: host, to, port, since: renewal, until }) {
+                Some(cause) => cause.summary = format!("{summary} {}", cause.summary),
+                None => {
+                    _ = self.inquiry.stopped(
+                        host,
+                        CauseKind::Event,
+                        "dhcp.renewal-unanswered",
+                        summary,
+                    )
+                }
+            }
             return;
         }
         let summary = format!("{state} and is not due for renewal until {}.", clock(renewal));

@@ -1,42 +1,36 @@
 //! Follows a lookup through the client's resolver, and decides which of its methods should have
 //! found the name.
 
-use super::case::{Blame, Case, DOMAIN, SERVERS, array, zone_key};
+use super::case::{Blame, Case, DOMAIN, SERVERS, array};
 use super::history::{Attempt, Query};
 use super::path::{End, Trail};
 use crate::client::ResolverState;
 use crate::{CallerKind, DnsName, DnsServerEvent, DnsStatus, NameSource, QueryStep};
-use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::quoted;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{FailedLookup, HostRef, HostUnavailable, MissingAddress, MissingName};
-use winstorm_wire::name_calls::LookupOutcome;
-
-/// The shortest timeout of any resolver. A query that takes this long has waited for a server.
-const SLOW: SimDuration = SimDuration::from_secs(1);
 
 /// A lookup under investigation.
-struct Lookup<'l> {
-    client: HostRef,
-    failed: &'l FailedLookup,
-    attempt: &'l Attempt,
-    resolver: &'l ResolverState,
+pub(super) struct Lookup<'l> {
+    pub client: HostRef,
+    pub failed: &'l FailedLookup,
+    pub attempt: &'l Attempt,
+    pub resolver: &'l ResolverState,
     /// The name in DNS form, or `None` if it is not valid in DNS.
-    label: Option<DnsName>,
+    pub label: Option<DnsName>,
     /// The sources that the calling program uses, in order.
     sources: Vec<NameSource>,
 }
 
 impl Lookup<'_> {
-    fn uses_netbios(&self) -> bool {
+    pub(super) fn uses_netbios(&self) -> bool {
         let is_netbios =
             |it: &_| matches!(it, NameSource::Netbios | NameSource::Wins | NameSource::Broadcast);
         self.sources.iter().any(is_netbios)
@@ -47,7 +41,7 @@ impl Lookup<'_> {
         if self.attempt.caller == CallerKind::Smb && own { "dns.smb_order" } else { "dns.order" }
     }
 
-    fn period(&self, query: &Query) -> (SimTime, SimTime) {
+    pub(super) fn period(&self, query: &Query) -> (SimTime, SimTime) {
         (
             query.started,
             if query.step.0 == QueryStep::Sent { self.attempt.ended } else { query.step.1 },
@@ -84,7 +78,8 @@ impl Case<'_, '_> {
         };
         let lookup = Lookup { client, failed, attempt, resolver, label, sources };
         match failed.result {
-            LookupResult::Right => self.slow(&lookup),
+            LookupResult::Right if self.inquiry.is_wanted => self.slow(&lookup),
+            LookupResult::Right => {}
             LookupResult::Failed | LookupResult::RightlyAbsent => self.not_found(&lookup),
             LookupResult::Stale | LookupResult::Wrong | LookupResult::Ghost => self.wrong(&lookup),
         }
@@ -108,14 +103,14 @@ impl Case<'_, '_> {
         self.blame(client, "dns.no-resolver", summary, Blame::key("dns").wanted(wanted));
     }
 
-    fn ask_netbios(&mut self, lookup: &Lookup<'_>) -> bool {
+    pub(super) fn ask_netbios(&mut self, lookup: &Lookup<'_>) {
         let name = match lookup.attempt.caller {
             CallerKind::Sockets => {
                 lookup.failed.name.with_suffix(lookup.resolver.config.profile.sockets_suffix)
             }
             _ => lookup.failed.name,
         };
-        self.inquiry.ask(&UnresolvedName { client: lookup.client, name }).is_some()
+        self.inquiry.ask(&UnresolvedName { client: lookup.client, name });
     }
 
     /// Explains a lookup that every method failed to answer. Each method that the scenario relies
@@ -154,7 +149,10 @@ impl Case<'_, '_> {
             || !has_zones && !has_servers;
         let is_dns_first =
             !could_use_netbios || uses_dns && (is_in_dns || asks_wins || registers && has_servers);
+        let on_link =
+            owner.filter(|_| !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins));
         if is_dns_first {
+            on_link.iter().for_each(|it| self.link_failure(lookup, it.host, neighbor.is_some()));
             self.dns_failure(lookup);
         }
         // After a DNS cause, NetBIOS is a second cause only for a client that relies on WINS.
@@ -173,9 +171,7 @@ impl Case<'_, '_> {
         if !is_dns_first && (is_in_dns || has_servers && uses_dns) {
             self.dns_failure(lookup);
         }
-        if let Some(owner) =
-            owner.filter(|_| !has_servers && !is_in_dns && (neighbor.is_some() || !has_wins))
-        {
+        if let Some(owner) = on_link.filter(|_| !is_dns_first) {
             self.link_failure(lookup, owner.host, neighbor.is_some());
         }
     }
@@ -203,7 +199,11 @@ impl Case<'_, '_> {
     }
 
     /// Returns the server that answered `query`, and the time from which the answer dates.
-    fn responder(&self, lookup: &Lookup<'_>, query: &Query) -> Option<(HostRef, SimTime)> {
+    pub(super) fn responder(
+        &self,
+        lookup: &Lookup<'_>,
+        query: &Query,
+    ) -> Option<(HostRef, SimTime)> {
         let (address, since) = match query.step.0 {
             QueryStep::Sent => return None,
             QueryStep::Cached => (*self.history.responders.get(&lookup.client)?, SimTime::ZERO),
@@ -217,7 +217,7 @@ impl Case<'_, '_> {
     }
 
     /// Follows `query` and reports the hops that worked.
-    fn walk(&mut self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
+    pub(super) fn walk(&mut self, lookup: &Lookup<'_>, query: &Query) -> Option<Trail> {
         let (server, _) = self.responder(lookup, query)?;
         let hop =
             format!("{} asked {} for {}", self.name(lookup.client), self.name(server), query.name);
@@ -228,7 +228,7 @@ impl Case<'_, '_> {
     }
 
     /// Explains why DNS did not find the name.
-    fn dns_failure(&mut self, lookup: &Lookup<'_>) {
+    pub(super) fn dns_failure(&mut self, lookup: &Lookup<'_>) {
         let queries = &lookup.attempt.queries;
         let label = lookup.label.as_ref().filter(|_| lookup.attempt.caller != CallerKind::Locator);
         let own = label.and_then(|label| self.own_name(label));
@@ -364,180 +364,9 @@ impl Case<'_, '_> {
         }
     }
 
-    fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
+    pub(super) fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
         if let Some(&first) = lookup.resolver.servers().first() {
             self.silent_server(lookup.client, first, &query.name, lookup.period(query));
-        }
-    }
-
-    /// Reports that the client's cache has an answer for `name` that the servers no longer give.
-    fn cached_answer(&mut self, lookup: &Lookup<'_>, name: &DnsName, trail: &Trail) {
-        let (client, is_negative) = (lookup.client, lookup.failed.found.is_empty());
-        let entry = lookup.resolver.cache.entry(name, lookup.attempt.started);
-        let until = entry.map_or(String::new(), |(until, _)| format!(" until {}", clock(*until)));
-        let profile = &lookup.resolver.config.profile;
-        let (code, what, key, life) = match is_negative {
-            true => (
-                "dns.negative-cache",
-                "a negative response".into(),
-                "dns.negative_cache_life",
-                profile.negative_cache_life,
-            ),
-            false => (
-                "dns.cached-answer",
-                abbreviate_list(&lookup.failed.found),
-                "dns.cache_life",
-                profile.cache_life,
-            ),
-        };
-        let summary = format!(
-            "{} has cached {what} for {name}{until}, so it did not ask {} for the current record.",
-            self.name(client),
-            self.name(trail.server)
-        );
-        let ttl = self
-            .zone_of(trail.server, &trail.name)
-            .map(|it| self.set(trail.server, &zone_key(it, "ttl"), "0s"));
-        let blame =
-            Blame::key(key).by_default(&quoted(&life.to_exact_string())).wanted("0s".to_string());
-        self.blame(client, code, summary, blame.or(ttl));
-    }
-
-    /// Explains a lookup that returned a wrong address.
-    fn wrong(&mut self, lookup: &Lookup<'_>) {
-        let (client, who, failed) = (lookup.client, self.name(lookup.client), lookup.failed);
-        let (name, found) = (failed.name.text(), abbreviate_list(&failed.found));
-        let is_cached = |it: &&Query| {
-            let entry = lookup.resolver.cache.entry(&it.name, lookup.attempt.started);
-            it.step.0 == QueryStep::Cached
-                && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
-        };
-        match (failed.method, lookup.attempt.queries.last()) {
-            (LookupOutcome::Number, _) => {
-                let summary = format!(
-                    "The name {name} consists only of digits, so socket programs on {who} read it as the address {found}."
-                );
-                let owner = lookup
-                    .label
-                    .as_ref()
-                    .and_then(|it| self.owner(it))
-                    .map_or(client, |it| it.host);
-                self.blame(
-                    owner,
-                    "dns.numeric-name",
-                    summary,
-                    Blame::key("computer").wanted(quoted(&format!("N{name}"))),
-                );
-            }
-            (LookupOutcome::HostsFile, _) => {
-                let label = lookup.label.as_ref();
-                let right = label.and_then(|it| self.owner(it)).map(|it| it.address);
-                let line = |(it, &address): (&DnsName, &Ipv4Addr)| {
-                    format!("{} {it}", right.filter(|_| Some(it) == label).unwrap_or(address))
-                };
-                let lines = array(lookup.resolver.config.hosts_file.iter().map(line));
-                let instead = right.filter(|it| !failed.found.contains(it));
-                let instead = instead.map_or(String::new(), |it| format!(" instead of {it}"));
-                let summary = format!(
-                    "The hosts file of {who} maps {name} to {found}{instead}, and takes precedence over the servers."
-                );
-                self.blame(
-                    client,
-                    "dns.hosts-file",
-                    summary,
-                    Blame::key("dns.hosts_file").wanted(lines),
-                );
-            }
-            (LookupOutcome::Dns, Some(query)) => self.wrong_query(lookup, query),
-            (LookupOutcome::Cache, Some(query)) if is_cached(&query) => {
-                self.wrong_query(lookup, query)
-            }
-            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => {
-                let summary = format!(
-                    "{} has the computer name {name} too, and answered the link-local query of {who}.",
-                    self.names_at(&failed.found)
-                );
-                if let Some(host) =
-                    self.host_at(failed.found[0]).filter(|_| failed.result == LookupResult::Wrong)
-                {
-                    self.blame(host, "dns.duplicate-name", summary, Blame::key("computer"));
-                }
-            }
-            _ => _ = self.ask_netbios(lookup),
-        }
-    }
-
-    fn wrong_query(&mut self, lookup: &Lookup<'_>, query: &Query) {
-        let Some(trail) = self.walk(lookup, query) else { return };
-        let (client, found) = (lookup.client, &lookup.failed.found);
-        let right = self.owner(&trail.name).map(|it| it.address);
-        let is_outdated = match &trail.end {
-            End::Record(now) => now != found && right.is_none_or(|it| now.contains(&it)),
-            _ => true,
-        };
-        let shadowed = self.own_name(&query.name).filter(|own| {
-            *own != query.name && trail.alias.is_none() && self.find_record(own).is_some()
-        });
-        if is_outdated && query.step.0 == QueryStep::Cached {
-            self.cached_answer(lookup, &query.name, &trail);
-        } else if let Some((server, until)) = trail.cached.filter(|_| is_outdated) {
-            let (from, key) = match trail.end {
-                End::Wins => ("WINS", "wins_cache"),
-                _ => (self.name(trail.server), "ttl"),
-            };
-            let summary = format!(
-                "{} has cached {} for {} from {from} until {}.",
-                self.name(server),
-                abbreviate_list(found),
-                trail.name,
-                clock(until)
-            );
-            let fix = self
-                .zone_of(trail.server, &trail.name)
-                .map(|it| self.set(trail.server, &zone_key(it, key), "0s"));
-            let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.server-cache", summary);
-            cause.candidates.extend(fix.map(|it| vec![it]));
-        } else if let End::Record(now) = &trail.end {
-            self.wrong_record(&trail, now);
-            if let Some(own) = shadowed {
-                let summary = format!(
-                    "{} finds {} before it tries {own}, the name of the intended host.",
-                    self.name(client),
-                    query.name
-                );
-                let search = array(own.parent().into_iter().chain(lookup.resolver.suffixes()));
-                self.blame(
-                    client,
-                    "dns.suffix-order",
-                    summary,
-                    Blame::key("dns.search").wanted(search),
-                );
-            }
-        } else if trail.end == End::Wins {
-            self.failed_wins_lookup(trail.server, &trail.name);
-        }
-    }
-
-    /// Explains why a lookup that found the right address took long.
-    fn slow(&mut self, lookup: &Lookup<'_>) {
-        let is_slow = |it: &&Query| lookup.period(it).1.since(it.started) >= SLOW;
-        let by_dns = lookup.failed.method == LookupOutcome::Dns;
-        if let Some(query) = lookup.attempt.queries.iter().find(is_slow) {
-            let first = lookup.resolver.servers().first().and_then(|&it| self.server_at(it));
-            let by_first = self.responder(lookup, query).is_some_and(|it| Some(it.0) == first);
-            let trail = self.walk(lookup, query).filter(|_| by_first);
-            if !trail.is_some_and(|it| self.delayed_upstream(&it, lookup.period(query))) {
-                self.silent_servers(lookup, query);
-            }
-        } else if lookup.attempt.ended.since(lookup.attempt.started) >= SLOW
-            && lookup.uses_netbios()
-        {
-            self.ask_netbios(lookup);
-            if !by_dns && !lookup.attempt.queries.is_empty() {
-                self.dns_failure(lookup);
-            }
-        } else if !by_dns && lookup.uses_netbios() {
-            self.ask_netbios(lookup);
         }
     }
 }

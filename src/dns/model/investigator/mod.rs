@@ -1,8 +1,9 @@
 //! Explains failed, wrong and slow lookups of hosts that have a resolver, and the DNS metrics.
 //!
-//! `lookup` follows a name through the resolver, `path` through the servers, and `records` explains
-//! why a zone lacks a record or has a wrong one. `docs/dns.md` lists the causes.
+//! `lookup` and `answers` follow a name through the resolver, `path` through the servers, and
+//! `records` explains why a zone lacks a record or has a wrong one. `docs/dns.md` lists the causes.
 
+mod answers;
 mod case;
 mod history;
 mod lookup;

@@ -44,6 +44,7 @@ impl Case<'_, '_> {
         };
         let lacks = format!("The zone {} on {who} has no record of {label}", zone.name);
         let key = self.record_key(server, name).expect("the trail ends in a zone");
+        let has_global = self.server(server).config.global_names.contains_key(&name.first_label());
         let is_zone = |it: &Option<DnsName>| it.as_ref().is_none_or(|it| *it == zone.name);
         let is_name = |it: &DnsName| it == name || *it == name.first_label();
         if let Some(at) =
@@ -82,7 +83,8 @@ impl Case<'_, '_> {
             );
         } else if let Some((other, _)) = self.find_record(name) {
             self.not_replicated(other, server, name, &lacks);
-        } else if let Some((other, data)) = self.find_global(name).filter(|_| trail.alias.is_none())
+        } else if let Some((other, data)) =
+            self.find_global(name).filter(|_| trail.alias.is_none() && !has_global)
         {
             let summary = format!(
                 "{lacks}, and the name is in GlobalNames on {} but not on {who}.",
