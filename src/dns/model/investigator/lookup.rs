@@ -326,8 +326,16 @@ impl Case<'_, '_> {
                 ("dns.devolution", why, blame.or(other))
             } else {
                 let why = format!("has no search list and tries only the suffix {tried}");
-                let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
-                ("dns.other-suffix", why, blame.or(other))
+                let domain = domain.map(|it| quoted(it.as_str()));
+                // A static domain that has a zone is probably intended, and needs a search list.
+                let own = resolver.config.domain.as_ref();
+                let blame = match own.and_then(|own| self.server_for(own)) {
+                    Some(_) => Blame::key("dns.search")
+                        .wanted(search)
+                        .or(domain.map(|it| self.set(client, DOMAIN, &it))),
+                    None => Blame::key(DOMAIN).wanted(domain).or(other),
+                };
+                ("dns.other-suffix", why, blame)
             }
         };
         self.blame(client, code, format!("{who} {why}{has}."), blame);

@@ -3,6 +3,7 @@
 
 use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, array, zone_key};
 use super::path::Trail;
+use crate::model::resolver_config::profile_of;
 use crate::server::Authority;
 use crate::{CONTROLLERS, DnsName, PORT, UpdateRefusal, ZoneData};
 use std::net::Ipv4Addr;
@@ -12,7 +13,7 @@ use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::document::{quoted, quoted_key, write_value};
 use winstorm_scenario::metrics::CauseKind;
-use winstorm_scenario::{HostProfile, HostRef, Port, Unreachable};
+use winstorm_scenario::{HostRef, Port, Unreachable};
 
 /// A period that includes the latest attempt of a host that keeps retrying its dynamic update.
 const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
@@ -275,7 +276,7 @@ impl Case<'_, '_> {
         let (record, servers) = (self.add_record(server, name), array([self.name(server)]));
         let domain = name.parent().map(|it| quoted(it.as_str()));
         let resolver = self.resolver(host);
-        let is_capable = version >= HostProfile::W2k && version != HostProfile::Samba;
+        let is_capable = profile_of(version, None).register;
         if !is_capable && resolver.is_none_or(|it| !it.config.profile.register) {
             let summary =
                 format!("{state}, and {who} runs {version}, which does not register in DNS.");
