@@ -54,10 +54,13 @@ impl Case<'_, '_> {
         let client = failed.client;
         let label: Option<DnsName> = failed.name.text_in(self.plan.code_page).parse().ok();
         let Some(resolver) = self.resolver(client) else {
-            return label
-                .iter()
-                .filter(|_| failed.found.is_empty())
-                .for_each(|it| self.no_resolver(client, it));
+            if failed.found.is_empty() {
+                label.iter().for_each(|label| self.no_resolver(client, label));
+                if self.plan.wins_servers().next().is_none() {
+                    self.inquiry.ask(&UnresolvedName { client, name: failed.name });
+                }
+            }
+            return;
         };
         if self.is_unavailable(client) {
             return;
