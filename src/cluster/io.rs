@@ -503,6 +503,19 @@ pub enum GiveUpReason {
     NoRoom,
 }
 
+/// The reason that a group's owner does not start or move the group.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Inaction {
+    /// The node is not a possible owner of this resource, so it starts none of the group.
+    NotPossibleOwner(ResourceId),
+    /// The persistent state of this resource, or of its group, is offline.
+    SetOffline(ResourceId),
+    /// This preferred owner is available, but the group does not allow failback.
+    FailbackPrevented(NodeId),
+    /// This preferred owner is available, but the failback window opens only after this time.
+    FailbackWaits(NodeId, SimDuration),
+}
+
 /// The reason that a checkpoint's subtree is saved (Q174070).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SaveCause {
@@ -582,6 +595,12 @@ pub enum ClusterObservation {
         resource: ResourceId,
         /// The reason that the resource is not restarted.
         why: GiveUpReason,
+    },
+    /// This node owns a group and has decided not to start or move it.
+    Declined {
+        group: GroupId,
+        /// The reason for the decision.
+        why: Inaction,
     },
     /// A checkpoint file is being written. Until `CheckpointSaved`, the file may hold the old or
     /// the new contents.

@@ -59,9 +59,9 @@ pub use events::ClusterEvent;
 pub(crate) use io::CLUSDB;
 pub use io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
-    FileOperation, FileResult, GiveUpReason, HaltReason, Part, RegistryAction, RegistryReply,
-    ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult, StartSwitches,
-    Ticket,
+    FileOperation, FileResult, GiveUpReason, HaltReason, Inaction, Part, RegistryAction,
+    RegistryReply, ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult,
+    StartSwitches, Ticket,
 };
 pub use node::{ClusterNode, PORT};
 pub use profile::ClusterProfile;

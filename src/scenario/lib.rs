@@ -73,6 +73,7 @@ mod setup;
 mod source;
 mod sources;
 mod step;
+mod suspect;
 mod swarm;
 mod target;
 mod types;
@@ -140,6 +141,7 @@ pub use keyword::{
     Reporting, keyword, table_keyword,
 };
 pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
+pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};

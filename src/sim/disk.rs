@@ -345,6 +345,11 @@ impl Disk {
         self.state().generation += 1;
     }
 
+    /// Returns `true` if [`Disk::set_full`] has filled the disk.
+    pub(crate) fn is_full(&self) -> bool {
+        self.state().full
+    }
+
     /// Sets whether writes that need more space fail with "disk full".
     pub fn set_full(&self, full: bool) {
         self.state().full = full;

@@ -55,6 +55,7 @@ mod reference;
 mod registries;
 mod regressions;
 mod report;
+mod role_causes;
 mod rule_coverage;
 mod run_reporting;
 mod saved_sweeps;

@@ -9,6 +9,7 @@ use super::metrics::BrowserCollector;
 use super::metrics::census::ElectorateState;
 use super::metrics::requests::ExpectedServers;
 use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
+use super::questions::BrowserCheck;
 use super::service::{browser_statuses, lists};
 use super::targets::{browsers_in, group, named_browsers, read_filter};
 use crate::wire::browse::FrameKind;
@@ -251,6 +252,7 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
         let is = if hosts.len() > 1 { "s are" } else { " is" };
         Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
     });
+    let condition = condition.with_fact(BrowserCheck::Masters(filter, count));
     Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
 
@@ -262,7 +264,7 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    Some(electorate_condition(description, filter, affects_lists, fits, |it, view| {
+    let condition = electorate_condition(description, filter, affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
         let Some((host, _)) = browser else {
             return Some("no host maintains a browse list".into());
@@ -270,7 +272,8 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
         let name = view.seen::<BrowserCollector>()?.census.names[server].text();
         let who = view.plan.name_of(HostRef(host.0));
         Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
-    }))
+    });
+    Some(condition.with_fact(BrowserCheck::Complete(filter)))
 }
 
 fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -281,15 +284,16 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let has = move |status: &BrowserStatus| {
         role.map_or(status.is_domain_master, |role| status.role == role)
     };
-    let all = hosts.clone();
+    let (all, check) = (hosts.clone(), BrowserCheck::Role(hosts.clone(), role));
     let mismatch = move |view: &View<'_>| {
         all.iter().copied().find(|&h| !browser_statuses(h, view.world).any(has))
     };
-    Some(unless(description, hosts, affects_roles, mismatch, |host, view| {
+    let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
         let is =
             browser_statuses(host, view.world).next().map_or("not on the network", describe_role);
         format!("{} is {is}", view.plan.name_of(host))
-    }))
+    });
+    Some(condition.with_fact(check))
 }
 
 /// The reason that `in_browse_list` or `not_in_browse_list` does not hold.
@@ -311,6 +315,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let description = format!("{what} {are}{not} in the browse {noun} of {whose}");
     let all = at.as_ref().map_or_else(|| builder.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
+    let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
     let mismatch = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
         hosts.retain(|&host| browser_statuses(host, view.world).any(BrowserStatus::keeps_list));
@@ -323,13 +328,14 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
             None => (wanted && hosts.is_empty()).then_some(ListMismatch::NoList),
         }
     };
-    Some(unless(description, about, affects_lists, mismatch, move |mismatch, view| {
+    let condition = unless(description, about, affects_lists, mismatch, move |mismatch, view| {
         let ListMismatch::Entry(host, name) = mismatch else {
             return "none of these hosts maintains a browse list".into();
         };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
-    }))
+    });
+    Some(condition.with_fact(check))
 }
 
 /// Reads the servers (`hosts`) and domains (`domains`) named in `table`. Returns each name with the
@@ -376,6 +382,8 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let description = format!("browsing from {who} {does} {what}");
     let names = Vec::from_iter(shows.iter().flatten().map(|&host| builder.plan.listed_as(host)));
     let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
+    let check =
+        BrowserCheck::Browsed { hosts: hosts.clone(), shows: names.clone(), succeeds: wanted };
     let mismatch = move |view: &View<'_>| {
         let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
         let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
@@ -395,7 +403,11 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option
     let concerns = |what: &HostEventKind<'_>| {
         matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
     };
-    Some(unless(description, hosts, concerns, mismatch, |found, _| found).with_fact(looked_for))
+    Some(
+        unless(description, hosts, concerns, mismatch, |found, _| found)
+            .with_fact(looked_for)
+            .with_fact(check),
+    )
 }
 
 fn frames_sent(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {

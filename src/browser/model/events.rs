@@ -91,6 +91,12 @@ pub(super) enum BrowseRequestEvent {
 
 impl ProtocolEvent for BrowseRequestEvent {}
 
+/// The browse request that has just started is for this domain instead of the host's own.
+#[derive(Clone, Debug)]
+pub(super) struct ForeignRequest(pub NetbiosName);
+
+impl ProtocolEvent for ForeignRequest {}
+
 /// The number of bytes that a host sent to fetch or serve a list.
 #[derive(Clone, Debug)]
 pub(super) struct SessionBytes(pub usize);

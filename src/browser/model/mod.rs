@@ -8,12 +8,14 @@ mod events;
 mod formatter;
 mod frames;
 mod invariants;
+mod investigator;
 mod keywords;
 pub mod mailslots;
 mod metrics;
 mod packets;
 mod plan;
 mod ports;
+mod questions;
 mod registry;
 mod service;
 mod sessions;
@@ -76,6 +78,7 @@ pub static BROWSERS: Plugin = Plugin {
         charts: &metrics::CHARTS,
         events: descriptions::events,
         formatter: formatter::formatter,
+        investigator: investigator::investigator,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,

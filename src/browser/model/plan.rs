@@ -33,6 +33,8 @@ pub(super) struct ElectorateFilter {
 }
 
 impl ElectorateFilter {
+    pub(super) const ALL: ElectorateFilter = ElectorateFilter { group: None, subnet: None };
+
     pub(super) fn matches(self, it: &Electorate) -> bool {
         self.group.is_none_or(|own| own == it.group) && self.subnet.is_none_or(|on| on == it.subnet)
     }

@@ -4,6 +4,7 @@
 use super::descriptions::log_entry;
 use super::events::{
     AdapterEvent, BrowseRequestEvent, BrowserId, BrowserStatus, Electorate, EventKind,
+    ForeignRequest,
 };
 use super::plan::BrowserPlan;
 use super::registry::configured;
@@ -72,6 +73,11 @@ pub(super) fn browser_status((host, adapter): BrowserId, world: &World) -> Optio
     service.adapters.get(usize::from(adapter))?.status.as_ref()
 }
 
+/// Returns the state machine of `host`, or `None` if it is not running.
+pub(super) fn machine_of(host: HostRef, world: &World) -> Option<&BrowserHost> {
+    world.host(host.id()).service::<BrowserService>()?.machine.as_ref()
+}
+
 /// Returns a browser's server list, or `None` if the browser is not a master.
 pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
     browser_status(id, world).filter(|status| status.is_master())?;
@@ -114,6 +120,9 @@ impl BrowserService {
         cx: &mut HostContext<'_>,
     ) {
         cx.emit_event(BrowseRequestEvent::Started(request));
+        if let Some(domain) = domain.filter(|&domain| domain != self.plan.config.domain) {
+            cx.emit_event(ForeignRequest(domain));
+        }
         if self.machine.is_none() {
             cx.emit_event(BrowseRequestEvent::Finished(request, Err(BrowseFailure::NotReady)));
         }

@@ -1,6 +1,6 @@
 //! The state of a group: the part that every member shares, and the part that only its owner uses.
 
-use crate::{GroupConfig, NodeId, OwnerChange, ResourceId};
+use crate::{GroupConfig, Inaction, NodeId, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
 
@@ -51,6 +51,8 @@ pub(super) struct Group {
     pub failback_due: bool,
     /// Whether the group has failed over too often and stays offline until the next retry.
     pub given_up: bool,
+    /// The reason that was last reported for not starting the group.
+    pub declined: Option<Inaction>,
 }
 
 impl Group {
@@ -68,6 +70,7 @@ impl Group {
             activity: Activity::Steady,
             failback_due: false,
             given_up: false,
+            declined: None,
         }
     }
 

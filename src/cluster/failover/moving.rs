@@ -7,7 +7,7 @@ use super::resource::Phase;
 use super::timers::Timer;
 use super::{Failover, Purpose};
 use crate::context::{Context, Notice, Proposer};
-use crate::{ClusterObservation, Failback, GroupId, NodeId, OwnerChange, Update};
+use crate::{ClusterObservation, Failback, GroupId, Inaction, NodeId, OwnerChange, Update};
 use winstorm_base::SimDuration;
 
 /// The delay between successive nodes' attempts to claim a group whose owner has left. The first
@@ -89,6 +89,7 @@ impl Failover {
         group.activity = Activity::Steady;
         group.failback_due = false;
         group.given_up = false;
+        group.declined = None;
         for resource in group.resources.clone() {
             self.force_stop(resource, cx);
         }
@@ -254,6 +255,9 @@ impl Failover {
         let target = self.failback_target(group, cx.me);
         let wait = failback_wait(group.config.failback, cx.now.wall);
         let (Some(to), Some(wait)) = (target, wait) else {
+            if let Some(why) = target.map(Inaction::FailbackPrevented) {
+                cx.observe(ClusterObservation::Declined { group: id, why });
+            }
             self.timers.clear(Timer::Failback(id));
             self.group_mut(id).failback_due = false;
             return;
@@ -261,6 +265,8 @@ impl Failover {
         if !wait.is_zero() {
             if !self.timers.is_set(Timer::Failback(id)) {
                 self.timers.set(Timer::Failback(id), cx.now.time + wait);
+                let why = Inaction::FailbackWaits(to, wait);
+                cx.observe(ClusterObservation::Declined { group: id, why });
             }
             return;
         }

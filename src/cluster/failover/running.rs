@@ -9,7 +9,10 @@ use super::resource::{Hold, Phase};
 use super::timers::Timer;
 use super::{Failover, Group};
 use crate::context::{Context, Notice};
-use crate::{ClusterEvent, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind};
+use crate::{
+    ClusterEvent, ClusterObservation, GiveUpReason, GroupId, Inaction, NodeId, ResourceCall,
+    ResourceId, ResourceKind,
+};
 use winstorm_base::SortedSet;
 
 impl Failover {
@@ -21,8 +24,15 @@ impl Failover {
             return;
         };
         let order = group.resources.clone();
-        let may_start = self.stop.is_none() && self.can_host(group, cx.me);
+        let declined = self.reason_not_to_start(group, cx.me);
+        let can_host = !matches!(declined, Some(Inaction::NotPossibleOwner(_)));
+        let may_start = self.stop.is_none() && can_host;
         let runnable = self.runnable_resources(group);
+        if std::mem::replace(&mut self.group_mut(id).declined, declined) != declined
+            && let Some(why) = declined
+        {
+            cx.observe(ClusterObservation::Declined { group: id, why });
+        }
         for &resource in order.iter().rev() {
             let phase = self.resources[&resource].phase;
             let runs = matches!(phase, Phase::Restoring | Phase::Starting | Phase::Online);
@@ -44,6 +54,21 @@ impl Failover {
             }
         }
         self.advance_group(id, cx);
+    }
+
+    /// Returns the reason why `node` does not start all resources of a group, if there is one.
+    fn reason_not_to_start(&self, group: &Group, node: NodeId) -> Option<Inaction> {
+        let mut reason = None;
+        for &id in &group.resources {
+            let resource = &self.resources[&id];
+            if !resource.can_run_on(node) {
+                return Some(Inaction::NotPossibleOwner(id));
+            }
+            if !resource.persistent_state.unwrap_or(group.config.online_at_start) {
+                reason.get_or_insert(Inaction::SetOffline(id));
+            }
+        }
+        reason
     }
 
     /// Returns the resources of a group that may run now. A resource qualifies if it is meant to be

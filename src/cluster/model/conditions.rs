@@ -10,6 +10,7 @@ use super::lowering::refs::{
 };
 use super::oracle::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::plan::{ClusterPlanExt, ClusterRef};
+use super::questions::{ClusterCheck, Subject};
 use super::steps::checkpointed_key;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
@@ -46,9 +47,16 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let owner = node_names(builder, cluster, &[node]);
             let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
-            Some(on_state(builder, cluster, description, now, move |site, view| {
-                Some(format!("the owner is {}", node_name(site, site.owner(group), view)))
-            }))
+            Some(on_state(
+                builder,
+                cluster,
+                Subject::Owner(group, node),
+                description,
+                now,
+                move |site, view| {
+                    Some(format!("the owner is {}", node_name(site, site.owner(group), view)))
+                },
+            ))
         },
     ),
     table_keyword(
@@ -63,13 +71,20 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 state_of(id, site, world).unwrap_or(ResourceState::Offline)
             };
             let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
-            Some(on_state(builder, cluster, description, now, move |site, view| {
-                let name = name_of(id, site, view.world);
-                Some(match resource(id, site, view.world) {
-                    None => format!("{name} has been deleted"),
-                    Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
-                })
-            }))
+            Some(on_state(
+                builder,
+                cluster,
+                Subject::State(id, wanted),
+                description,
+                now,
+                move |site, view| {
+                    let name = name_of(id, site, view.world);
+                    Some(match resource(id, site, view.world) {
+                        None => format!("{name} has been deleted"),
+                        Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
+                    })
+                },
+            ))
         },
     ),
     table_keyword(
@@ -90,9 +105,14 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description =
                 format!("{} has {many} online", describe_group(builder, cluster, group));
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
-            Some(on_state(builder, cluster, description, now, move |site, view| {
-                Some(format!("{} online", there(site, view.world)))
-            }))
+            Some(on_state(
+                builder,
+                cluster,
+                Subject::Online(vec![group], None),
+                description,
+                now,
+                move |site, view| Some(format!("{} online", there(site, view.world))),
+            ))
         },
     ),
     keyword(
@@ -104,7 +124,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = &builder.plan.cluster(cluster).name;
             let description = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            Some(on_state(builder, cluster, description, now, |site, view| {
+            Some(on_state(builder, cluster, Subject::OneOwner, description, now, |site, view| {
                 let (group, owners) = contested(site, view.world)?;
                 let name = &site.spec().config.groups[usize::from(group.0)].name;
                 Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
@@ -119,7 +139,14 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let description = format!("cluster {} is formed", builder.plan.cluster(cluster).name);
             let now =
                 |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
-            let condition = on_state(builder, cluster, description, now, |_, _| None);
+            let condition = on_state(
+                builder,
+                cluster,
+                Subject::Members(Vec::new()),
+                description,
+                now,
+                |_, _| None,
+            );
             // List no hosts, because this condition is meaningful even for nodes that never
             // started.
             Some(Condition { about: Vec::new(), ..condition })
@@ -157,7 +184,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 let site = &view.world.clusters()[cluster.index()];
                 Some(checkpoint_equals(site, id, key.as_deref(), view.world).unwrap_or(false))
             };
-            Some(Condition::level(description, about, concerns, now, |_| None))
+            let check = ClusterCheck(cluster, Subject::Checkpoint(id));
+            Some(Condition::level(description, about, concerns, now, |_| None).with_fact(check))
         },
     ),
     keyword(
@@ -377,6 +405,7 @@ static VIOLATION: Spec = spec(
 fn on_state(
     builder: &PlanBuilder<'_>,
     cluster: ClusterRef,
+    subject: Subject,
     description: String,
     now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
     found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
@@ -392,6 +421,7 @@ fn on_state(
     Condition::level(description, about, concerns, now, move |view| {
         found(&view.world.clusters()[site], view)
     })
+    .with_fact(ClusterCheck(cluster, subject))
 }
 
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.
@@ -462,10 +492,10 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let there = move |group: GroupId, site: &ClusterSite, world: &World| {
         group_online(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
     };
-    let all = groups.clone();
+    let (all, subject) = (groups.clone(), Subject::Online(groups.clone(), on));
     let now =
         move |site: &ClusterSite, world: &World| all.iter().all(|group| there(*group, site, world));
-    Some(on_state(builder, cluster, description, now, move |site, view| {
+    Some(on_state(builder, cluster, subject, description, now, move |site, view| {
         let offender = groups.iter().find(|group| !there(**group, site, view.world));
         let group = *offender.or(groups.first())?;
         let name = site.spec().config.groups.get(usize::from(group.0))?.name.as_str();
@@ -532,11 +562,12 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         false => node_names(builder, cluster, &nodes),
     };
     let description = format!("cluster {} has {who} up", plan.name);
+    let subject = Subject::Members(nodes.clone());
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
     };
-    let condition = on_state(builder, cluster, description, now, |site, view| {
+    let condition = on_state(builder, cluster, subject, description, now, |site, view| {
         let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
         Some(match there.len() {
@@ -606,7 +637,7 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
             })
         });
     }
-    Some(condition)
+    Some(condition.with_fact(ClusterCheck(cluster, Subject::LostChanges(id, range))))
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -634,7 +665,7 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
             (!seen.was_online(group)).then_some("the group was never online")
         });
     }
-    Some(condition)
+    Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
 }
 
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.

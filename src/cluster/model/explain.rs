@@ -185,7 +185,12 @@ pub(crate) fn describe_quorum_of(builder: &PlanBuilder<'_>, cluster: ClusterRef)
 }
 
 pub(crate) fn describe_group(builder: &PlanBuilder<'_>, of: ClusterRef, id: GroupId) -> String {
-    match builder.plan.cluster(of).config.groups[usize::from(id.0)].name.as_str() {
+    group_phrase(&builder.plan.cluster(of).config.groups[usize::from(id.0)].name)
+}
+
+/// Returns the noun phrase for the group with the given name.
+pub(super) fn group_phrase(name: &str) -> String {
+    match name {
         "Cluster Group" => "the Cluster Group".to_string(),
         name => format!("group {name}"),
     }

@@ -10,6 +10,7 @@ mod events;
 mod explain;
 mod faults;
 mod grammar;
+mod investigator;
 pub mod keywords;
 mod lowering;
 pub mod metrics;
@@ -17,6 +18,7 @@ pub mod oracle;
 mod packets;
 pub mod plan;
 mod publish;
+mod questions;
 mod registry;
 mod repairs;
 mod resources;
@@ -89,11 +91,11 @@ pub static CLUSTER: Plugin = Plugin {
         }],
         events: events::events,
         formatter: oracle::formatter,
+        investigator: investigator::investigator,
         packet: packets::packet,
         state: oracle::state,
         lane: oracle::lane,
         topology,
-        ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")
 };

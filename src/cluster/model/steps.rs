@@ -7,6 +7,7 @@ use super::grammar::CLUSTER_SELECTOR;
 use super::keywords::ANY_CLUSTER;
 use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
+use super::questions::{FailsResource, MovesGroup};
 use super::{ClusterSite, ClusterWorld, configuration};
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
 use std::sync::Arc;
@@ -107,7 +108,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let what = describe_resource(builder, cluster, id) + " is forced to fail";
             let step = Recipient::any(cluster).step(what, Control::FailResource(id), |_| None);
-            Some(stops(step, cluster, id))
+            Some(stops(step.with_fact(FailsResource(cluster, id)), cluster, id))
         },
     ),
     configuration::CREATE_RESOURCE,
@@ -386,18 +387,20 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         let is_there = to.is_some() && view.site.owner(group) == to;
         is_there.then_some(format!("{} is already on that node", view.group(group)?))
     });
-    Some(step.with_change_check(move |world| -> EffectCheck {
-        let now = move |world: &World| {
-            let site = &world.clusters()[cluster.index()];
-            (site.owner(group), group_online(group, site, world))
-        };
-        // The group is gone once it has left its owner, or is no longer online although it was.
-        let (owner, online) = now(world);
-        Arc::new(move |world| {
-            let (here, is_online) = now(world);
-            here != owner || online && !is_online
-        })
-    }))
+    Some(step.with_fact(MovesGroup(cluster, group)).with_change_check(
+        move |world| -> EffectCheck {
+            let now = move |world: &World| {
+                let site = &world.clusters()[cluster.index()];
+                (site.owner(group), group_online(group, site, world))
+            };
+            // The group is gone once it has left its owner, or is no longer online although it was.
+            let (owner, online) = now(world);
+            Arc::new(move |world| {
+                let (here, is_online) = now(world);
+                here != owner || online && !is_online
+            })
+        },
+    ))
 }
 
 /// Reads the arguments of a checkpoint step.

@@ -74,7 +74,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             builder.require_program(&hosts.hosts, &program, service.span);
             let description =
                 format!("{program} is running on {}", builder.describer().target(&hosts));
-            let wanted = program.clone();
+            let (wanted, check) = (program.clone(), ServiceCheck(hosts.clone(), program.clone()));
             let concerns = |what: &HostEventKind| {
                 matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
             };
@@ -83,7 +83,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 true => format!("{program} is running on {name}"),
                 false => format!("{program} is not running on {name}"),
             };
-            Some(host_condition(description, hosts, concerns, holds, found))
+            Some(host_condition(description, hosts, concerns, holds, found).with_fact(check))
         },
     ),
 ];
@@ -153,12 +153,44 @@ fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
 }
 
 /// The expected state of a registry value.
-#[derive(Clone)]
-enum WantedData {
+#[derive(Clone, PartialEq)]
+pub(super) enum WantedData {
     Absent,
     Present,
     Equals(Data),
 }
+
+/// A test of a registry value or, if `name` is `None`, of a key.
+#[derive(Clone, PartialEq)]
+pub(super) struct ValueTest {
+    pub key: KeyPath,
+    pub name: Option<String>,
+    pub wanted: WantedData,
+}
+
+impl ValueTest {
+    pub(super) fn holds(&self, registry: &winstorm_registry::Registry) -> bool {
+        let key = &self.key;
+        match (&self.name, &self.wanted) {
+            (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
+            (Some(name), WantedData::Absent) => registry.get(key, name).is_none(),
+            (Some(name), WantedData::Present) => registry.get(key, name).is_some(),
+            (Some(name), WantedData::Equals(data)) => registry.get(key, name) == Some(data),
+        }
+    }
+
+    /// Returns a noun phrase for the value or key.
+    pub(super) fn subject(&self) -> String {
+        let key = &self.key;
+        self.name.as_ref().map_or(key.to_string(), |name| format!("{} in {key}", value_name(name)))
+    }
+}
+
+/// The question why a `registry_value` condition has the unwanted result.
+pub(super) struct RegistryCheck(pub HostTarget, pub ValueTest);
+
+/// The question why a `service_runs` condition has the unwanted result.
+pub(super) struct ServiceCheck(pub HostTarget, pub String);
 
 fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
@@ -188,9 +220,10 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
         _ => value,
     };
     let (hosts, path) = (hosts?, path?);
-    let what = value.as_ref().map_or(path.to_string(), |v| format!("{} in {path}", value_name(v)));
+    let test = ValueTest { key: path.clone(), name: value.clone(), wanted };
+    let what = test.subject();
     let on = builder.describer().target(&hosts);
-    let description = match &wanted {
+    let description = match &test.wanted {
         WantedData::Absent => format!("{what} does not exist on {on}"),
         WantedData::Present => format!("{what} exists on {on}"),
         WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
@@ -199,31 +232,24 @@ fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let concerns = move |what: &HostEventKind| {
         matches!(what, Up | Down(_) | Registry) || moves && what.moves_roles()
     };
-    let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
-    let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
+    let (same, check) = (hosts.clone(), RegistryCheck(hosts.clone(), test.clone()));
+    let has = move |host: &Host| {
+        host.is_up() && host.system().is_some_and(|it| test.holds(it.registry()))
+    };
     let (key, name) = (path.clone(), value.clone());
     let found =
         move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
-    Some(host_condition(description, hosts, concerns, has, found).echoes(move |step| {
-        step.facts.of::<Edits>().any(|Edits(written, set)| {
-            let here = same.selection == written.selection
-                && same.hosts.iter().all(|host| written.hosts.contains(host));
-            let is_it =
-                |(k, v): &(KeyPath, String)| *k == key && name.as_ref().is_none_or(|n| n == v);
-            here && set.as_ref().is_some_and(is_it)
-        })
-    }))
-}
-
-fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &WantedData) -> bool {
-    let Some(system) = host.system().filter(|_| host.is_up()) else { return false };
-    let registry = system.registry();
-    match (name, wanted) {
-        (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
-        (Some(name), WantedData::Absent) => registry.get(key, name).is_none(),
-        (Some(name), WantedData::Present) => registry.get(key, name).is_some(),
-        (Some(name), WantedData::Equals(data)) => registry.get(key, name) == Some(data),
-    }
+    Some(host_condition(description, hosts, concerns, has, found).with_fact(check).echoes(
+        move |step| {
+            step.facts.of::<Edits>().any(|Edits(written, set)| {
+                let here = same.selection == written.selection
+                    && same.hosts.iter().all(|host| written.hosts.contains(host));
+                let is_it =
+                    |(k, v): &(KeyPath, String)| *k == key && name.as_ref().is_none_or(|n| n == v);
+                here && set.as_ref().is_some_and(is_it)
+            })
+        },
+    ))
 }
 
 fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {
@@ -239,7 +265,7 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 }
 
 /// Returns whether a service or program is running on `host`.
-fn runs(host: &Host, program: &str) -> bool {
+pub(super) fn runs(host: &Host, program: &str) -> bool {
     let mut programs = host.system().into_iter().flat_map(|system| system.programs());
     let is_program = |name: &str| name.eq_ignore_ascii_case(program);
     host.is_up() && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)

@@ -2,11 +2,15 @@
 
 mod conditions;
 mod invariants;
+mod investigator;
+mod questions;
 mod registry;
 mod steps;
 mod workloads;
 
-use crate::{Instrumentation, Keywords, Plugin};
+pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
+
+use crate::{Instrumentation, Keywords, Plugin, Reporting};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Plugin = Plugin {
@@ -28,5 +32,6 @@ pub static REGISTRIES: Plugin = Plugin {
         conditions: conditions::REGISTRY_CONDITIONS,
         ..Keywords::EMPTY
     },
+    reporting: Reporting { investigator: investigator::investigator, ..Reporting::EMPTY },
     ..Plugin::named("registry")
 };

@@ -87,7 +87,46 @@ pub enum MediaError {
     },
 }
 
+/// A reason why a node cannot use a shared disk.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum DiskDefect {
+    /// No disk has the expected signature.
+    Missing,
+    /// The cable of the node or of the disk is unplugged.
+    Disconnected,
+    /// The disk has failed.
+    Failed,
+    /// The disk has no free space.
+    Full,
+}
+
+impl DiskDefect {
+    /// Returns a verb phrase to follow the disk's name, such as "is full".
+    pub const fn description(self) -> &'static str {
+        match self {
+            DiskDefect::Missing => "was replaced or has another signature",
+            DiskDefect::Disconnected => "is disconnected from the node",
+            DiskDefect::Failed => "has failed",
+            DiskDefect::Full => "is full",
+        }
+    }
+}
+
 impl SharedBus {
+    /// Returns the fault that currently keeps `node` from using `disk`, if there is one.
+    pub fn defect(&self, node: Initiator, disk: Signature) -> Option<DiskDefect> {
+        let Some(disk) = self.disks.iter().find(|it| it.signature == disk) else {
+            return Some(DiskDefect::Missing);
+        };
+        if !disk.cable || !self.nodes[usize::from(node.0)].cable {
+            Some(DiskDefect::Disconnected)
+        } else if disk.failed {
+            Some(DiskDefect::Failed)
+        } else {
+            disk.platter.is_full().then_some(DiskDefect::Full)
+        }
+    }
+
     /// Injects or repairs a fault.
     ///
     /// # Errors

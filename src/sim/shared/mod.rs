@@ -38,7 +38,7 @@ mod volume;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use faults::{BusFault, MediaError};
+pub use faults::{BusFault, DiskDefect, MediaError};
 pub(crate) use params::CACHE_BYTES_MAX;
 pub use params::{BusParams, BusQuirks, EVENTS_MAX};
 pub use types::{

@@ -11,8 +11,8 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, HostRef, Keyword, PerHostCondition, PlanBuilder, Step, View,
-    first_mismatch, table_keyword,
+    Condition, ConditionEvaluation, CountRange, HostRef, Keyword, PerHostCondition, PlanBuilder,
+    Step, View, first_mismatch, table_keyword,
 };
 use winstorm_wire::NetbiosName;
 
@@ -91,16 +91,33 @@ pub(super) struct PlannedDatagram(NetbiosName, NetbiosName);
 /// A filter that selects the datagrams counted by a condition, by source and destination name. The
 /// filter also holds the condition's location in the scenario file.
 #[derive(Copy, Clone, Debug)]
-struct CountedDatagrams {
+pub(super) struct CountedDatagrams {
     from: Option<NetbiosName>,
     to: Option<NetbiosName>,
     span: Span,
 }
 
 impl CountedDatagrams {
-    fn include(&self, from: NetbiosName, to: NetbiosName) -> bool {
+    /// Returns the number of selected datagrams that `host` has received.
+    pub(super) fn received_by(&self, host: HostRef, view: &View<'_>) -> u64 {
+        let all =
+            view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host.id()));
+        all.iter().filter(|(from, to)| self.include(*from, *to)).count() as u64
+    }
+
+    pub(super) fn include(&self, from: NetbiosName, to: NetbiosName) -> bool {
         self.from.is_none_or(|own| own.base() == from.base()) && self.to.is_none_or(|own| own == to)
     }
+}
+
+/// Marks a step with the hosts that send a datagram, and with its destination.
+pub(super) struct SendsDatagram(pub Vec<HostRef>, pub NetbiosName);
+
+/// The question why a `received_datagrams` condition does not hold.
+pub(super) struct DatagramCheck {
+    pub hosts: Vec<HostRef>,
+    pub counted: CountedDatagrams,
+    pub within: CountRange,
 }
 
 /// Rejects conditions on datagrams that no step sends, because they would be vacuous.
@@ -126,13 +143,14 @@ fn send(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         (builder.describer().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
     let (bytes, name) = (message.len(), describe_destination(to));
     let description = format!("{who} {sends} a datagram of {bytes} bytes to {name}");
-    Some(Step::at_each(&hosts, description, netbios_unavailable, move |host, context| {
+    let step = Step::at_each(&hosts, description, netbios_unavailable, move |host, context| {
         if netbios_unavailable(host, context.world).is_none() {
             context.world.with(host.id(), context.sched, |program: &mut MailslotProgram, cx| {
                 program.send(to, &message, cx);
             });
         }
-    }))
+    });
+    Some(step.with_fact(SendsDatagram(hosts, to)))
 }
 
 fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -155,11 +173,7 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         describer.hosts(&hosts),
         within.describe(|n| n.to_string()),
     );
-    let count = move |host: HostRef, view: &View<'_>| {
-        let all =
-            view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host.id()));
-        all.iter().filter(|(from, to)| counted.include(*from, *to)).count() as u64
-    };
+    let count = move |host: HostRef, view: &View<'_>| counted.received_by(host, view);
     let all = hosts.clone();
     let found = move |view: &View<'_>| {
         let host = first_mismatch(&all, |host| within.holds(count(host, view)))?;
@@ -172,7 +186,8 @@ fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         holds: Box::new(move |host, view| within.holds(count(host, view))),
         found: Box::new(found),
     };
-    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)))
+    let check = DatagramCheck { hosts: hosts.clone(), counted, within };
+    Some(Condition::new(description, hosts, ConditionEvaluation::Each(each)).with_fact(check))
 }
 
 fn destination(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {

@@ -4,6 +4,7 @@
 //! If a plan sends any datagram, the program is installed on every host with NetBT, whether or not
 //! it runs a browser.
 
+mod investigator;
 mod keywords;
 mod metrics;
 mod oracle;
@@ -11,6 +12,7 @@ mod service;
 
 pub(super) use service::addressees;
 
+use investigator::DatagramInvestigator;
 use keywords::PlannedDatagram;
 use metrics::DatagramCollector;
 use oracle::DatagramOracle;
@@ -41,7 +43,13 @@ pub static MAILSLOTS: Plugin = Plugin {
         metrics: &[(Heading::CLIENTS, metrics::METRICS)],
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
+    reporting: Reporting {
+        ranks: &[("datagrams.", Rank::First(25))],
+        investigator: |plan| {
+            MailslotSetup.is_used_by(plan).then(|| Box::<DatagramInvestigator>::default() as _)
+        },
+        ..Reporting::EMPTY
+    },
     ..Plugin::named("mailslots")
 };
 

@@ -2,7 +2,10 @@
 //! expectations.
 
 use crate::model::{ClusterProtocolEvent, KeyEvent};
-use crate::{ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason, ResourceState};
+use crate::{
+    ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction, NodeId,
+    ResourceId, ResourceState,
+};
 use winstorm_sim::shared::Signature;
 
 /// Describes the reason why a cluster service halted.
@@ -46,6 +49,27 @@ pub(crate) fn describe_give_up(why: GiveUpReason) -> String {
             "its RestartThreshold has been reached, and no other node can host its group".into()
         }
         GiveUpReason::NoRoom => "the node cannot monitor any more resources (error 5076)".into(),
+    }
+}
+
+/// Describes a decision about `group` as a phrase whose subject is the group's owner. `resource`
+/// and `node` return names.
+pub(crate) fn describe_inaction(
+    why: Inaction,
+    group: &str,
+    resource: &dyn Fn(ResourceId) -> String,
+    node: &dyn Fn(NodeId) -> String,
+) -> String {
+    let start = |id, reason| format!("does not bring {} online: {reason}", resource(id));
+    let fail_back =
+        |to, reason: String| format!("does not move {group} back to {}: {reason}", node(to));
+    match why {
+        Inaction::NotPossibleOwner(id) => start(id, "it is not a possible owner"),
+        Inaction::SetOffline(id) => start(id, "the resource is set to stay offline"),
+        Inaction::FailbackPrevented(to) => fail_back(to, "failback is not allowed".into()),
+        Inaction::FailbackWaits(to, wait) => {
+            fail_back(to, format!("the failback window opens only after {wait}"))
+        }
     }
 }
 

@@ -1,12 +1,13 @@
 //! Formats the actions and decisions of cluster services as trace text, beyond what the timeline
 //! shows.
 
-use super::describe::describe_state;
+use super::describe::{describe_inaction, describe_state};
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::key_parts::differences;
 use crate::model::ClusterWorld;
 use crate::model::current::resource;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::model::explain::group_phrase;
 use crate::model::metrics::nodes_of;
 use crate::model::plan::ClusterPlanExt;
 use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
@@ -175,6 +176,16 @@ impl NodeMemory {
             ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
                 (Change, format!("hands over {name}"), vec![name])
+            }
+            ClusterObservation::Declined { group, why } => {
+                let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
+                let resource = |id| now.resource(node, id);
+                let node = |id| now.node(id).to_string();
+                (
+                    Decision,
+                    describe_inaction(why, &group_phrase(&name), &resource, &node),
+                    vec![name],
+                )
             }
             ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
                 let (name, is) = (now.resource(node, resource), describe_state(state));

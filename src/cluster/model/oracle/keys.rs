@@ -74,10 +74,10 @@ pub struct KeyLoss {
     /// The number of lost writes.
     pub count: u64,
     /// The times of the first and the last lost write.
-    changed: (SimTime, SimTime),
+    pub(crate) changed: (SimTime, SimTime),
     /// The name of the node on which the changes were made.
-    node: String,
-    key: KeyPath,
+    pub(crate) node: String,
+    pub(crate) key: KeyPath,
     place: PartPath,
     lost_content: PartContent,
     /// The content that the affected value or subkey has now, after the change was lost.
@@ -467,6 +467,11 @@ impl KeyCopy {
 }
 
 impl KeyLoss {
+    /// Returns the name of the value, subkey or permissions whose changes were lost.
+    pub(crate) fn subject(&self) -> String {
+        self.place.full_name(&self.key)
+    }
+
     /// Describes the lost changes, when and where they were made, and the current content.
     pub fn text(&self) -> String {
         let KeyLoss { count, node, key, place, .. } = self;

@@ -14,11 +14,12 @@ mod state;
 use super::conditions::ExpectedQuirks;
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
-use describe::{describe_give_up, describe_halt, describe_overwrite};
+use describe::describe_overwrite;
 use inspector::{ClusterInspector, ClusterStateView, ClusterViolation};
 use invariants::Invariants;
 use keys::KeyTracker;
 
+pub(super) use describe::{describe_give_up, describe_halt, describe_inaction};
 pub(super) use formatter::formatter;
 pub use keys::KeyLoss;
 pub(super) use state::{lane, state};

@@ -166,6 +166,14 @@ impl DllBehavior {
     }
 }
 
+/// Returns the name of the service or program that a resource of this type runs.
+pub(super) fn program_of(kind: &ResourceKind) -> Option<Arc<str>> {
+    match DllBehavior::of(kind) {
+        DllBehavior::Program { name, .. } => Some(name),
+        _ => None,
+    }
+}
+
 impl ClusterHost {
     /// Rereads a resource's configuration from the database. A resource created during the run gets
     /// its DLL state here.

@@ -1,0 +1,218 @@
+//! The context of one question about browsers, with the history and settings that answers quote.
+
+use crate::fetch::FetchFailure;
+use crate::model::events::{BrowserStatus, Electorate};
+use crate::model::plan::BrowserPlanExt;
+use crate::model::service::{browser_status, browser_statuses, machine_of};
+use crate::{
+    BrowseEntry, BrowseFailure, BrowserProfile, ElectionStep, ListKind, MaintainServerList,
+};
+use std::fmt::Display;
+use winstorm_base::{SimDuration, SimTime, SortedMap, keyword_of};
+use winstorm_netbios::nbt::model::netbios_unavailable;
+use winstorm_registry::services::browser::{
+    AnnounceParameters, BrowserParameters, PARAMETERS, SERVER_PARAMETERS,
+};
+use winstorm_scenario::metrics::{CauseKind, Origin};
+use winstorm_scenario::{
+    HostRef, HostUnavailable, Inquiry, Plan, Port, Suspect, Unreachable, known_key,
+};
+use winstorm_sim::World;
+use winstorm_wire::NetbiosName;
+
+/// The time within which a request or a fetch succeeds or fails with the default timers.
+pub(super) const ATTEMPT: SimDuration = SimDuration::from_mins(2);
+
+/// The scenario keys that the registry can set too, with the registry key and value of each.
+const REGISTRY_VALUES: [(&str, &str, &str); 7] = [
+    ("maintain_server_list", PARAMETERS, BrowserParameters::MAINTAIN_SERVER_LIST),
+    ("preferred_master", PARAMETERS, BrowserParameters::IS_DOMAIN_MASTER),
+    ("master_periodicity", PARAMETERS, BrowserParameters::MASTER_PERIODICITY),
+    ("backup_periodicity", PARAMETERS, BrowserParameters::BACKUP_PERIODICITY),
+    ("announce", SERVER_PARAMETERS, AnnounceParameters::ANNOUNCE),
+    ("hidden", SERVER_PARAMETERS, AnnounceParameters::HIDDEN),
+    ("comment", SERVER_PARAMETERS, AnnounceParameters::COMMENT),
+];
+
+/// The latest event of each kind on one host.
+#[derive(Default)]
+pub(super) struct History {
+    /// The time at which the browser started, stopped or changed its role.
+    pub role_since: SimTime,
+    /// The electorate of which the host is master, or was when it stopped.
+    pub mastered: Option<Electorate>,
+    /// The outcome of the host's last election.
+    pub contest: Option<(SimTime, ElectionStep)>,
+    /// The last attempt to contact the domain master, and whether one was found.
+    pub contact: Option<(SimTime, bool)>,
+    /// The last fetch from each other browser.
+    pub fetches: SortedMap<NetbiosName, (SimTime, Result<(), FetchFailure>)>,
+    /// The result of the last browse request, reduced to the servers that conditions look for.
+    pub browsed: Option<(SimTime, Result<Vec<NetbiosName>, BrowseFailure>)>,
+    /// The domain of the last browse request, unless it was the host's own.
+    pub foreign_domain: Option<NetbiosName>,
+}
+
+/// The browser of one adapter.
+#[derive(Copy, Clone)]
+pub(super) struct Browser<'a> {
+    pub host: HostRef,
+    pub adapter: u8,
+    pub status: &'a BrowserStatus,
+}
+
+/// A name in one of the two lists.
+pub(super) type Entry = (ListKind, NetbiosName);
+
+/// An inquiry into browsers. The methods that explain something return `Some(())` if they have
+/// reported a cause.
+pub(super) struct Case<'a, 'i> {
+    pub plan: &'a Plan,
+    pub world: &'a World,
+    pub now: SimTime,
+    pub histories: &'i SortedMap<HostRef, History>,
+    pub inquiry: &'i mut Inquiry<'a>,
+}
+
+impl<'a, 'i> Case<'a, 'i> {
+    /// Reports a cause for which settings may be to blame.
+    #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
+    pub(super) fn report(
+        &mut self,
+        host: HostRef,
+        kind: CauseKind,
+        code: &'static str,
+        summary: String,
+        suspects: impl IntoIterator<Item = Suspect>,
+    ) -> Option<()> {
+        self.inquiry.conclude(host, kind, code, summary, suspects);
+        Some(())
+    }
+
+    pub(super) fn name(&self, host: HostRef) -> &'a str {
+        self.plan.name_of(host)
+    }
+
+    pub(super) fn history(&self, host: HostRef) -> &'i History {
+        &self.histories[&host]
+    }
+
+    /// Returns the host that appears in browse lists as `name`.
+    pub(super) fn host_listed_as(&self, name: NetbiosName) -> Option<HostRef> {
+        self.plan.browsers().find(|&host| self.plan.listed_as(host).base() == name.base())
+    }
+
+    /// Returns the running browsers of all hosts.
+    pub(super) fn browsers(&self) -> impl Iterator<Item = Browser<'a>> + use<'a> {
+        let world = self.world;
+        self.plan.browsers().flat_map(move |host| {
+            let status = move |adapter| {
+                Some(Browser {
+                    host,
+                    adapter,
+                    status: browser_status((host.id(), adapter), world)?,
+                })
+            };
+            (0..=u8::MAX).map_while(status)
+        })
+    }
+
+    pub(super) fn master_of(&self, electorate: &Electorate) -> Option<Browser<'a>> {
+        self.browsers().find(|it| it.status.is_master() && it.status.electorate == *electorate)
+    }
+
+    pub(super) fn entry(
+        &self,
+        browser: Browser<'_>,
+        (kind, name): Entry,
+    ) -> Option<&'a BrowseEntry> {
+        machine_of(browser.host, self.world)?.list(browser.adapter, kind)?.get(name)
+    }
+
+    /// Returns the settings with which a host's browser runs, or else those of the plan.
+    pub(super) fn profile(&self, host: HostRef) -> &'a BrowserProfile {
+        let planned = || &self.plan.browser_of(host).expect("the host has a browser").config;
+        &machine_of(host, self.world).map_or_else(planned, |machine| machine.config()).profile
+    }
+
+    /// Returns a suspect for a key of a host's `browser` table.
+    pub(super) fn key(
+        &self,
+        host: HostRef,
+        key: &str,
+        value: impl Display,
+        remedy: impl Display,
+    ) -> Suspect {
+        let registry = self.world.host(host.id()).system().map(|system| system.registry());
+        let stored = REGISTRY_VALUES.iter().find(|(own, path, name)| {
+            *own == key
+                && !self.profile(host).nmbd
+                && registry.is_some_and(|it| it.get(&known_key(path), name).is_some())
+        });
+        let otherwise = stored.map_or(Origin::Default, |(_, path, name)| Origin::Registry {
+            value: format!("{path}\\{name}"),
+        });
+        let path = self.inquiry.key_of(host, &format!("browser.{key}"));
+        Suspect { otherwise, ..Suspect::new(path, value, remedy) }
+    }
+
+    /// Returns a suspect for an interval that is too long.
+    pub(super) fn interval(&self, host: HostRef, key: &str, value: SimDuration) -> Suspect {
+        self.key(host, key, value.to_exact_string(), "1min")
+    }
+
+    pub(super) fn maintain_server_list(
+        &self,
+        host: HostRef,
+        remedy: MaintainServerList,
+    ) -> Suspect {
+        let value = self.profile(host).maintain_server_list;
+        self.key(host, "maintain_server_list", keyword_of(value), keyword_of(remedy))
+    }
+
+    /// Reports that a host takes no part in browsing now, if that is so.
+    pub(super) fn absent(&mut self, host: HostRef) -> Option<()> {
+        let (name, reason) = (self.name(host), netbios_unavailable(host, self.world));
+        if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
+            return None;
+        }
+        if self.inquiry.ask(&HostUnavailable(host)).is_some() {
+            return Some(());
+        }
+        match reason {
+            Some(is) => {
+                let summary = format!("{name} {is}, so it takes no part in browsing.");
+                self.report(host, CauseKind::Event, "browser.host-absent", summary, [])
+            }
+            None => {
+                let delay = self.profile(host).start_delay;
+                let summary =
+                    format!("The browser on {name} has not started: `start_delay` is {delay}.");
+                let suspect = self.key(host, "start_delay", delay.to_exact_string(), "0s");
+                self.report(host, CauseKind::Timer, "browser.not-started", summary, [suspect])
+            }
+        }
+    }
+
+    /// Asks why packets from `from` did not reach the browser `to` in a period. `context` is a
+    /// sentence that is put before the answer.
+    pub(super) fn unreachable(
+        &mut self,
+        from: HostRef,
+        to: Browser<'_>,
+        port: Port,
+        (since, until): (SimTime, SimTime),
+        context: &str,
+    ) -> Option<()> {
+        let to = self.world.net.interface(to.status.interface).1;
+        let cause =
+            self.inquiry.ask(&Unreachable { from, to, port, since, until: until.min(self.now) })?;
+        cause.summary = format!("{context} {}", cause.summary);
+        Some(())
+    }
+}
+
+/// Returns the period of the given length that ends at `until`.
+pub(super) fn before(until: SimTime, length: SimDuration) -> (SimTime, SimTime) {
+    (SimTime(until.0.saturating_sub(length.0)), until)
+}

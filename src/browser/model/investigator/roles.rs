@@ -1,0 +1,389 @@
+//! Explains the roles of browsers: why a subnet has no master or several, and why a host was or was
+//! not elected or promoted.
+
+use super::case::{Case, before};
+use crate::model::descriptions::{describe_electorate, describe_role};
+use crate::model::events::Electorate;
+use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
+use crate::model::service::browser_statuses;
+use crate::wire::datagram::PORT;
+use crate::{
+    BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
+};
+use winstorm_base::{SortedMap, keyword_of};
+use winstorm_netbios::nbt::Role;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, Port, Suspect, host_name_at, unavailable_reason};
+use winstorm_wire::NetbiosName;
+
+impl Case<'_, '_> {
+    /// Explains why a selected electorate does not have `count` masters.
+    pub(super) fn masters(&mut self, filter: ElectorateFilter, count: usize) -> Option<()> {
+        let mut electorates = SortedMap::<_, Vec<_>>::new();
+        for browser in self.browsers().filter(|it| filter.matches(&it.status.electorate)) {
+            let is_serving = browser.status.is_master()
+                && unavailable_reason(browser.host, self.world).is_none();
+            electorates
+                .entry(&browser.status.electorate)
+                .or_default()
+                .extend(is_serving.then_some(browser));
+        }
+        if electorates.is_empty() {
+            let plan = self.plan;
+            let host = plan.browsers().find(|&host| {
+                filter.group.is_none_or(|group| group == plan.workgroup_of(host))
+                    && filter
+                        .subnet
+                        .is_none_or(|on| plan.hosts[host.index()].address_on(on).is_some())
+            });
+            return self.absent(host?);
+        }
+        let (electorate, masters) =
+            electorates.iter().find(|(_, masters)| masters.len() != count)?;
+        match masters[..] {
+            [] => self.no_master(electorate),
+            [master] if count == 0 => self.is_master(master.host),
+            [one, other, ..] if masters.len() > count => {
+                let names = [one, other].map(|it| self.name(it.host)).join(" and ");
+                let place = describe_electorate(self.plan, electorate);
+                let both = format!("{names} are both master browser of {place}.");
+                let since =
+                    self.history(one.host).role_since.max(self.history(other.host).role_since);
+                let period = (before(since, self.profile(one.host).search_wait).0, self.now);
+                self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
+            }
+            _ => None,
+        }
+    }
+
+    /// Explains why an electorate has no working master.
+    pub(super) fn no_master(&mut self, electorate: &Electorate) -> Option<()> {
+        if let Some(master) = self.master_of(electorate) {
+            return self.absent(master.host);
+        }
+        let vacant =
+            format!("{} has no master browser", describe_electorate(self.plan, electorate));
+        let members =
+            Vec::from_iter(self.browsers().filter(|it| it.status.electorate == *electorate));
+        let former =
+            self.histories.iter().filter(|(_, it)| it.mastered.as_ref() == Some(electorate));
+        let former =
+            former.max_by_key(|(_, it)| it.role_since).map(|(&host, it)| (host, it.role_since));
+        let candidates = members.iter().filter(|it| it.status.role != BrowserRole::NonBrowser);
+        let Some(candidate) = candidates.clone().max_by_key(|it| it.status.role) else {
+            // A host that could serve explains more than one that is only a client.
+            let can_serve =
+                |host| self.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
+            let member = members.iter().rev().max_by_key(|it| {
+                (
+                    self.profile(it.host).maintain_server_list != MaintainServerList::No,
+                    can_serve(it.host),
+                )
+            });
+            let found = member.and_then(|it| {
+                self.non_browser(it.host, &format!("{vacant}, and no host there can become one. "))
+            });
+            return former.and_then(|(host, _)| self.absent(host)).or(found);
+        };
+        if candidates.clone().any(|it| self.name_refused(it.host).is_some()) {
+            return Some(());
+        }
+        let (host, name, profile) =
+            (candidate.host, self.name(candidate.host), self.profile(candidate.host));
+        let Some((former, since)) = former else {
+            let (tries, wait) = (profile.search_tries, profile.search_wait);
+            let summary = format!(
+                "{vacant} yet: {name} started at {}, and searches for a master {tries} times, \
+                 {wait} apart (`search_wait`), before it holds an election.",
+                self.history(host).role_since
+            );
+            let suspects = [
+                self.key(host, "search_wait", wait.to_exact_string(), "1s"),
+                self.key(host, "search_tries", tries, 1),
+            ];
+            return self.report(host, Timer, "browser.election-pending", summary, suspects);
+        };
+        let (check, suspect) = match (candidate.status.role, profile.nmbd) {
+            (BrowserRole::Backup, _) => {
+                let every = profile.backup_periodicity;
+                let check = format!(
+                    "the backup browser {name} fetches its list only every {every} (`backup_periodicity`)"
+                );
+                (check, self.interval(host, "backup_periodicity", every))
+            }
+            (_, true) => {
+                let every = profile.master_check;
+                (
+                    format!("{name} checks for a master only every {every} (`master_check`)"),
+                    self.interval(host, "master_check", every),
+                )
+            }
+            _ => {
+                let check =
+                    "there is no backup browser, and no client has browsed since".to_string();
+                (check, self.maintain_server_list(host, MaintainServerList::Yes))
+            }
+        };
+        let summary = format!(
+            "{vacant}: {} stopped at {since}, and no host has noticed, because {check}.",
+            self.name(former)
+        );
+        self.report(host, Timer, "browser.master-not-missed", summary, [suspect])
+    }
+
+    /// Reports that a host won its last election but was refused the master's name, if that is so.
+    fn name_refused(&mut self, host: HostRef) -> Option<()> {
+        let (at, ElectionStep::Refused(by)) = self.history(host).contest? else { return None };
+        let summary = format!(
+            "{} won the election, but could not register {}<1D> at {at}, because {} holds that name.",
+            self.name(host),
+            self.plan.workgroup_of(host).text(),
+            host_name_at(self.plan, self.world, by)
+        );
+        let holder = self.plan.host_refs().find(|it| self.world.host(it.id()).address() == by);
+        let holder = holder.filter(|&it| self.plan.nbt_of(it).is_some_and(|nbt| nbt.local_master));
+        let suspect =
+            holder.map(|it| Suspect::new(self.inquiry.key_of(it, "nbt.local_master"), true, false));
+        self.report(host, Event, "browser.master-name-refused", summary, suspect)
+    }
+
+    /// Explains why a running host does not act as a browser. `context` precedes the reason.
+    fn non_browser(&mut self, host: HostRef, context: &str) -> Option<()> {
+        let name = self.name(host);
+        if self.no_server_service(host, context).is_some() {
+            Some(())
+        } else if self.profile(host).maintain_server_list == MaintainServerList::No {
+            let summary =
+                format!("{context}{name} never acts as a browser: `maintain_server_list` is no.");
+            let suspect = self.maintain_server_list(host, MaintainServerList::Yes);
+            self.report(host, Setting, "browser.never-a-browser", summary, [suspect])
+        } else {
+            let since = self.history(host).role_since;
+            let summary =
+                format!("{context}A step stopped the browser service on {name} at {since}.");
+            self.report(host, Event, "browser.service-stopped", summary, [])
+        }
+    }
+
+    /// Reports that a host does not run the Server service, if that is so.
+    pub(super) fn no_server_service(&mut self, host: HostRef, context: &str) -> Option<()> {
+        self.plan.nbt_of(host).filter(|nbt| nbt.role == Role::Minimal)?;
+        let summary = format!(
+            "{context}{} does not run the Server service (`nbt.role` is no-sharing), so it neither \
+             announces itself nor acts as a browser.",
+            self.name(host)
+        );
+        let suspect =
+            Suspect::new(self.inquiry.key_of(host, "nbt.role"), "no-sharing", "workstation");
+        self.report(host, Setting, "browser.no-server-service", summary, [suspect])
+    }
+
+    /// Explains why a host does not have `role`. `None` stands for the domain master.
+    pub(super) fn lacks_role(&mut self, host: HostRef, role: Option<BrowserRole>) -> Option<()> {
+        use BrowserRole::{Backup, Master, NonBrowser, Potential};
+        if self.absent(host).is_some() {
+            return Some(());
+        }
+        let (status, name) = (browser_statuses(host, self.world).next()?, self.name(host));
+        match (status.role, role) {
+            (NonBrowser, _) => self.non_browser(host, ""),
+            (_, None) => {
+                let summary = format!(
+                    "{name} is not the PDC, and only the PDC is the domain master browser."
+                );
+                let suspect = self.as_domain_master(host);
+                self.report(host, Setting, "browser.not-the-pdc", summary, suspect)
+            }
+            (Master, _) => self.is_master(host),
+            (_, Some(Master)) => self.not_elected(host, &status.electorate, ""),
+            (Potential, Some(Backup)) => {
+                let Some(master) = self.master_of(&status.electorate) else {
+                    return self.no_master(&status.electorate);
+                };
+                if self.failed_fetch(host, self.plan.listed_as(master.host)).is_some() {
+                    return Some(());
+                }
+                let (other, profile) = (self.name(master.host), self.profile(master.host));
+                let reason = match profile.nmbd || self.profile(host).nmbd {
+                    true => "Samba neither promotes backup browsers nor becomes one".to_string(),
+                    false => format!(
+                        "{other} promotes one for every {} servers, at most {}, and has not chosen {name}",
+                        profile.servers_per_backup, profile.backups_max
+                    ),
+                };
+                let summary = format!(
+                    "{name} keeps no list unless it is promoted to backup browser: {reason}."
+                );
+                let suspect = self.maintain_server_list(host, MaintainServerList::Yes);
+                self.report(host, Setting, "browser.not-promoted", summary, [suspect])
+            }
+            (_, Some(role)) => {
+                let value = keyword_of(self.profile(host).maintain_server_list);
+                let summary = format!(
+                    "{name} is {}: `maintain_server_list` is {value}.",
+                    describe_role(status)
+                );
+                let remedy = if role == Potential {
+                    MaintainServerList::Auto
+                } else {
+                    MaintainServerList::No
+                };
+                let suspect = self.maintain_server_list(host, remedy);
+                self.report(host, Setting, "browser.acts-as-browser", summary, [suspect])
+            }
+        }
+    }
+
+    /// Explains why `host` is not the master of its electorate. `context` precedes the reason.
+    pub(super) fn not_elected(
+        &mut self,
+        host: HostRef,
+        electorate: &Electorate,
+        context: &str,
+    ) -> Option<()> {
+        let Some(master) = self.master_of(electorate).map(|it| it.host) else {
+            return self.no_master(electorate);
+        };
+        let (name, other, since) =
+            (self.name(host), self.name(master), self.history(master).role_since);
+        let (own, rival) = (self.profile(host), self.profile(master));
+        let is_preferred = |profile: &BrowserProfile| profile.preferred_master == Some(true);
+        let started = self.history(host).role_since;
+        let lost = self
+            .history(host)
+            .contest
+            .filter(|it| it.0 >= started || own.os_level < rival.os_level);
+        let prefer = self.key(host, "preferred_master", is_preferred(own), true);
+        let level = self.key(host, "os_level", own.os_level, rival.os_level.saturating_add(1));
+        let (code, reason, suspects) = if own.os_level < rival.os_level {
+            let reason = format!(
+                "its `os_level` is {}, and that of {other} is {}",
+                own.os_level, rival.os_level
+            );
+            (
+                "browser.lower-os-level",
+                reason,
+                vec![level, self.key(master, "os_level", rival.os_level, 0)],
+            )
+        } else if lost.is_none() && since < started {
+            let reason = format!(
+                "it started later, at {started}, and does not force an election, because it is not a preferred master"
+            );
+            ("browser.no-election", reason, vec![prefer, level])
+        } else if browser_statuses(master, self.world).any(|it| it.is_domain_master) {
+            (
+                "browser.outranked-by-pdc",
+                format!("{other} is the PDC, which wins at the same OS level"),
+                vec![level],
+            )
+        } else if is_preferred(rival) {
+            let demote = self.key(master, "preferred_master", true, false);
+            (
+                "browser.other-preferred",
+                format!("{other} is a preferred master (`preferred_master`)"),
+                vec![demote, level],
+            )
+        } else {
+            let ground = match lost.map(|it| it.1) {
+                Some(ElectionStep::Outranked(_, ElectionGround::Uptime(..))) => {
+                    "it has been running for longer"
+                }
+                Some(ElectionStep::Outranked(_, ElectionGround::Name)) => "its name sorts first",
+                _ => "it ranked higher in the election",
+            };
+            (
+                "browser.not-preferred",
+                format!("{name} is not a preferred master, and {other} won because {ground}"),
+                vec![prefer, level],
+            )
+        };
+        let summary = format!(
+            "{context}{other} has been master browser since {since} instead of {name}: {reason}."
+        );
+        self.report(host, Setting, code, summary, suspects)
+    }
+
+    /// Explains why a host that should not be master is one.
+    pub(super) fn is_master(&mut self, host: HostRef) -> Option<()> {
+        let status = browser_statuses(host, self.world).find(|it| it.is_master())?;
+        let rivals = self
+            .browsers()
+            .filter(|it| it.host != host && it.status.electorate == status.electorate);
+        let rivals = rivals.filter(|it| it.status.role != BrowserRole::NonBrowser);
+        let (name, profile, since) =
+            (self.name(host), self.profile(host), self.history(host).role_since);
+        let best = rivals.max_by_key(|it| self.profile(it.host).os_level);
+        if let Some(rival) = best.filter(|it| self.profile(it.host).os_level < profile.os_level) {
+            return self.not_elected(rival.host, &status.electorate, "");
+        }
+        let reason = match (best, profile.preferred_master) {
+            (None, _) => "no other running host on the subnet can be a browser",
+            (_, Some(true)) => "it is a preferred master (`preferred_master`)",
+            _ => "no host with a higher rank took part in the election",
+        };
+        let value = keyword_of(profile.maintain_server_list);
+        let summary = format!(
+            "{name} became master browser at {since}: its `maintain_server_list` is {value}, and {reason}."
+        );
+        let demote = profile
+            .preferred_master
+            .filter(|&it| it)
+            .map(|_| self.key(host, "preferred_master", true, false));
+        let suspects =
+            demote.into_iter().chain([self.maintain_server_list(host, MaintainServerList::No)]);
+        self.report(host, Setting, "browser.won-election", summary, suspects)
+    }
+
+    /// Explains why `domain` has no domain master browser. `host` is the master that needs one.
+    pub(super) fn no_domain_master(&mut self, host: HostRef, domain: NetbiosName) -> Option<()> {
+        let plan = self.plan;
+        let members = || {
+            plan.host_refs()
+                .filter(|&it| plan.nbt_of(it).is_some() && plan.workgroup_of(it) == domain)
+        };
+        let is_primary = |&it: &HostRef| {
+            plan.browser_of(it).is_some_and(|own| own.role == DomainRole::PrimaryController)
+        };
+        let vacant = format!(
+            "{} has no domain master browser, so lists do not cross subnets",
+            domain.text()
+        );
+        if let Some(primary) = members().find(is_primary) {
+            let is_stopped =
+                browser_statuses(primary, self.world).any(|it| it.role == BrowserRole::NonBrowser);
+            return self.absent(primary).or_else(|| {
+                is_stopped.then(|| self.non_browser(primary, &format!("{vacant}. ")))?
+            });
+        }
+        let role = |it| plan.nbt_of(it).map(|nbt| nbt.role);
+        if let Some(primary) = members().find(|&it| role(it) == Some(Role::PrimaryController)) {
+            let summary = format!(
+                "{vacant}: its PDC, {}, does not run the browser service.",
+                self.name(primary)
+            );
+            let suspect = Suspect::new(self.inquiry.key_of(primary, "browser"), false, true);
+            return self.report(
+                primary,
+                Setting,
+                "browser.pdc-without-browser",
+                summary,
+                [suspect],
+            );
+        }
+        let best = members().find(|&it| plan.may_be_domain_master(it)).unwrap_or(host);
+        let summary =
+            format!("{vacant}: none of its hosts is a PDC (`nbt.role`) or sets `domain_master`.");
+        let suspect = self.as_domain_master(best);
+        self.report(best, Setting, "browser.no-domain-master", summary, suspect)
+    }
+
+    /// Returns a suspect that makes `host` the domain master browser.
+    fn as_domain_master(&self, host: HostRef) -> Option<Suspect> {
+        if self.profile(host).nmbd {
+            return Some(self.key(host, "domain_master", false, true));
+        }
+        let (path, role) = (self.inquiry.key_of(host, "nbt.role"), self.plan.nbt_of(host)?.role);
+        Some(Suspect::new(path, keyword_of(role), "pdc"))
+    }
+}

@@ -1,0 +1,156 @@
+//! Explains why a host has not received a datagram.
+
+use super::keywords::{DatagramCheck, SendsDatagram};
+use super::metrics::{DatagramEvent, describe_destination};
+use crate::datagram::DatagramNotSent;
+use crate::wire::datagram::PORT;
+use std::any::Any;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::nbt::model::netbios_unavailable;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::questions::UnresolvedName;
+use winstorm_netbios::nbt::{NameState, NameUse};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{
+    HostRef, HostUnavailable, Inquiry, Investigator, Port, Suspect, Unreachable, View,
+};
+use winstorm_sim::{HostEvent, HostEventKind};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The time after a step within which its datagram is sent, including the name lookup.
+const SENDING: SimDuration = SimDuration::from_secs(30);
+
+#[derive(Default)]
+pub(super) struct DatagramInvestigator {
+    /// The last datagram to each name that a host could not send.
+    unsent: SortedMap<(HostRef, NetbiosName), (SimTime, DatagramNotSent)>,
+    /// The time at which each host last booted.
+    boots: SortedMap<HostRef, SimTime>,
+}
+
+impl Investigator for DatagramInvestigator {
+    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, _: &View<'_>) {
+        match (kind, kind.protocol_event()) {
+            (HostEventKind::Up, _) => _ = self.boots.insert(HostRef(host.0), at),
+            (_, Some(&DatagramEvent::NotSent(to, why))) => {
+                self.unsent.insert((HostRef(host.0), to), (at, why));
+            }
+            _ => {}
+        }
+    }
+
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        if let Some(check) = question.downcast_ref().filter(|_| inquiry.is_wanted) {
+            self.missing(check, inquiry);
+        }
+    }
+}
+
+impl DatagramInvestigator {
+    fn missing(&self, check: &DatagramCheck, inquiry: &mut Inquiry<'_>) -> Option<()> {
+        let view = inquiry.view;
+        let has_too_few =
+            |&host: &HostRef| check.within.at_least > Some(check.counted.received_by(host, &view));
+        let receiver = check.hosts.iter().copied().find(has_too_few)?;
+        let sent = view.plan.facts().flat_map(|(at, SendsDatagram(hosts, to))| {
+            hosts.iter().map(move |&sender| (at, sender, *to))
+        });
+        let counts = |&(_, sender, to): &(SimTime, HostRef, NetbiosName)| {
+            view.plan.identity(sender).is_ok_and(|it| check.counted.include(it.computer, to))
+        };
+        let (due, later): (Vec<_>, Vec<_>) = sent.filter(counts).partition(|it| it.0 <= inquiry.at);
+        let mut due = due.into_iter().rev();
+        due.find_map(|(at, sender, to)| self.stopped(at, sender, to, receiver, inquiry)).or_else(
+            || {
+                let &(at, sender, _) = later.first()?;
+                let summary =
+                    format!("{} does not send its datagram until {at}.", inquiry.name(sender));
+                inquiry.stopped(sender, Timer, "datagram.step-not-due", summary);
+                Some(())
+            },
+        )
+    }
+
+    /// Reports what stopped the datagram that `sender` was to send to the name `to` at `at`.
+    fn stopped(
+        &self,
+        at: SimTime,
+        sender: HostRef,
+        to: NetbiosName,
+        receiver: HostRef,
+        inquiry: &mut Inquiry<'_>,
+    ) -> Option<()> {
+        let View { plan, world, .. } = inquiry.view;
+        let (from, name, target) =
+            (inquiry.name(sender), inquiry.name(receiver), describe_destination(to));
+        for host in [sender, receiver] {
+            let late = self
+                .boots
+                .get(&host)
+                .filter(|&&boot| boot > at)
+                .map(|boot| format!("did not boot until {boot}"));
+            if let Some(is) = netbios_unavailable(host, world).map(String::from).or(late) {
+                let summary = format!(
+                    "{from} was to send its datagram at {at}, but {} {is}.",
+                    inquiry.name(host)
+                );
+                if inquiry.ask(&HostUnavailable(host)).is_none() {
+                    inquiry.stopped(host, Event, "datagram.host-absent", summary);
+                }
+                return Some(());
+            }
+        }
+        if let Some((_, why)) = self.unsent.get(&(sender, to)).filter(|it| it.0 >= at) {
+            let unresolved = UnresolvedName { client: sender, name: to };
+            if *why != DatagramNotSent::NameNotFound || inquiry.ask(&unresolved).is_none() {
+                let summary =
+                    format!("{from} could not send its datagram to {target} at {at}: {why}.");
+                inquiry.stopped(sender, Event, "datagram.not-sent", summary);
+            }
+            return Some(());
+        }
+        let mut names = world.host(receiver.id()).nbt()?.owned_names();
+        let held =
+            names.find(|it| it.name == to && matches!(it.state, NameState::Registered { .. }));
+        let scope = |host| plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default();
+        let subnet = world.host(sender.id()).subnet();
+        let is_near = world.host(receiver.id()).subnet() == subnet
+            || plan.hosts[receiver.index()].address_on(subnet).is_some();
+        let is_broadcast = held.is_none_or(|it| it.kind == NameUse::Group)
+            && to.suffix() != Suffix::DOMAIN_CONTROLLERS;
+        if held.is_none() && to != NetbiosName::ANY {
+            let summary = format!(
+                "{name} does not hold the name {target}, to which {from} sent its datagram."
+            );
+            inquiry.stopped(receiver, Setting, "datagram.name-not-held", summary);
+        } else if scope(sender) != scope(receiver) {
+            let summary = format!(
+                "{from} and {name} are in different NetBIOS scopes, so {name} ignores the datagram."
+            );
+            let suspects = [(sender, receiver), (receiver, sender)].map(|(host, other)| {
+                let [own, theirs] = [host, other]
+                    .map(|it| String::from_utf8_lossy(scope(it).as_bytes()).into_owned());
+                Suspect::new(inquiry.key_of(host, "nbt.scope"), own, theirs)
+            });
+            let suspects = suspects.into_iter().filter(|it| !it.value.is_empty());
+            inquiry.conclude(receiver, Setting, "datagram.other-scope", summary, suspects);
+        } else if is_broadcast && !is_near {
+            let summary = format!(
+                "{from} can only broadcast a datagram to {target}, because the members of that \
+                 group are not recorded, and {name} is on another subnet."
+            );
+            inquiry.stopped(sender, Setting, "datagram.broadcast-only", summary);
+        } else {
+            let (to, until) = (world.host(receiver.id()).address(), inquiry.at.min(at + SENDING));
+            inquiry.ask(&Unreachable {
+                from: sender,
+                to,
+                port: Port::Udp(PORT),
+                since: at,
+                until,
+            })?;
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,204 @@
+//! The context of one question about one cluster, with the names and settings that answers quote.
+
+use super::history::History;
+use crate::model::current::{name_of, resource, service, state_of};
+use crate::model::explain::{describe_profile, group_phrase};
+use crate::model::lowering::refs::group_key;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::model::resources::program_of;
+use crate::model::{ClusterSite, ClusterWorld};
+use crate::{GroupConfig, GroupId, NodeId, ResourceConfig, ResourceId, ResourceState};
+use std::fmt::Display;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::{quoted, quoted_key};
+use winstorm_scenario::metrics::{CauseKind, Origin};
+use winstorm_scenario::{HostRef, Inquiry, Suspect, View};
+use winstorm_sim::{HostState, ProgramSpec, World, same_program};
+
+/// An inquiry into one cluster. The methods that explain something return `Some(())` if they have
+/// reported a cause.
+pub(super) struct Case<'a, 'i> {
+    pub cluster: ClusterRef,
+    pub plan: &'a ClusterPlan,
+    pub site: &'a ClusterSite,
+    pub world: &'a World,
+    pub history: &'i History,
+    pub now: SimTime,
+    pub inquiry: &'i mut Inquiry<'a>,
+}
+
+impl<'a, 'i> Case<'a, 'i> {
+    pub(super) fn new(
+        cluster: ClusterRef,
+        history: &'i History,
+        inquiry: &'i mut Inquiry<'a>,
+    ) -> Self {
+        let View { plan, world, .. } = inquiry.view;
+        let (plan, site) = (plan.cluster(cluster), &world.clusters()[cluster.index()]);
+        Case { cluster, plan, site, world, history, now: inquiry.at, inquiry }
+    }
+
+    /// Reports a cause for which settings may be to blame.
+    #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
+    pub(super) fn report(
+        &mut self,
+        node: NodeId,
+        kind: CauseKind,
+        code: &'static str,
+        summary: String,
+        suspects: impl IntoIterator<Item = Suspect>,
+    ) -> Option<()> {
+        self.inquiry.conclude(self.plan.host(node), kind, code, summary, suspects);
+        Some(())
+    }
+
+    /// Reports an event as the cause.
+    pub(super) fn event(
+        &mut self,
+        node: NodeId,
+        code: &'static str,
+        summary: String,
+    ) -> Option<()> {
+        self.report(node, CauseKind::Event, code, summary, [])
+    }
+
+    pub(super) fn passed(&mut self, node: NodeId, description: String) {
+        self.inquiry.passed(self.plan.host(node), description);
+    }
+
+    pub(super) fn name(&self, node: NodeId) -> &'a str {
+        self.inquiry.name(self.plan.host(node))
+    }
+
+    pub(super) fn group_name(&self, group: GroupId) -> String {
+        group_phrase(&self.plan.config.groups[usize::from(group.0)].name)
+    }
+
+    pub(super) fn resource_name(&self, id: ResourceId) -> String {
+        name_of(id, self.site, self.world)
+    }
+
+    pub(super) fn node_of(&self, host: HostRef) -> Option<NodeId> {
+        self.plan.config.node_ids().find(|&node| self.plan.host(node) == host)
+    }
+
+    /// Returns `true` if the node's host is running.
+    pub(super) fn is_on(&self, node: NodeId) -> bool {
+        self.world.host(self.plan.host(node).id()).state() == HostState::On
+    }
+
+    pub(super) fn is_member(&self, node: NodeId) -> bool {
+        let service = service(self.plan.host(node).id(), self.world);
+        self.is_on(node) && service.is_some_and(|it| it.is_member())
+    }
+
+    pub(super) fn state(&self, id: ResourceId) -> ResourceState {
+        state_of(id, self.site, self.world).unwrap_or_default()
+    }
+
+    /// Returns the current configuration of a group.
+    pub(super) fn group(&self, group: GroupId) -> GroupConfig {
+        let mut services = self.plan.hosts.iter().filter_map(|it| service(it.id(), self.world));
+        let groups = services.find(|it| it.is_member()).map(|it| it.database().groups());
+        let current = groups.into_iter().flatten().find(|it| it.0 == group).map(|it| it.1);
+        current.unwrap_or_else(|| self.plan.config.groups[usize::from(group.0)].clone())
+    }
+
+    /// Returns the resources that the scenario declares and that still exist, with their current
+    /// configuration.
+    pub(super) fn resources(
+        &self,
+    ) -> impl Iterator<Item = (ResourceId, &'a ResourceConfig)> + use<'a> {
+        let (site, world) = (self.site, self.world);
+        let ids = (0..self.plan.config.resources.len() as u16).map(ResourceId);
+        ids.filter_map(move |id| Some((id, resource(id, site, world)?)))
+    }
+
+    /// Returns the program that a resource runs on a node, if the scenario defines it.
+    pub(super) fn program(&self, id: ResourceId, node: NodeId) -> Option<&'a ProgramSpec> {
+        let name = program_of(&resource(id, self.site, self.world)?.kind)?;
+        let programs = &self.inquiry.view.plan.group_of(self.plan.host(node)).programs;
+        programs.iter().find(|it| same_program(&it.name, &name))
+    }
+
+    /// Formats nodes as a scenario value.
+    pub(super) fn list(&self, nodes: impl IntoIterator<Item = NodeId>) -> String {
+        list(nodes.into_iter().map(|node| self.name(node)))
+    }
+
+    /// Returns `true` if the scenario sets the key of `suspect`.
+    pub(super) fn is_set(&self, suspect: &Suspect) -> bool {
+        self.inquiry.view.plan.source.get(&suspect.path).is_some()
+    }
+
+    /// Returns a suspect for a key of the cluster.
+    pub(super) fn key(&self, key: &str, value: impl Display, remedy: impl Display) -> Suspect {
+        Suspect::new(format!("cluster.{}.{key}", quoted_key(&self.plan.name)), value, remedy)
+    }
+
+    /// Returns a suspect for a parameter of the cluster's profile.
+    pub(super) fn parameter(&self, key: &str, value: impl Display, remedy: &str) -> Suspect {
+        let otherwise = Origin::Profile { profile: describe_profile(&self.plan.config.profile) };
+        Suspect { otherwise, ..self.key(key, value, remedy) }
+    }
+
+    /// Returns a suspect for a duration in the cluster's profile.
+    pub(super) fn timer(&self, key: &str, value: SimDuration, remedy: &str) -> Suspect {
+        self.parameter(key, value.to_exact_string(), remedy)
+    }
+
+    pub(super) fn group_key(
+        &self,
+        group: GroupId,
+        key: &str,
+        value: impl Display,
+        remedy: impl Display,
+    ) -> Suspect {
+        let group = quoted_key(group_key(&self.plan.config.groups[usize::from(group.0)].name));
+        self.key(&format!("group.{group}.{key}"), value, remedy)
+    }
+
+    /// Returns a suspect for a key of a resource, or `None` if the scenario does not declare the
+    /// resource.
+    pub(super) fn resource_key(
+        &self,
+        id: ResourceId,
+        key: &str,
+        value: impl Display,
+        remedy: impl Display,
+    ) -> Option<Suspect> {
+        let config = self.plan.config.resources.get(usize::from(id.0))?;
+        let name = quoted_key(config.name.rsplit('/').next()?);
+        Some(self.group_key(config.group, &format!("resource.{name}.{key}"), value, remedy))
+    }
+
+    /// Returns a suspect for a key that a resource inherits from its cluster unless it sets it.
+    pub(super) fn policy(
+        &self,
+        id: ResourceId,
+        key: &str,
+        value: impl Display,
+        remedy: &str,
+    ) -> Suspect {
+        let own = self.resource_key(id, key, &value, remedy).filter(|it| self.is_set(it));
+        own.unwrap_or_else(|| self.parameter(key, value, remedy))
+    }
+
+    /// Returns a suspect for a key of a program on a node.
+    pub(super) fn program_key(
+        &self,
+        node: NodeId,
+        program: &ProgramSpec,
+        key: &str,
+        value: impl Display,
+        remedy: &str,
+    ) -> Suspect {
+        let key = format!("service.{}.{key}", quoted_key(&program.name));
+        Suspect::new(self.inquiry.key_of(self.plan.host(node), &key), value, remedy)
+    }
+}
+
+/// Formats strings as a scenario value.
+pub(super) fn list<'t>(items: impl IntoIterator<Item = &'t str>) -> String {
+    format!("[{}]", Vec::from_iter(items.into_iter().map(quoted)).join(", "))
+}

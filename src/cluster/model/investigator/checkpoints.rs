@@ -1,0 +1,327 @@
+//! Explains why a registry change did not follow its resource to another node (Q174070).
+//!
+//! A change arrives only if a checkpoint covers its key, the change is made on the node where the
+//! resource is online, the node saves it, and the next owner restores it.
+
+use super::case::{Case, list};
+use super::history::{NodeEvent, NodeEventKind};
+use crate::model::current::{group_online, member, owner_of, resource, service};
+use crate::model::oracle::ClusterOracle;
+use crate::model::registry::CALLER;
+use crate::model::{CLUSTER_KEY, KeyEvent};
+use crate::{ClusterObservation, Database, NodeId, ResourceId, ResourceState};
+use winstorm_base::SimTime;
+use winstorm_registry::{KeyPath, Rights};
+use winstorm_scenario::Suspect;
+use winstorm_scenario::actions::UnreplicatedValue;
+use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+
+/// The event that reports a failed write to the quorum resource.
+const WRITE_FAILED: u16 = 1080;
+
+/// A registry change, and the checkpoint that should have preserved it.
+struct Change<'c> {
+    node: NodeId,
+    at: SimTime,
+    /// A noun phrase for what was changed.
+    what: &'c str,
+    resource: ResourceId,
+    /// The checkpointed key.
+    key: &'c KeyPath,
+}
+
+impl Case<'_, '_> {
+    pub(super) fn unreplicated(&mut self, value: &UnreplicatedValue) -> Option<()> {
+        let (target, source) = (self.node_of(value.host)?, self.node_of(value.written_on)?);
+        let (what, name, history) = (&value.description, self.name(target), self.history);
+        // The cluster database has its own replication.
+        value.key.names().next().filter(|hive| !hive.eq_ignore_ascii_case(CLUSTER_KEY))?;
+        let mut covering = self.checkpoints();
+        covering.retain(|(_, _, key)| value.key.is_within(key));
+        let is_here = |it: &&(ResourceId, u32, KeyPath)| {
+            owner_of(it.0, self.site, self.world) == Some(target)
+        };
+        let Some((id, number, key)) = covering.iter().find(is_here).or(covering.first()).cloned()
+        else {
+            return self.no_checkpoint(value, source, target);
+        };
+        let config = resource(id, self.site, self.world)?;
+        self.passed(source, format!("{} has a checkpoint of {key}", config.name));
+
+        let since = value.written_at.unwrap_or(SimTime::ZERO);
+        let later = history.on(target).filter(|it| it.at >= since);
+        let restore = later.clone().rfind(|it| {
+            matches!(it.kind.observed(), Some(ClusterObservation::CheckpointRestored { resource, number: own, .. })
+                if (resource, own) == (id, number))
+        });
+        if let Some(at) = value.written_at {
+            if self.unsaved(&Change { node: source, at, what, resource: id, key: &key }).is_some() {
+                return Some(());
+            }
+            self.passed(
+                source,
+                format!("{} saved the change to the checkpoint", self.name(source)),
+            );
+        }
+        match restore {
+            Some(restore) if restore.is_failed_restore() => self.failed_restore(restore),
+            Some(restore) => {
+                let saved =
+                    history.events().rfind(|it| it.index < restore.index && it.read(&key))?;
+                let summary = format!(
+                    "{name} restored {key} at {} from a checkpoint that {} saved at {}, and that \
+                     node's registry did not have the expected {what}.",
+                    restore.at,
+                    self.name(saved.node),
+                    saved.at
+                );
+                self.event(saved.node, "cluster.checkpoint-from-other-node", summary)
+            }
+            None if later.clone().any(|it| it.state() == Some((id, ResourceState::Online))) => {
+                let summary = format!(
+                    "{name} restored nothing before {} came online: the checkpoint file of {key} \
+                     does not exist on the quorum resource.",
+                    config.name
+                );
+                self.event(target, "cluster.checkpoint-file-missing", summary)
+            }
+            None if !group_online(config.group, self.site, self.world) => {
+                self.group_online(config.group, Some(target))
+            }
+            None => {
+                let summary = format!(
+                    "{key} is a checkpoint of {}, which is online on {}. A checkpoint reaches \
+                     {name} only when its resource comes online there.",
+                    config.name,
+                    self.name(self.site.owner(config.group)?)
+                );
+                let user = self.user_of(&value.key, target).filter(|&user| user != id);
+                let suspect = user.and_then(|user| self.with_checkpoint(user, &key));
+                self.report(target, Setting, "cluster.checkpoint-not-restored", summary, suspect)
+            }
+        }
+    }
+
+    fn no_checkpoint(
+        &mut self,
+        value: &UnreplicatedValue,
+        source: NodeId,
+        target: NodeId,
+    ) -> Option<()> {
+        let changed = match value.written_at {
+            _ if source == target => return None,
+            Some(at) => format!("was changed on {} at {at}", self.name(source)),
+            None => format!("was set up only on {}", self.name(source)),
+        };
+        let user = self.user_of(&value.key, target);
+        let has = user.map_or(String::new(), |id| {
+            let keys = self.checkpoints().into_iter().filter(|it| it.0 == id);
+            let keys = Vec::from_iter(keys.map(|it| it.2.to_string())).join(", ");
+            let keys =
+                if keys.is_empty() { "no `checkpoints`".into() } else { format!("only {keys}") };
+            format!(": {} has {keys}", self.resource_name(id))
+        });
+        let summary =
+            format!("{} {changed}, but no checkpoint covers that key{has}.", value.description);
+        let suspect = user.and_then(|id| self.with_checkpoint(id, &value.key));
+        self.report(source, Setting, "cluster.no-checkpoint", summary, suspect)
+    }
+
+    /// Reports why a change was not saved to its checkpoint, or returns `None` if it was.
+    fn unsaved(
+        &mut self,
+        &Change { node, at, what, resource: id, key }: &Change<'_>,
+    ) -> Option<()> {
+        let (name, config) = (self.name(node), resource(id, self.site, self.world)?);
+        let changed = format!("{what} was changed on {name} at {at}");
+        let events = self.history.on(node);
+        let watches = |it: NodeEvent| match it.kind.observed() {
+            Some(ClusterObservation::CheckpointWatched { resource, watched, .. }) => {
+                (resource == id).then_some(watched)
+            }
+            _ => it.ends_service().then_some(false),
+        };
+        let earlier = events.clone().rev().skip_while(|it| it.at > at);
+        if earlier.clone().find_map(watches) != Some(true) {
+            let owns = |it: NodeEvent| match it.kind.observed() {
+                Some(ClusterObservation::GroupTaken(group)) => {
+                    (group == config.group).then_some(true)
+                }
+                Some(ClusterObservation::GroupGiven(group)) => {
+                    (group == config.group).then_some(false)
+                }
+                _ => it.ends_service().then_some(false),
+            };
+            let (code, state) = match earlier.clone().find_map(owns) {
+                Some(true) => ("cluster.edit-while-offline", "was offline".to_string()),
+                _ => ("cluster.edit-on-standby", format!("was not on {name}")),
+            };
+            let summary = format!(
+                "{changed}, while {} {state}. Only changes made where the resource is online are \
+                 saved; its checkpoint overwrites all others (Q174070).",
+                config.name
+            );
+            return self.event(node, code, summary);
+        }
+
+        let (mut was_read, mut problem, mut end) = (false, None, None);
+        for event in events.filter(|it| it.at >= at) {
+            was_read |= event.read(key);
+            match event.kind {
+                _ if was_read
+                    && matches!(event.kind.observed(), Some(ClusterObservation::CheckpointSaved { resource, .. }) if resource == id) =>
+                {
+                    return None;
+                }
+                NodeEventKind::Logged(WRITE_FAILED) => {
+                    let is = event.defect.map_or("could not be written", |it| it.description());
+                    problem =
+                        Some(("cluster.checkpoint-write-failed", format!("the quorum disk {is}")));
+                }
+                _ if event.key_event(key) == Some(KeyEvent::NotSaved) => {
+                    let reason =
+                        format!("{key} was deleted, or the cluster service is denied access to it");
+                    problem = Some(("cluster.checkpoint-unreadable", reason));
+                }
+                _ if event.ends_service() || event.failed() == Some(id) => {
+                    end = Some(event);
+                    break;
+                }
+                _ => {}
+            }
+        }
+        if let Some((code, reason)) = problem {
+            return self.event(node, code, format!("{changed}, but could not be saved: {reason}."));
+        }
+        let delay = self.plan.config.profile.checkpoint_save_delay;
+        let outcome = match end {
+            Some(end) if end.failed().is_some() => {
+                format!("{} failed at {} before the save", config.name, end.at)
+            }
+            Some(end) => format!("the node went down at {} before the save", end.at),
+            None => "the save has not finished".to_string(),
+        };
+        let summary = format!(
+            "{changed}, but {outcome}: a change is saved {delay} after it is made (`checkpoint_save_delay`)."
+        );
+        let suspect = self.timer("checkpoint_save_delay", delay, "0s");
+        self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
+    }
+
+    /// Explains a restore that failed with event 1024.
+    pub(super) fn failed_restore(&mut self, event: NodeEvent) -> Option<()> {
+        let ClusterObservation::CheckpointRestored { resource, number, .. } =
+            event.kind.observed()?
+        else {
+            return None;
+        };
+        let (.., key) =
+            self.checkpoints().into_iter().find(|it| (it.0, it.1) == (resource, number))?;
+        let (node, host) = (event.node, self.plan.host(event.node));
+        let failed =
+            format!("{} could not restore {key} at {} (event 1024)", self.name(node), event.at);
+        let registry = self.world.host(host.id()).system()?.registry();
+        let mut programs = self.inquiry.view.plan.group_of(host).programs.iter();
+        if !registry.allows(&key, CALLER.account, Rights::FULL) {
+            let summary = format!("{failed}: the key's permissions exclude the cluster service.");
+            self.event(node, "cluster.restore-denied", summary)
+        } else if let Some(program) =
+            programs.find(|it| it.keeps_open.iter().any(|open| open.is_within(&key)))
+        {
+            let (name, open) =
+                (&program.name, list(program.keeps_open.iter().map(KeyPath::as_str)));
+            let (reason, suspect) = match program.leaks_handles {
+                true => (
+                    "leaves the key open when it stops",
+                    self.program_key(node, program, "leaks_handles", true, "false"),
+                ),
+                false => (
+                    "keeps the key open",
+                    self.program_key(node, program, "keeps_open", open, "[]"),
+                ),
+            };
+            let summary = format!("{failed}: the service {name} {reason} (Q316772).");
+            self.report(node, Setting, "cluster.key-held-open", summary, [suspect])
+        } else {
+            let summary = format!("{failed}: the checkpoint file is damaged or cannot be read.");
+            self.event(node, "cluster.checkpoint-damaged", summary)
+        }
+    }
+
+    /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
+    pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<()> {
+        let observed = &self.inquiry.view.seen::<ClusterOracle>()?.sites[self.cluster.index()];
+        let loss = observed.lost(of, (SimTime::ZERO, self.now)).last()?;
+        let node = self.plan.config.node_ids().find(|&node| self.name(node) == loss.node)?;
+        let (at, what) = (loss.changed.1, &loss.subject());
+        self.unsaved(&Change { node, at, what, resource: loss.resource, key: &loss.key }).or_else(
+            || self.failed_restore(self.history.events().rfind(|it| it.is_failed_restore())?),
+        )
+    }
+
+    /// Explains why the checkpoints of a resource differ from the registry of its owner.
+    pub(super) fn stale_checkpoint(&mut self, id: ResourceId) -> Option<()> {
+        let config = resource(id, self.site, self.world)?;
+        let Some(node) = self.site.owner(config.group) else {
+            return self.group_offline(config.group, None);
+        };
+        let registry = self.world.host(self.plan.host(node).id()).system()?.registry();
+        let keys = self.checkpoints().into_iter().filter(|it| it.0 == id).map(|it| it.2);
+        let keys = Vec::from_iter(keys);
+        if keys.is_empty() {
+            let summary = format!("{} has no `checkpoints`, so nothing is saved.", config.name);
+            return self.report(node, Setting, "cluster.no-checkpoint", summary, []);
+        }
+        if let Some(key) = keys.iter().find(|key| !registry.exists(key)) {
+            let (name, resource) = (self.name(node), &config.name);
+            let summary = format!(
+                "{key} is in the `checkpoints` of {resource}, but does not exist on {name}."
+            );
+            return self.report(node, Setting, "cluster.checkpoint-key-missing", summary, []);
+        }
+        let history = self.history;
+        keys.iter()
+            .find_map(|key| {
+                let changed =
+                    history.on(node).rfind(|it| it.key_event(key) == Some(KeyEvent::Changed))?;
+                self.unsaved(&Change {
+                    node,
+                    at: changed.at,
+                    what: key.as_str(),
+                    resource: id,
+                    key,
+                })
+            })
+            .or_else(|| {
+                (self.state(id) != ResourceState::Online)
+                    .then(|| self.group_offline(config.group, Some(id)))?
+            })
+    }
+
+    /// Returns the resource, number and key of each checkpoint that the cluster has now.
+    fn checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
+        match member(self.site, self.world).and_then(|host| service(host, self.world)) {
+            Some(service) => service.database().all_checkpoints(),
+            None => Database::initial(&self.plan.config).all_checkpoints(),
+        }
+    }
+
+    /// Returns the resource whose program on `node` most likely uses `key`.
+    fn user_of(&self, key: &KeyPath, node: NodeId) -> Option<ResourceId> {
+        let evidence = self.resources().filter_map(|(id, config)| {
+            let program = self.program(id, node)?;
+            let uses = program.writes.iter().any(|it| it.key == *key)
+                || program.needs.iter().any(|it| it.0 == *key);
+            let is_namesake = key.names().any(|name| name.eq_ignore_ascii_case(&program.name));
+            let is_here = self.site.owner(config.group) == Some(node);
+            Some(((uses, is_namesake, is_here, !config.checkpoints.is_empty()), id))
+        });
+        evidence.max().map(|(_, id)| id)
+    }
+
+    /// Returns a suspect that adds `key` to the checkpoints of a resource.
+    fn with_checkpoint(&self, id: ResourceId, key: &KeyPath) -> Option<Suspect> {
+        let keys = || self.plan.resource(id).checkpoints.iter().map(String::as_str);
+        self.resource_key(id, "checkpoints", list(keys()), list(keys().chain([key.as_str()])))
+    }
+}

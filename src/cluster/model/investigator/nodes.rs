@@ -1,0 +1,285 @@
+//! Explains why a node is not a member, and why the members were slow to notice it.
+
+use super::case::Case;
+use super::history::{NodeEvent, NodeEventKind};
+use crate::model::ClusterProtocolEvent::{Down, Up};
+use crate::model::ClusteredHost;
+use crate::model::events::ENDED_WITH_ERROR;
+use crate::model::oracle::describe_halt;
+use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, PORT, QuorumKind};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::quoted_key;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostUnavailable, Port, Unreachable, amounts, unavailable_reason};
+
+/// The events that report a damaged or missing quorum log or cluster database.
+const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, 1057, 1148];
+/// The event that reports a join that was denied access.
+const JOIN_DENIED: u16 = 1079;
+/// How long before a halt the network is examined. This covers the failure detection, the regroup
+/// and the arbitration with the default timers.
+const BEFORE_HALT: SimDuration = SimDuration::from_secs(30);
+
+impl Case<'_, '_> {
+    /// Explains why some of `nodes`, or of all nodes if it is empty, are not members.
+    pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<()> {
+        let all = self.plan.config.node_ids().filter(|it| nodes.is_empty() || nodes.contains(it));
+        let missing = Vec::from_iter(all.filter(|&node| !self.is_member(node)));
+        // A node that runs and still is no member says more than one that is switched off.
+        let node = missing.iter().find(|&&node| self.is_on(node)).or(missing.first())?;
+        self.unavailable(*node)
+    }
+
+    /// Explains why a node is not working for the cluster now.
+    pub(super) fn unavailable(&mut self, node: NodeId) -> Option<()> {
+        let (host, name, history) = (self.plan.host(node), self.name(node), self.history);
+        if let Some(is) = unavailable_reason(host, self.world) {
+            return match history.on(node).rfind(|it| it.is_departure()) {
+                Some(event) => self.departure(event),
+                None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(()),
+                None => self.event(node, "cluster.node-not-started", format!("{name} {is}.")),
+            };
+        }
+        if self.world.host(host.id()).cluster()?.hung {
+            let summary = format!(
+                "A step made the cluster service on {name} hang. Its driver still sends \
+                 heartbeats, so no other node takes over (Q257901)."
+            );
+            return self.event(node, "cluster.service-hung", summary);
+        }
+        if self.is_member(node) {
+            return None;
+        }
+        let booted = history.on(node).rfind(|it| it.kind == NodeEventKind::Booted)?;
+        let since = history.on(node).filter(|it| it.index > booted.index);
+        if let Some(event) = since.clone().rfind(|it| it.ends_service()) {
+            return self.departure(event);
+        }
+        if let Some(event) =
+            since.clone().rfind(|it| it.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
+        {
+            let summary = format!(
+                "The cluster service on {name} could not start at {}, because all of the node's \
+                 adapters were disconnected (Q171450).",
+                event.at
+            );
+            return self.event(node, "cluster.no-adapter", summary);
+        }
+        let started = since.clone().rfind(|it| it.kind == NodeEventKind::Service(Up));
+        self.late_start(node, booted.at, started.map(|it| it.at))
+    }
+
+    /// Explains why a node that booted at `booted` was not a member sooner.
+    pub(super) fn late_start(
+        &mut self,
+        node: NodeId,
+        booted: SimTime,
+        started: Option<SimTime>,
+    ) -> Option<()> {
+        let (delay, wait) = (self.plan.starts_after, self.plan.config.profile.join_wait);
+        if let Some(started) = started.filter(|_| !self.is_member(node))
+            && self.isolation(node, started, self.now, "has not joined the cluster").is_some()
+        {
+            return Some(());
+        }
+        let summary = format!(
+            "{} booted at {booted}. Its cluster service starts {} later (`starts_after`), and \
+             searches for a cluster for {wait} (`join_wait`) before it forms one.",
+            self.name(node),
+            amounts::drawn(delay)
+        );
+        let delay = self.key("starts_after", delay.high.to_exact_string(), "1s");
+        let wait = Some(self.timer("join_wait", wait, "5s")).filter(|it| self.is_set(it));
+        self.report(
+            node,
+            Timer,
+            "cluster.service-starting",
+            summary,
+            [delay].into_iter().chain(wait),
+        )
+    }
+
+    /// Explains an event by which a node ceased to work for the cluster.
+    pub(super) fn departure(&mut self, event: NodeEvent) -> Option<()> {
+        let NodeEvent { node, at, .. } = event;
+        let (host, name) = (self.plan.host(node), self.name(node));
+        let stop = self.history.on(node).find_map(|it| match it.kind {
+            NodeEventKind::Stopped(how) if it.at == at => Some(how),
+            _ => None,
+        });
+        let does = match (event.kind, stop) {
+            (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
+            (NodeEventKind::Paused, _) => "is paused",
+            (_, Some(how)) => how.description(),
+            (_, None) if self.is_on(node) => {
+                let summary = format!("A step stopped the cluster service on {name} at {at}.");
+                return self.event(node, "cluster.service-stopped", summary);
+            }
+            (_, None) => "stops its cluster service",
+        };
+        if !self.is_on(node) && self.inquiry.ask(&HostUnavailable(host)).is_some() {
+            return Some(());
+        }
+        self.event(node, "cluster.node-down", format!("{name} {does} at {at}."))
+    }
+
+    fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<()> {
+        let (NodeEvent { node, at, .. }, config) = (event, &self.plan.config);
+        let halted = format!("The cluster service on {} halted at {at}", self.name(node));
+        let running = Vec::from_iter(config.node_ids().filter(|&node| self.is_on(node)));
+        let (all, majority) = (config.nodes.len(), config.nodes.len() / 2 + 1);
+        if let Some(defect) = event.defect.filter(|_| why != HaltReason::Evicted) {
+            let summary = format!("{halted}, because the quorum disk {}.", defect.description());
+            return self.event(node, "cluster.quorum-disk", summary);
+        }
+        if self.history.logged_with(event, &DAMAGED_FILES) {
+            let summary = format!(
+                "{halted}, because the quorum log or the cluster database is damaged or missing."
+            );
+            let reset = self.key("switches", "[]", r#"["resetquorumlog"]"#);
+            return self.report(node, Event, "cluster.damaged-files", summary, [reset]);
+        }
+        if self.history.logged_with(event, &[JOIN_DENIED]) {
+            let summary = format!(
+                "{halted}: its join was denied, because a step changed the password of the service \
+                 account after the other node had started (Q317232)."
+            );
+            return self.event(node, "cluster.join-denied", summary);
+        }
+        if config.quorum == QuorumKind::MajorityNodeSet && running.len() < majority {
+            let summary = format!(
+                "{halted}: a majority node set needs {majority} of its {all} nodes, and the number \
+                 of running nodes is {}.",
+                running.len()
+            );
+            let force = self.key("force_quorum", "[]", self.list(running));
+            return self.report(node, Setting, "cluster.no-majority", summary, [force]);
+        }
+        let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
+        let outcome = format!("halted its cluster service at {at}");
+        if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
+            return Some(());
+        }
+        let profile = &config.profile;
+        let timers = [
+            self.timer("reservation_renewal", profile.reservation_renewal, "3s"),
+            self.timer("challenge_wait", profile.challenge_wait, "7s"),
+            self.timer("heartbeat", profile.heartbeat, "1200ms"),
+            self.parameter("node_lost_after", profile.node_lost_after, "6"),
+        ];
+        let timers = Vec::from_iter(timers.into_iter().filter(|it| self.is_set(it)));
+        let summary = format!("{halted}: {}.", describe_halt(why));
+        self.report(node, Event, "cluster.service-halted", summary, timers)
+    }
+
+    /// Reports that `node` could not exchange heartbeats with a running node in the given period,
+    /// if that is so. `outcome` is a predicate that states the consequence for `node`.
+    fn isolation(
+        &mut self,
+        node: NodeId,
+        since: SimTime,
+        until: SimTime,
+        outcome: &str,
+    ) -> Option<()> {
+        let (config, history) = (&self.plan.config, self.history);
+        let was_running = |peer: &NodeId| {
+            let mut earlier = history.on(*peer).filter(|it| it.at < until);
+            let last = earlier.rfind(|it| it.is_departure() || it.kind == NodeEventKind::Booted);
+            last.is_some_and(|it| {
+                !matches!(it.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
+            })
+        };
+        let peer = config.node_ids().filter(|&peer| peer != node).find(was_running)?;
+        let (name, other) = (self.name(node), self.name(peer));
+        let spare = config.networks.iter().find_map(|network| {
+            let role = match network.role {
+                NetworkRole::Client => "client",
+                NetworkRole::None => "none",
+                NetworkRole::Internal | NetworkRole::All => return None,
+            };
+            let key = self.key(&format!("networks.{}", quoted_key(&network.name)), role, "all");
+            let fix = format!("{}={}", key.path, key.remedy);
+            let text =
+                format!(" Network {} carries no heartbeats: its role is {role}.", network.name);
+            Some((self.inquiry.setting(key.path, Some(key.value), key.otherwise), fix, text))
+        });
+        let to = config.node(peer)?.addresses[usize::from(config.internal_networks().next()?.0)]?;
+        let (from, port) = (self.plan.host(node), Port::Udp(PORT));
+        let lost_contact = |it: NodeEvent| {
+            (since..=until).contains(&it.at)
+                && matches!(it.kind.observed(), Some(ClusterObservation::Silent(all)) if all.contains(peer))
+        };
+        let cause = match self.inquiry.ask(&Unreachable { from, to, port, since, until }) {
+            Some(cause) => {
+                cause.summary =
+                    format!("{name} cannot reach {other} and {outcome}. {}", cause.summary);
+                cause
+            }
+            None if history.on(node).any(lost_contact) => {
+                let summary = format!("{name} received no heartbeats from {other} and {outcome}.");
+                self.inquiry.stopped(from, Event, "cluster.heartbeats-lost", summary)
+            }
+            None => return None,
+        };
+        if let Some((setting, fix, text)) = spare {
+            cause.blame(setting).suggest([fix]).summary += &text;
+        }
+        Some(())
+    }
+
+    /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
+    pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<()> {
+        let (every, missed) =
+            (self.plan.config.profile.heartbeat, self.plan.config.profile.node_lost_after);
+        let summary = format!(
+            "{effect}: a node counts as down only after {missed} missed heartbeats \
+             (`node_lost_after`), which are sent every {every} (`heartbeat`)."
+        );
+        let suspects = [
+            self.timer("heartbeat", every, "500ms"),
+            self.parameter("node_lost_after", missed, "3"),
+        ];
+        self.report(node, Timer, "cluster.slow-detection", summary, suspects)
+    }
+
+    /// Blames the arbitration timers. `effect` is a sentence without a period that states the
+    /// delay.
+    pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<()> {
+        let profile = &self.plan.config.profile;
+        let (wait, least) = (profile.challenge_wait, profile.arbitration_min);
+        let summary = format!(
+            "{effect}: a challenger waits {wait} for the quorum disk (`challenge_wait`), and an \
+             arbitration takes at least {least} (`arbitration_min`)."
+        );
+        let suspects =
+            [self.timer("challenge_wait", wait, "4s"), self.timer("arbitration_min", least, "4s")];
+        self.report(node, Timer, "cluster.slow-arbitration", summary, suspects)
+    }
+
+    /// Reports a setting that lets two nodes believe that they have the quorum.
+    pub(super) fn split_brain(&mut self) -> Option<()> {
+        let (profile, switches) = (&self.plan.config.profile, self.plan.switches);
+        let (wait, renewal) = (profile.challenge_wait, profile.reservation_renewal);
+        let mut events = self.history.events();
+        let formed = events
+            .rfind(|it| matches!(it.kind.observed(), Some(ClusterObservation::GroupTaken(_))))?;
+        let (code, reason, suspects) = if switches.fix_quorum {
+            let reason = "the switch `fixquorum` lets a node form a cluster without the quorum";
+            let suspect = self.key("switches", r#"["fixquorum"]"#, "[]");
+            ("cluster.quorum-bypassed", reason.to_string(), vec![suspect])
+        } else if wait < renewal && self.plan.config.quorum_disk().is_some() {
+            let reason = format!(
+                "a challenger waits only {wait} (`challenge_wait`), but the owner renews its \
+                 reservation every {renewal} (`reservation_renewal`)"
+            );
+            let wait = self.timer("challenge_wait", wait, &(renewal * 2).to_exact_string());
+            let renewal = self.timer("reservation_renewal", renewal, "3s");
+            ("cluster.challenge-too-short", reason, vec![wait, renewal])
+        } else {
+            return None;
+        };
+        let (name, at) = (self.name(formed.node), formed.at);
+        let summary = format!("{name} took over at {at} although the owner was running: {reason}.");
+        self.report(formed.node, Setting, code, summary, suspects)
+    }
+}

@@ -1,0 +1,268 @@
+//! Explains why a group is on one node rather than another.
+
+use super::case::Case;
+use super::history::{NodeEvent, NodeEventKind, Outage, REQUEST_TIME};
+use crate::model::ClusterProtocolEvent::Answer;
+use crate::model::current::{group_online, resource, service};
+use crate::model::oracle::describe_inaction;
+use crate::model::questions::MovesGroup;
+use crate::{
+    ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceId,
+    ResourceState, RestartAction,
+};
+use winstorm_base::SimTime;
+use winstorm_scenario::StepPlan;
+use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_sim::ProgramState;
+
+impl<'a> Case<'a, '_> {
+    /// Explains why a group is not online, on the node `on` if one is given.
+    pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<()> {
+        match on.filter(|&node| self.site.owner(group) != Some(node)) {
+            Some(node) => self.wrong_owner(group, node),
+            None if group_online(group, self.site, self.world) => self.unnoticed_crash(group),
+            None => self.group_offline(group, None),
+        }
+    }
+
+    /// Explains why `wanted` does not own a group.
+    pub(super) fn wrong_owner(&mut self, group: GroupId, wanted: NodeId) -> Option<()> {
+        if self.cannot_take(group, wanted).is_some() {
+            return Some(());
+        }
+        let (name, what) = (self.name(wanted), self.group_name(group));
+        self.passed(wanted, format!("{name} is a member and a possible owner of {what}"));
+        let Some(owner) =
+            self.site.owner(group).filter(|_| group_online(group, self.site, self.world))
+        else {
+            return self.group_offline(group, None);
+        };
+        let history = self.history;
+        let taken = history.on(owner).rfind(|it| it.is(ClusterObservation::GroupTaken(group)))?;
+        if let Some(step) = self.last_move(group, self.now).filter(|step| step.at >= taken.at) {
+            let mut answers = history.events().filter(|it| it.at >= step.at);
+            let answer = answers.find_map(|it| match it.kind {
+                NodeEventKind::Service(Answer { error, .. }) => Some(error),
+                _ => None,
+            });
+            if let Some(error) = answer.flatten() {
+                let (at, error) = (step.at, ClusterError(error));
+                let summary = format!("The request to move {what} at {at} was refused: {error}.");
+                return self.event(owner, "cluster.move-refused", summary);
+            }
+        }
+        let mut since =
+            history.on(owner).filter(|it| it.index > taken.index && it.group == Some(group));
+        let failback = since.rfind(|it| {
+            matches!(it.declined(), Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) if to == wanted)
+        });
+        self.still_online(group)
+            .or_else(|| self.inaction(failback?))
+            .or_else(|| self.not_preferred(group, taken, wanted))
+    }
+
+    /// Explains why a group stays online on its owner although one of its resources has failed.
+    pub(super) fn still_online(&mut self, group: GroupId) -> Option<()> {
+        let owner = self.site.owner(group)?;
+        if self.unavailable(owner).or_else(|| self.unnoticed_crash(group)).is_some() {
+            return Some(());
+        }
+        let events = self.history.on(owner).rev().filter(|it| it.group == Some(group));
+        let mut events = events.take_while(|it| !it.is(ClusterObservation::GroupTaken(group)));
+        let (at, id) = events.find_map(|it| Some((it.at, it.failed()?)))?;
+        let (config, profile) = (resource(id, self.site, self.world)?, &self.plan.config.profile);
+        let allowed = config.restart_threshold.unwrap_or(profile.restart_threshold);
+        let period = config.restart_period.unwrap_or(profile.restart_period);
+        let restarted =
+            format!("{} restarted {} after its failure at {at}", self.name(owner), config.name);
+        let threshold = self.policy(id, "restart_threshold", allowed, "0");
+        let (reason, suspects) = match config.restart_action {
+            RestartAction::Restart => {
+                let restart = self.resource_key(id, "restart", "alone", "affect-group");
+                ("its failures never move the group (`restart` is alone)".into(), restart)
+            }
+            _ => (
+                format!(
+                    "the group moves only after {allowed} restarts within {period} (`restart_threshold`)"
+                ),
+                None,
+            ),
+        };
+        let (summary, suspects) =
+            (format!("{restarted}: {reason}."), suspects.into_iter().chain([threshold]));
+        self.report(owner, Setting, "cluster.restarted-in-place", summary, suspects)
+    }
+
+    /// Reports a resource that counts as online although its service has ended.
+    fn unnoticed_crash(&mut self, group: GroupId) -> Option<()> {
+        let (owner, profile) = (self.site.owner(group)?, &self.plan.config.profile);
+        let system = self.world.host(self.plan.host(owner).id()).system()?;
+        let (id, config) = self.resources().find(|&(id, config)| {
+            let has_ended =
+                |name: &str| system.programs().any(|it| it == (name, ProgramState::Stopped));
+            config.group == group
+                && self.state(id) == ResourceState::Online
+                && self.program(id, owner).is_some_and(|program| has_ended(&program.name))
+        })?;
+        let (key, every) = std::cmp::min_by_key(
+            ("looks_alive", config.looks_alive.unwrap_or(profile.looks_alive)),
+            ("is_alive", config.is_alive.unwrap_or(profile.is_alive)),
+            |poll| poll.1,
+        );
+        let summary = format!(
+            "The service of {} has crashed, but {} has not noticed: it polls the resource only \
+             every {every} (`{key}`).",
+            config.name,
+            self.name(owner)
+        );
+        let poll = self.policy(id, key, every.to_exact_string(), "1s");
+        self.report(owner, Timer, "cluster.poll-not-due", summary, [poll])
+    }
+
+    /// Reports what prevents `node` from taking a group.
+    pub(super) fn cannot_take(&mut self, group: GroupId, node: NodeId) -> Option<()> {
+        let excludes = |owners: &[NodeId]| !owners.is_empty() && !owners.contains(&node);
+        let mut resources = self.resources();
+        if let Some((id, _)) =
+            resources.find(|(_, it)| it.group == group && excludes(&it.possible_owners))
+        {
+            return self.not_possible_owner(id, node);
+        }
+        if !self.is_member(node) {
+            return self.unavailable(node);
+        }
+        service(self.plan.host(node).id(), self.world).filter(|it| it.is_paused(node))?;
+        let (name, what) = (self.name(node), self.group_name(group));
+        let summary = format!("{name} does not accept {what}: a step has paused the node.");
+        self.event(node, "cluster.node-paused", summary)
+    }
+
+    fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<()> {
+        let config = resource(id, self.site, self.world)?;
+        let with_node = |owners: &[NodeId]| self.list(owners.iter().copied().chain([node]));
+        // Every resource of the group must allow the node.
+        let suspects = self.resources().filter_map(|(id, other)| {
+            let owners = &other.possible_owners;
+            let excludes =
+                other.group == config.group && !owners.is_empty() && !owners.contains(&node);
+            self.resource_key(id, "possible_owners", self.list(owners.clone()), with_node(owners))
+                .filter(|_| excludes)
+        });
+        let suspects = Vec::from_iter(suspects);
+        let summary = format!(
+            "{} does not bring {} online: it is not a possible owner (`possible_owners` is {}).",
+            self.name(node),
+            config.name,
+            self.list(config.possible_owners.clone())
+        );
+        self.report(node, Setting, "cluster.not-possible-owner", summary, suspects)
+    }
+
+    /// Explains a decision of a group's owner not to act.
+    pub(super) fn inaction(&mut self, event: NodeEvent) -> Option<()> {
+        let (NodeEvent { node, at, .. }, group, why) = (event, event.group?, event.declined()?);
+        let (name, what) = (self.name(node), self.group_name(group));
+        let declines = describe_inaction(why, &what, &|id| self.resource_name(id), &|node| {
+            self.name(node).into()
+        });
+        let failback = |value: &str| [self.group_key(group, "failback", value, "immediate")];
+        match (why, self.group(group).failback) {
+            (Inaction::NotPossibleOwner(id), _) => self.not_possible_owner(id, node),
+            (Inaction::SetOffline(_), _) if !self.was_wanted(group) => {
+                let summary =
+                    format!("{name} does not bring {what} online: `online_at_start` is false.");
+                let suspect = self.group_key(group, "online_at_start", false, true);
+                self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
+            }
+            (Inaction::SetOffline(id), _) => {
+                let mut events = self.history.events().filter(|it| it.index <= event.index).rev();
+                let first = events
+                    .by_ref()
+                    .take_while(|it| it.state() != Some((id, ResourceState::Online)));
+                let at =
+                    first.filter(|it| it.declined() == Some(why)).last().map_or(at, |it| it.at);
+                let summary = format!(
+                    "A step took {} of {what} offline at {at}, and the cluster keeps it offline \
+                     until an administrator brings it online.",
+                    self.resource_name(id)
+                );
+                self.event(node, "cluster.taken-offline", summary)
+            }
+            (Inaction::FailbackWaits(..), Failback::Window { start, end }) => {
+                let window = format!("{start:02}:00-{end:02}:00");
+                let summary = format!("{name} {declines} (`failback` is {window}).");
+                self.report(node, Timer, "cluster.failback-window", summary, failback(&window))
+            }
+            (Inaction::FailbackPrevented(_) | Inaction::FailbackWaits(..), _) => {
+                let summary = format!("{name} {declines} (`failback` is never).");
+                self.report(node, Setting, "cluster.no-failback", summary, failback("never"))
+            }
+        }
+    }
+
+    /// Returns `true` if a group was configured to start online or has been online.
+    fn was_wanted(&self, group: GroupId) -> bool {
+        self.plan.config.groups[usize::from(group.0)].online_at_start
+            || self.history.outages(group).any(|it| it.end.is_some())
+    }
+
+    /// Explains why a group came to `node`, which should not own it.
+    pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<()> {
+        let taken =
+            self.history.on(node).rfind(|it| it.is(ClusterObservation::GroupTaken(group)))?;
+        let outage = self.history.outages(group).rfind(|it| it.contains(taken));
+        if let Some(outage) = outage.filter(|it| it.start.is_some()) {
+            return self.trigger(outage);
+        }
+        let other = self.plan.config.node_ids().find(|&other| other != node)?;
+        self.not_preferred(group, taken, other)
+    }
+
+    /// Reports that nothing moves a group from the node that took it to `wanted`.
+    fn not_preferred(&mut self, group: GroupId, taken: NodeEvent, wanted: NodeId) -> Option<()> {
+        let (config, NodeEvent { node, at, .. }) = (self.group(group), taken);
+        let (name, other, what) = (self.name(node), self.name(wanted), self.group_name(group));
+        let outage = self.history.outages(group).rfind(|it| it.contains(taken));
+        if let Some(step) = outage.and_then(|it| self.move_that_began(it)) {
+            let summary = format!("A step moved {what} to {name} at {}.", step.at);
+            return self.event(node, "cluster.moved", summary);
+        }
+        let preferred = &config.preferred_owners;
+        let first = preferred.iter().find(|&&it| it == node || it == wanted);
+        let list = self.list(preferred.clone());
+        let reason = match first {
+            None if preferred.is_empty() => "the group has no preferred owners".to_string(),
+            Some(&first) if first == wanted => {
+                format!("{other} did not join the cluster after that")
+            }
+            _ => format!("`preferred` is {list}"),
+        };
+        let summary =
+            format!("{name} took {what} at {at}, and nothing moves it to {other}: {reason}.");
+        let rest = preferred.iter().copied().filter(|&it| it != wanted);
+        let order =
+            self.group_key(group, "preferred", list, self.list([wanted].into_iter().chain(rest)));
+        let failback = (config.failback == Failback::Prevent)
+            .then(|| self.group_key(group, "failback", "never", "immediate"));
+        self.report(
+            node,
+            Setting,
+            "cluster.not-preferred",
+            summary,
+            [order].into_iter().chain(failback),
+        )
+    }
+
+    /// Returns the last step up to the time `until` that moves a group.
+    fn last_move(&self, group: GroupId, until: SimTime) -> Option<&'a StepPlan> {
+        let moves = |it: &MovesGroup| (it.0, it.1) == (self.cluster, group);
+        let steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at <= until);
+        steps.filter(|step| step.action.facts.of().any(moves)).max_by_key(|step| step.at)
+    }
+
+    /// Returns the step that began an outage by moving the group.
+    pub(super) fn move_that_began(&self, outage: Outage) -> Option<&'a StepPlan> {
+        let step = self.last_move(outage.group, outage.start?.at)?;
+        (outage.from().since(step.at) <= REQUEST_TIME).then_some(step)
+    }
+}

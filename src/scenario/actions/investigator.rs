@@ -1,0 +1,315 @@
+//! Explains why a registry value has other data than expected, and why a service is not running.
+//!
+//! This investigator knows who wrote each value and how each service behaves. It leaves the
+//! movement of keys and services between hosts to the plugin that moves them.
+
+use super::conditions::{RegistryCheck, ServiceCheck, ValueTest, WantedData, runs};
+use super::questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
+use crate::document::quoted_key;
+use crate::metrics::CauseKind::{Event, Setting, Timer};
+use crate::{
+    Edits, HostRef, HostTarget, HostUnavailable, Inquiry, Investigator, Plan, Selection, StepPlan,
+    Suspect, View, amounts, data_of, unavailable_reason,
+};
+use std::any::Any;
+use std::sync::Arc;
+use winstorm_base::{Odds, SimTime, SortedMap};
+use winstorm_registry::names_equal;
+use winstorm_sim::{
+    Host, HostEvent, HostEventKind, ProgramSpec, ProgramState, StopKind, same_program,
+};
+
+#[derive(Default)]
+struct RegistryInvestigator {
+    /// The values that conditions check or services need, each with its changes in order.
+    values: Vec<(ValueTest, Vec<Change>)>,
+    /// The most recent stop of each host that has a registry.
+    stops: SortedMap<HostRef, (SimTime, StopKind)>,
+    /// The most recent exit of each program, by host and program index.
+    exits: SortedMap<(HostRef, usize), SimTime>,
+}
+
+/// A change in whether a host's registry passes a [`ValueTest`].
+#[derive(Copy, Clone)]
+struct Change {
+    at: SimTime,
+    host: HostRef,
+    holds: bool,
+    writer: Writer,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+enum Writer {
+    /// The registry that the host has at its first boot.
+    Setup,
+    /// The step with this index.
+    Step(usize),
+    /// The host's program with this index.
+    Program(usize),
+    /// A boot, which loads the registry from disk.
+    Boot,
+    /// Another plugin.
+    Other,
+}
+
+pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
+    let checks = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
+    let checked = checks.map(|RegistryCheck(_, test)| test.clone());
+    let programs = plan.by_group().flat_map(|(host, _)| &plan.group_of(host).programs);
+    let mut investigator = RegistryInvestigator::default();
+    for test in checked.chain(programs.flat_map(needs)) {
+        if investigator.values.iter().all(|(known, _)| *known != test) {
+            investigator.values.push((test, Vec::new()));
+        }
+    }
+    Some(Box::new(investigator))
+}
+
+impl Investigator for RegistryInvestigator {
+    fn on_event(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, view: &View<'_>) {
+        let Some(system) = view.world.host(host).system() else { return };
+        let host = HostRef(host.0);
+        match kind {
+            HostEventKind::Down(how) => _ = self.stops.insert(host, (at, how)),
+            HostEventKind::Program { program, runs: false } => {
+                self.exits.insert((host, program.into()), at);
+            }
+            HostEventKind::Up | HostEventKind::Registry => {
+                for (test, changes) in &mut self.values {
+                    let holds = test.holds(system.registry());
+                    let writer = match changes.iter().rfind(|it| it.host == host) {
+                        None => Writer::Setup,
+                        Some(last) if last.holds == holds => continue,
+                        Some(_) if matches!(kind, HostEventKind::Up) => Writer::Boot,
+                        Some(_) => writer_of(test, host, at, view),
+                    };
+                    changes.push(Change { at, host, holds, writer });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+        let is_wanted = inquiry.is_wanted;
+        if let Some(RegistryCheck(hosts, test)) = question.downcast_ref() {
+            let holds = |host: &Host| host.system().is_some_and(|it| test.holds(it.registry()));
+            if let Some(host) = running_offender(hosts, holds, inquiry) {
+                self.wrong_value(host, test, is_wanted, inquiry);
+            }
+        } else if let Some(ServiceCheck(hosts, service)) = question.downcast_ref()
+            && is_wanted
+            && let Some(host) = running_offender(hosts, |host| runs(host, service), inquiry)
+        {
+            let service = service.clone();
+            if inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none() {
+                self.stopped_service(host, &service, None, inquiry);
+            }
+        } else if let Some(FailedService { host, service, at_start }) = question.downcast_ref() {
+            self.stopped_service(*host, service, Some(*at_start), inquiry);
+        }
+    }
+}
+
+impl RegistryInvestigator {
+    /// Explains why the result of `test` on `host` is not `wanted`.
+    fn wrong_value(&self, host: HostRef, test: &ValueTest, wanted: bool, inquiry: &mut Inquiry) {
+        let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
+        let Some((_, changes)) = self.values.iter().find(|(known, _)| known == test) else {
+            return;
+        };
+        let peers = plan.failover_set_of(host).map_or(&[][..], |set| &set.hosts);
+        let changes = changes.iter().filter(|it| it.host == host || peers.contains(&it.host));
+        let changes = Vec::from_iter(changes);
+        let Some(&last) = changes.iter().rfind(|it| it.host == host) else { return };
+        let is_edit = |it: &Change| matches!(it.writer, Writer::Step(_) | Writer::Program(_));
+        let good = || changes.iter().filter(|it| it.holds == wanted);
+        let source = good().rfind(|it| is_edit(it));
+        let Some(source) = source.or_else(|| good().find(|it| it.writer == Writer::Setup)) else {
+            return never_written(host, test, inquiry);
+        };
+        let (on, at) = (inquiry.name(source.host), source.at);
+        inquiry.passed(source.host, format!("{on} had the expected state of {what} at {at}"));
+
+        let matters = |it: &Change| it.host == host || last.writer != Writer::Setup;
+        let mut undone = changes.iter().filter(|it| it.holds != wanted && it.at >= at);
+        if let Some(edit) =
+            undone.rfind(|it| is_edit(it) && (matters(it) || it.host == source.host))
+        {
+            let by = match edit.writer {
+                Writer::Step(step) => format!("a step ({})", plan.steps[step].describe()),
+                Writer::Program(program) => {
+                    format!("the service {}", plan.group_of(edit.host).programs[program].name)
+                }
+                _ => unreachable!("only steps and programs edit a value"),
+            };
+            let on = inquiry.name(edit.host);
+            let summary = format!("At {}, {what} was overwritten on {on} by {by}.", edit.at);
+            inquiry.stopped(edit.host, Event, "registry.overwritten", summary);
+            return;
+        }
+        if last.writer == Writer::Boot
+            && source.host == host
+            && let Some(&(stopped, how)) = self.stops.get(&host)
+        {
+            let does = how.description();
+            let summary = format!(
+                "{name} {does} at {stopped} and boots with a registry that lacks the change made \
+                 to {what} at {at}, because the change is not on its disk."
+            );
+            inquiry.stopped(host, Event, "registry.not-on-disk", summary);
+            return;
+        }
+        let (key, written_on) = (test.key.clone(), source.host);
+        let written_at = is_edit(source).then_some(at);
+        inquiry.ask(&UnreplicatedValue { host, key, description: what, written_on, written_at });
+    }
+
+    /// Explains why a service is not running. `at_start` is `None` unless another plugin started
+    /// the service.
+    fn stopped_service(
+        &self,
+        host: HostRef,
+        service: &str,
+        at_start: Option<bool>,
+        inquiry: &mut Inquiry<'_>,
+    ) -> Option<()> {
+        let (programs, on) = (&inquiry.view.plan.group_of(host).programs, inquiry.name(host));
+        let index = programs.iter().position(|it| same_program(&it.name, service))?;
+        let (spec, system) = (&programs[index], inquiry.view.world.host(host.id()).system()?);
+        let (name, state) = system.programs().nth(index)?;
+        let path = inquiry.key_of(host, &format!("service.{}", quoted_key(name)));
+        let suspect =
+            |key, value: &str, remedy| Suspect::new(format!("{path}.{key}"), value, remedy);
+        let booted = self.stops.get(&host).map_or(SimTime::ZERO, |stop| stop.0);
+        let exit = self.exits.get(&(host, index)).filter(|&&at| at > booted);
+
+        if at_start.is_none() && !spec.automatic {
+            let summary = format!("Nothing starts {name} on {on}: `automatic` is false.");
+            let suspects = [suspect("automatic", "false", "true")];
+            inquiry.conclude(host, Setting, "service.not-automatic", summary, suspects);
+        } else if at_start.is_none() && state == ProgramState::Starting {
+            let takes = amounts::between(spec.starts_in);
+            let summary = format!("{name} is still starting on {on}: `starts_in` is {takes}.");
+            let suspects = [suspect("starts_in", &spec.starts_in.1.to_exact_string(), "1s")];
+            inquiry.conclude(host, Timer, "service.slow-start", summary, suspects);
+        } else if let Some(at) = exit.filter(|_| at_start != Some(true)) {
+            let summary = format!("{name} crashed on {on} at {at}");
+            match spec.crashes_every {
+                Some(mean) => {
+                    let summary = format!("{summary}: it crashes every {mean} on average.");
+                    let suspects = [suspect("crashes_every", &mean.to_exact_string(), "365d")];
+                    inquiry.conclude(host, Setting, "service.crashes", summary, suspects)
+                }
+                None => inquiry.stopped(host, Event, "service.crashed", summary + "."),
+            };
+        } else if let Some(need) = needs(spec).find(|need| !need.holds(system.registry())) {
+            let data = match &need.wanted {
+                WantedData::Equals(data) => format!(" with the data {}", data_of(data)),
+                WantedData::Absent | WantedData::Present => String::new(),
+            };
+            let what = need.subject();
+            let summary = format!("{name} cannot start on {on}, because it needs {what}{data}.");
+            inquiry.stopped(host, Setting, "service.missing-value", summary);
+            self.wrong_value(host, &need, true, inquiry);
+        } else if spec.start_fails != Odds::NEVER {
+            let rate = amounts::odds(spec.start_fails);
+            let summary = format!("{name} failed to start on {on}: `start_fails` is {rate}.");
+            let suspects = [suspect("start_fails", &rate, "0%")];
+            inquiry.conclude(host, Setting, "service.start-fails", summary, suspects);
+        }
+        Some(())
+    }
+}
+
+/// Explains why neither `host` nor a host that could pass the value on ever had the expected data.
+fn never_written(host: HostRef, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
+    let (plan, name, what) = (inquiry.view.plan, inquiry.name(host), test.subject());
+    let registry = inquiry.view.world.host(host.id()).system().map(|it| it.registry());
+    let data = registry.zip(test.name.as_ref()).and_then(|(it, name)| it.get(&test.key, name));
+    let has = data.map_or(String::new(), |data| format!("; its data is {}", data_of(data)));
+
+    // The step that comes closest to setting the value is probably the one that was meant to.
+    let closeness = |step: &StepPlan| {
+        let (key, value) = step.action.facts.of().find_map(|Edits(_, set)| set.as_ref())?;
+        let is_named = test.name.as_ref().is_some_and(|name| names_equal(name, value));
+        Some(u8::from(*key == test.key) + u8::from(is_named)).filter(|&score| score > 0)
+    };
+    let closest = plan.steps.iter().filter_map(|step| Some((closeness(step)?, step)));
+    let (kind, code, summary) = match closest.max_by_key(|&(score, _)| score) {
+        Some((2, step)) if step.at > inquiry.at => {
+            let summary = format!("The step that sets {what} does not run until {}.", step.at);
+            (Timer, "registry.step-not-due", summary)
+        }
+        Some((score, step)) => {
+            let (at, does) = (step.at, step.describe());
+            let (code, fault) = match (score, edits(step, host)) {
+                (2, false) => ("registry.other-host", format!("does not act on {name}")),
+                (2, true) => {
+                    ("registry.edit-missed", format!("did not give {name} the expected data"))
+                }
+                _ => ("registry.other-value", format!("sets another value than {what}")),
+            };
+            (Event, code, format!("The step at {at} ({does}) {fault}{has}."))
+        }
+        None => {
+            let summary = format!(
+                "No registry file, step or service has put {what} into the expected state on \
+                 {name}{has}."
+            );
+            (Setting, "registry.never-written", summary)
+        }
+    };
+    inquiry.stopped(host, kind, code, summary);
+}
+
+/// Returns a running host of `target` on which `holds` has the unwanted result. If that host is
+/// not running, or the target selects no host, reports that instead.
+fn running_offender(
+    target: &HostTarget,
+    holds: impl Fn(&Host) -> bool,
+    inquiry: &mut Inquiry<'_>,
+) -> Option<HostRef> {
+    let world = inquiry.view.world;
+    if let Selection::Dynamic(role) = &target.selection
+        && !(role.is_settled)(world)
+    {
+        inquiry.ask(&VacantRole(role.description.clone()));
+        return None;
+    }
+    let passes = |host: &Host| host.is_up() && holds(host);
+    let mut hosts = target.resolve(&target.hosts, world).into_iter();
+    let host = hosts.find(|host| passes(world.host(host.id())) != inquiry.is_wanted)?;
+    if world.host(host.id()).is_up() {
+        return Some(host);
+    }
+    if inquiry.ask(&HostUnavailable(host)).is_none() {
+        let summary = format!("{} {}.", inquiry.name(host), unavailable_reason(host, world)?);
+        inquiry.stopped(host, Event, "registry.host-down", summary);
+    }
+    None
+}
+
+/// Returns the tests that the registry must pass for `program` to start.
+fn needs(program: &ProgramSpec) -> impl Iterator<Item = ValueTest> {
+    program.needs.iter().cloned().map(|(key, name, data)| {
+        let wanted = data.map_or(WantedData::Present, WantedData::Equals);
+        ValueTest { key, name: Some(name), wanted }
+    })
+}
+
+/// Returns `true` if `step` may edit the registry of `host`.
+fn edits(step: &StepPlan, host: HostRef) -> bool {
+    step.action.facts.of().any(|Edits(target, _)| target.hosts.contains(&host))
+}
+
+/// Determines what changed the value of `test` on `host` at the current time `at`.
+fn writer_of(test: &ValueTest, host: HostRef, at: SimTime, view: &View<'_>) -> Writer {
+    let step = view.plan.steps.iter().position(|step| step.at == at && edits(step, host));
+    let program = view.plan.group_of(host).programs.iter().position(|program| {
+        let mut writes = program.writes.iter().filter(|_| program.hive.is_none());
+        writes.any(|write| write.key.is_within(&test.key))
+            && runs(view.world.host(host.id()), &program.name)
+    });
+    step.map(Writer::Step).or(program.map(Writer::Program)).unwrap_or(Writer::Other)
+}

@@ -1,0 +1,42 @@
+//! The questions about registry values and services that pass between investigators.
+
+use crate::HostRef;
+use winstorm_base::SimTime;
+use winstorm_registry::KeyPath;
+
+/// The question why a registry change did not reach a host, or was undone there by something other
+/// than a step or a program. The answer comes from the plugin that copies keys between hosts.
+pub struct UnreplicatedValue {
+    /// The host that lacks the change.
+    pub host: HostRef,
+    /// The key that contains the value.
+    pub key: KeyPath,
+    /// A noun phrase for the value, such as `Limit in Software\Inventory`.
+    pub description: String,
+    /// The host on which the change was made.
+    pub written_on: HostRef,
+    /// The time of the change, or `None` if that host had the value from the start.
+    pub written_at: Option<SimTime>,
+}
+
+/// The question why the plugin that starts and stops a service is not running it on a host.
+pub struct UnstartedService {
+    /// The host on which the service should run.
+    pub host: HostRef,
+    /// The name of the service.
+    pub service: String,
+}
+
+/// The question why a service that was started is not running.
+pub struct FailedService {
+    /// The host on which the service was started.
+    pub host: HostRef,
+    /// The name of the service.
+    pub service: String,
+    /// Whether the service failed while it was starting rather than running.
+    pub at_start: bool,
+}
+
+/// The question why no host has a role. The field is the description of a
+/// [`DynamicTarget`](crate::DynamicTarget).
+pub struct VacantRole(pub String);

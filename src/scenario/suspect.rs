@@ -1,0 +1,49 @@
+//! A shorthand with which an investigator blames settings and proposes other values for them.
+
+use crate::metrics::{Cause, CauseKind, Origin};
+use crate::{HostRef, Inquiry};
+use std::fmt::Display;
+
+/// A setting that contributes to a cause, and a value that might remove the cause.
+pub struct Suspect {
+    /// The path of the key, as `--set` accepts it.
+    pub path: String,
+    /// The value in effect, in scenario syntax.
+    pub value: String,
+    /// The value to try instead, in scenario syntax.
+    pub remedy: String,
+    /// The origin of the value if the scenario does not set the key.
+    pub otherwise: Origin,
+}
+
+impl Suspect {
+    /// Creates a suspect whose value is the default unless the scenario sets it.
+    pub fn new(path: String, value: impl Display, remedy: impl Display) -> Suspect {
+        let (value, remedy) = (value.to_string(), remedy.to_string());
+        Suspect { path, value, remedy, otherwise: Origin::Default }
+    }
+}
+
+impl Inquiry<'_> {
+    /// Calls [`Inquiry::stopped`] and blames `suspects`. The candidate fixes are each remedy alone,
+    /// followed by all remedies together.
+    pub fn conclude(
+        &mut self,
+        host: HostRef,
+        kind: CauseKind,
+        code: &'static str,
+        summary: String,
+        suspects: impl IntoIterator<Item = Suspect>,
+    ) -> &mut Cause {
+        let (mut settings, mut remedies) = (Vec::new(), Vec::new());
+        for Suspect { path, value, remedy, otherwise } in suspects {
+            remedies.push(format!("{path}={remedy}"));
+            settings.push(self.setting(path, Some(value), otherwise));
+        }
+        let cause = self.stopped(host, kind, code, summary);
+        cause.settings = settings;
+        cause.candidates.extend(remedies.iter().map(|remedy| vec![remedy.clone()]));
+        cause.candidates.extend((remedies.len() > 1).then_some(remedies));
+        cause
+    }
+}
