@@ -98,7 +98,10 @@ fn a_decision_not_to_act_is_a_line_of_the_trace() {
     ] {
         let setting = format!("cluster.c.group.app.{setting}");
         let out = temp_dir();
-        expect_code(0, &["run", arg(&file), "--set", &setting, "--trace", "--out", arg(out.path())]);
+        expect_code(
+            0,
+            &["run", arg(&file), "--set", &setting, "--trace", "--out", arg(out.path())],
+        );
         let trace = read_file(out.path().join("events.jsonl"));
         assert!(trace.contains(line), "no `{line}` in: {trace}");
     }

@@ -22,8 +22,8 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
-    amounts, hosts_by_name, keyword, table_keyword, values,
+    Condition, ConditionEvaluation, CountRange, HostRef, IntervalCondition, Keyword, PlanBuilder,
+    View, amounts, hosts_by_name, keyword, table_keyword, values,
 };
 use winstorm_sim::{HostEventKind, HostId, HostState, World};
 
@@ -108,7 +108,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             Some(on_state(
                 builder,
                 cluster,
-                Subject::Online(vec![group], None),
+                Subject::Resources(group, range),
                 description,
                 now,
                 move |site, view| Some(format!("{} online", there(site, view.world))),
@@ -142,7 +142,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let condition = on_state(
                 builder,
                 cluster,
-                Subject::Members(Vec::new()),
+                Subject::Members(Vec::new(), CountRange { at_least: Some(1), at_most: None }),
                 description,
                 now,
                 |_, _| None,
@@ -562,7 +562,7 @@ fn nodes_up(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<
         false => node_names(builder, cluster, &nodes),
     };
     let description = format!("cluster {} has {who} up", plan.name);
-    let subject = Subject::Members(nodes.clone());
+    let subject = Subject::Members(nodes.clone(), range);
     let now = move |site: &ClusterSite, world: &World| {
         let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)

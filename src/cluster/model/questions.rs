@@ -14,8 +14,10 @@ pub(super) enum Subject {
     Online(Vec<GroupId>, Option<NodeId>),
     Owner(GroupId, NodeId),
     State(ResourceId, ResourceState),
-    /// The nodes are members. An empty list stands for a number of nodes.
-    Members(Vec<NodeId>),
+    /// The number of online resources is within the range.
+    Resources(GroupId, CountRange),
+    /// The nodes are members, and the number of members is within the range.
+    Members(Vec<NodeId>, CountRange),
     OneOwner,
     Checkpoint(ResourceId),
     LostChanges(Option<ResourceId>, CountRange),

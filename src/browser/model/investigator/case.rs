@@ -37,6 +37,8 @@ const REGISTRY_VALUES: [(&str, &str, &str); 7] = [
 /// The latest event of each kind on one host.
 #[derive(Default)]
 pub(super) struct History {
+    /// The time at which the browser started, or `None` if it is not running.
+    pub started: Option<SimTime>,
     /// The time at which the browser started, stopped or changed its role.
     pub role_since: SimTime,
     /// The electorate of which the host is master, or was when it stopped.

@@ -362,8 +362,8 @@ impl<'a> Case<'a, '_> {
         }
         let summary = format!(
             "{local} exchanges lists with {central} only every {every} (`master_periodicity`). It \
-             last tried at {last}, before the change to {name} reached {}.",
-            self.name(source)
+             last tried at {last}, so the list of {} is out of date about {name}.",
+            self.name(fetcher)
         );
         let suspect = self.interval(host, "master_periodicity", every);
         self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
@@ -480,7 +480,7 @@ impl<'a> Case<'a, '_> {
             let (code, summary, suspect) = match server.status.is_visible {
                 true => {
                     let summary = format!(
-                        "{server_name} is running and announces itself: `hidden` is false, and the browser reads the registry only when it starts."
+                        "{server_name} is running and announces itself: `hidden` was false when it started."
                     );
                     ("browser.not-hidden", summary, self.key(host, "hidden", false, true))
                 }

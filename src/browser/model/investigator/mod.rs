@@ -59,6 +59,7 @@ impl Investigator for BrowserInvestigator {
         match event_of(&kind) {
             Some(EventKind::Status(status)) => {
                 history.role_since = at;
+                history.started = status.as_ref().and(history.started.or(Some(at)));
                 match status {
                     Some(status) if status.is_master() => {
                         history.mastered = Some(status.electorate.clone())

@@ -208,7 +208,8 @@ impl Case<'_, '_> {
                 let reason = match profile.nmbd || self.profile(host).nmbd {
                     true => "Samba neither promotes backup browsers nor becomes one".to_string(),
                     false => format!(
-                        "{other} promotes one for every {} servers, at most {}, and has not chosen {name}",
+                        "{other} promotes one for every {} servers (`servers_per_backup`) and at \
+                         most {} (`backups_max`), and has not chosen {name}",
                         profile.servers_per_backup, profile.backups_max
                     ),
                 };
@@ -249,7 +250,7 @@ impl Case<'_, '_> {
             (self.name(host), self.name(master), self.history(master).role_since);
         let (own, rival) = (self.profile(host), self.profile(master));
         let is_preferred = |profile: &BrowserProfile| profile.preferred_master == Some(true);
-        let started = self.history(host).role_since;
+        let started = self.history(host).started?;
         let lost = self
             .history(host)
             .contest

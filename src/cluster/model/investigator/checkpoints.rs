@@ -251,12 +251,15 @@ impl Case<'_, '_> {
     /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
     pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<()> {
         let observed = &self.inquiry.view.seen::<ClusterOracle>()?.sites[self.cluster.index()];
-        let loss = observed.lost(of, (SimTime::ZERO, self.now)).last()?;
-        let node = self.plan.config.node_ids().find(|&node| self.name(node) == loss.node)?;
-        let (at, what) = (loss.changed.1, &loss.subject());
-        self.unsaved(&Change { node, at, what, resource: loss.resource, key: &loss.key }).or_else(
-            || self.failed_restore(self.history.events().rfind(|it| it.is_failed_restore())?),
-        )
+        let losses = Vec::from_iter(observed.lost(of, (SimTime::ZERO, self.now)));
+        let unsaved = losses.iter().rev().find_map(|loss| {
+            let node = self.plan.config.node_ids().find(|&node| self.name(node) == loss.node)?;
+            let (at, what) = (loss.changed.1, &loss.subject());
+            self.unsaved(&Change { node, at, what, resource: loss.resource, key: &loss.key })
+        });
+        unsaved.or_else(|| {
+            self.failed_restore(self.history.events().rfind(|it| it.is_failed_restore())?)
+        })
     }
 
     /// Explains why the checkpoints of a resource differ from the registry of its owner.

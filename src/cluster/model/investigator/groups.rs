@@ -1,25 +1,16 @@
-//! Explains an outage of a group: what began it, which resource failed and why, and which phase of
-//! the recovery took the time.
+//! Explains an outage of a group: what began it, and which phase of the recovery took the time.
 
 use super::case::Case;
-use super::history::{NodeEvent, NodeEventKind, Outage, REQUEST_TIME};
-use crate::model::ClusterProtocolEvent::{ResourceError, Up};
+use super::history::{NodeEvent, NodeEventKind, Outage};
+use crate::model::ClusterProtocolEvent::Up;
 use crate::model::current::{resource, service};
-use crate::model::oracle::describe_give_up;
-use crate::model::questions::FailsResource;
 use crate::{
     ClusterObservation, Failback, GiveUpReason, GroupId, Inaction, NodeId, ResourceId,
     ResourceKind, ResourceState,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
-use winstorm_netbios::nbt::NameState;
-use winstorm_scenario::actions::FailedService;
+use winstorm_scenario::amounts;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
-use winstorm_scenario::{amounts, host_name_at};
-
-/// The event that reports the death of a resource monitor.
-const MONITOR_DIED: u16 = 1146;
 
 /// A part of an outage. The phases of different resources may overlap.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +22,15 @@ enum Phase {
     Resource(ResourceId, ResourceState),
     /// The owner does not start the group. The field is the index of that decision in the history.
     Declined(usize),
+}
+
+/// The time that an outage spent in one phase.
+#[derive(Copy, Clone)]
+struct Spent {
+    time: SimDuration,
+    /// The node on which the phase last took place.
+    node: NodeId,
+    is_ongoing: bool,
 }
 
 impl Case<'_, '_> {
@@ -83,7 +83,7 @@ impl Case<'_, '_> {
         } else {
             let config = self.group(group);
             let mut preferred = config.preferred_owners.iter().take_while(|&&it| it != start.node);
-            let to = self.name(*preferred.find(|&&node| self.is_member(node))?);
+            let to = self.name(*preferred.find(|&&node| self.is_on(node))?);
             let policy = match config.failback {
                 Failback::Prevent => return None,
                 Failback::Immediate => "immediate".to_string(),
@@ -129,16 +129,18 @@ impl Case<'_, '_> {
         }
 
         let phases = self.phases(outage, &matters);
-        let is_blocked =
-            |phase: &Phase| matches!(phase, Phase::Declined(_)) && outage.end.is_none();
-        let longest = phases.iter().max_by_key(|(phase, it)| (is_blocked(phase) && it.2, it.0));
-        let (&longest, &(time, node, _)) = longest?;
-        for (&phase, &(time, node, _)) in &phases {
-            if phase != longest && !time.is_zero() {
-                self.passed(node, self.describe_phase(phase, node, time));
+
+        let longest = phases.iter().max_by_key(|(phase, it)| {
+            (matches!(phase, Phase::Declined(_)) && it.is_ongoing, it.time)
+        });
+        let (&longest, &spent) = longest?;
+        let node = spent.node;
+        for (&phase, &spent) in &phases {
+            if phase != longest && !spent.time.is_zero() {
+                self.passed(spent.node, self.describe_phase(phase, spent));
             }
         }
-        let effect = self.describe_phase(longest, node, time);
+        let effect = self.describe_phase(longest, spent);
         let profile = &self.plan.config.profile;
         match longest {
             Phase::NoCluster => {
@@ -172,15 +174,14 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Returns the length of each phase of an outage, the node on which the phase last took place,
-    /// and whether it is still going on.
+    /// Divides an outage into phases.
     fn phases(
         &self,
         outage: Outage,
         matters: &dyn Fn(ResourceId) -> bool,
-    ) -> SortedMap<Phase, (SimDuration, NodeId, bool)> {
+    ) -> SortedMap<Phase, Spent> {
         use ClusterObservation::{ArbitrationBegan, Formed, GroupGiven, GroupTaken, RegroupBegan};
-        let mut phases = SortedMap::<Phase, (SimDuration, NodeId, bool)>::new();
+        let mut phases = SortedMap::<Phase, Spent>::new();
         let mut open = Vec::from_iter(outage.start.is_none().then_some((
             Phase::NoCluster,
             SimTime::ZERO,
@@ -227,9 +228,12 @@ impl Case<'_, '_> {
                 _ => true,
             };
             for (phase, since, node) in open.extract_if(.., ends) {
-                let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.0);
+                let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.time);
                 let node = if phase == Phase::NoCluster { event.node } else { node };
-                phases.insert(phase, (total + event.at.since(since), node, false));
+                phases.insert(
+                    phase,
+                    Spent { time: total + event.at.since(since), node, is_ongoing: false },
+                );
             }
             open.extend(next.map(|phase| (phase, event.at, event.node)));
         }
@@ -237,8 +241,11 @@ impl Case<'_, '_> {
             return phases;
         }
         for (phase, since, node) in open {
-            let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.0);
-            phases.insert(phase, (total + self.now.since(since), node, true));
+            let total = phases.get(&phase).map_or(SimDuration::ZERO, |it| it.time);
+            phases.insert(
+                phase,
+                Spent { time: total + self.now.since(since), node, is_ongoing: true },
+            );
         }
         // An expectation can fail before the slowest phase has run its course, or even begun.
         let mut members = self.plan.config.node_ids().filter(|&node| self.is_member(node));
@@ -259,15 +266,17 @@ impl Case<'_, '_> {
             };
             if let Some(expected) = expected.filter(|_| self.state(id) != ResourceState::Online) {
                 let phase = Phase::Resource(id, ResourceState::OnlinePending);
-                let time = &mut phases.entry(phase).or_insert((expected, node, false)).0;
-                *time = expected.max(*time);
+                if phases.get(&phase).is_none_or(|it| it.time < expected) {
+                    phases.insert(phase, Spent { time: expected, node, is_ongoing: false });
+                }
             }
         }
         phases
     }
 
-    fn describe_phase(&self, phase: Phase, node: NodeId, time: SimDuration) -> String {
+    fn describe_phase(&self, phase: Phase, Spent { time, node, is_ongoing }: Spent) -> String {
         let name = self.name(node);
+        let time = if is_ongoing { format!("at least {time}") } else { time.to_string() };
         match phase {
             Phase::NoCluster => format!("The cluster has no member for {time}"),
             Phase::Detection => format!("The failure of {name} goes undetected for {time}"),
@@ -342,191 +351,5 @@ impl Case<'_, '_> {
             _ => ("cluster.slow-resource", String::new(), Vec::new()),
         };
         self.report(node, Timer, code, format!("{effect}{reason}."), suspects)
-    }
-
-    /// Returns the time at which a resource began to start, if `failure` ended that start.
-    fn started_at(&self, failure: NodeEvent) -> Option<SimTime> {
-        let id = failure.failed()?;
-        let earlier =
-            self.history.on(failure.node).rev().skip_while(|it| it.index >= failure.index);
-        let mut states =
-            earlier.filter_map(|it| Some((it.at, it.state().filter(|it| it.0 == id)?.1)));
-        states.next().filter(|it| it.1 == ResourceState::OnlinePending).map(|it| it.0)
-    }
-
-    /// Explains the failure of a resource.
-    pub(super) fn failure(&mut self, event: NodeEvent) -> Option<()> {
-        let (NodeEvent { node, at, .. }, id, plan) =
-            (event, event.failed()?, self.inquiry.view.plan);
-        let (config, started) = (resource(id, self.site, self.world)?, self.started_at(event));
-        let error = self.history.on(node).filter(|it| it.at == at).find_map(|it| match it.kind {
-            NodeEventKind::Service(ResourceError { resource, error }) if resource == id => {
-                Some(error)
-            }
-            _ => None,
-        });
-        let failed = format!("{} failed on {} at {at}", config.name, self.name(node));
-        let timeout = config.pending_timeout.unwrap_or(self.plan.config.profile.pending_timeout);
-        let forced = plan.steps.iter().find(|step| {
-            step.at <= at
-                && at.since(step.at) <= REQUEST_TIME
-                && step
-                    .action
-                    .facts
-                    .of()
-                    .any(|it: &FailsResource| (it.0, it.1) == (self.cluster, id))
-        });
-        let (code, reason) = match (&config.kind, error) {
-            _ if forced.is_some() && started.is_none() => {
-                ("cluster.forced-failure", "a step forced it to fail".into())
-            }
-            _ if self.history.logged_with(event, &[MONITOR_DIED]) => {
-                ("cluster.monitor-died", "its resource monitor crashed".into())
-            }
-            (ResourceKind::PhysicalDisk { conditional_mount, .. }, _) => match event.defect {
-                Some(defect) => {
-                    ("cluster.disk-failed", format!("the disk {}", defect.description()))
-                }
-                None if *conditional_mount && started.is_some() => {
-                    let summary = format!(
-                        "{failed}: its volume is not clean, and `conditional_mount` is true."
-                    );
-                    let suspect = self.resource_key(id, "conditional_mount", true, false);
-                    return self.report(node, Setting, "cluster.mount-refused", summary, suspect);
-                }
-                None => {
-                    ("cluster.disk-lost", "the node could not reserve or mount the disk".into())
-                }
-            },
-            (_, None) if started.is_some_and(|started| at.since(started) >= timeout) => {
-                let program = self.program(id, node);
-                let takes = program.map_or(String::new(), |it| {
-                    format!(
-                        ", and the service {} takes {} to start",
-                        it.name,
-                        amounts::between(it.starts_in)
-                    )
-                });
-                let summary = format!(
-                    "{failed}: it must come online within {timeout} (`pending_timeout`){takes}."
-                );
-                let enough =
-                    (timeout + program.map_or(timeout, |it| it.starts_in.1)).to_exact_string();
-                let timeout =
-                    self.policy(id, "pending_timeout", timeout.to_exact_string(), &enough);
-                let start = program.map(|it| {
-                    self.program_key(node, it, "starts_in", it.starts_in.1.to_exact_string(), "1s")
-                });
-                return self.report(
-                    node,
-                    Setting,
-                    "cluster.pending-timeout",
-                    summary,
-                    [timeout].into_iter().chain(start),
-                );
-            }
-            (&ResourceKind::IpAddress { address, .. }, Some(5057)) => {
-                let holder = self
-                    .world
-                    .net
-                    .interface_at(address)
-                    .map(|_| host_name_at(plan, self.world, address));
-                let holder = holder.unwrap_or_else(|| "another host".into());
-                (
-                    "cluster.address-in-use",
-                    format!("{holder} has its address {address} (error 5057)"),
-                )
-            }
-            (ResourceKind::IpAddress { .. }, Some(1450)) => (
-                "cluster.too-many-addresses",
-                "the node already has 64 addresses with NetBIOS enabled (Q248605)".into(),
-            ),
-            (ResourceKind::IpAddress { network, .. }, _) => {
-                let network = &self.plan.config.networks[usize::from(network.0)].name;
-                let is = if error == Some(5054) {
-                    "no longer has its configured address"
-                } else {
-                    "is disconnected"
-                };
-                ("cluster.adapter-down", format!("the node's adapter on network {network} {is}"))
-            }
-            (ResourceKind::NetworkName { name }, None | Some(52)) => {
-                let holder = plan.host_refs().find(|host| {
-                    let mut names = self
-                        .world
-                        .host(host.id())
-                        .nbt()
-                        .into_iter()
-                        .flat_map(|it| it.owned_names());
-                    names.any(|it| {
-                        it.name.text() == *name && matches!(it.state, NameState::Registered { .. })
-                    })
-                });
-                let holder = holder
-                    .map_or("another host or a static WINS mapping", |host| plan.name_of(host));
-                ("cluster.name-in-use", format!("{holder} holds the name {name} (error 52)"))
-            }
-            (ResourceKind::FileShare { path, .. }, Some(3)) => {
-                let reason = format!(
-                    "the disk of {path} is not online on the node; `depends_on` must include the disk"
-                );
-                ("cluster.share-without-disk", reason)
-            }
-            (_, Some(126)) => {
-                ("cluster.dll-missing", "the node cannot find its resource DLL (Q176522)".into())
-            }
-            (_, Some(5007)) => (
-                "cluster.missing-dependency",
-                "a disk, address or name that it needs is not online".into(),
-            ),
-            _ => {
-                let (host, service) = (self.plan.host(node), self.program(id, node)?.name.clone());
-                return self
-                    .inquiry
-                    .ask(&FailedService { host, service, at_start: started.is_some() })
-                    .map(drop);
-            }
-        };
-        self.event(node, code, format!("{failed}: {reason}."))
-    }
-
-    /// Explains why a node stopped restarting the resource `id`.
-    fn gave_up(&mut self, event: NodeEvent, id: ResourceId, why: GiveUpReason) -> Option<()> {
-        let (NodeEvent { node, at, .. }, group) = (event, event.group?);
-        let restart = |value| self.resource_key(id, "restart", value, "affect-group");
-        let (code, detail, suspect) = match why {
-            GiveUpReason::NeverRestarted => {
-                ("cluster.never-restarted", " (`restart` is never)", restart("never"))
-            }
-            GiveUpReason::Restarts { .. } => (
-                "cluster.group-not-affected",
-                ", and it never moves its group (`restart` is alone)",
-                restart("alone"),
-            ),
-            GiveUpReason::Failovers { allowed, .. } => (
-                "cluster.failover-threshold",
-                "",
-                Some(self.group_key(group, "failover_threshold", allowed, 1000)),
-            ),
-            GiveUpReason::NoRoom => {
-                let most = self.plan.config.profile.resources_max;
-                (
-                    "cluster.too-many-resources",
-                    "",
-                    Some(self.parameter("resources_max", most, "65535")),
-                )
-            }
-            GiveUpReason::NoOtherNode => {
-                let mut others = self.plan.config.node_ids().filter(|&other| other != node);
-                if others.any(|other| self.cannot_take(group, other).is_some()) {
-                    return Some(());
-                }
-                ("cluster.no-other-node", "", None)
-            }
-        };
-        let (name, resource, why) =
-            (self.name(node), self.resource_name(id), describe_give_up(why));
-        let summary = format!("{name} left {resource} failed at {at}: {why}{detail}.");
-        self.report(node, Setting, code, summary, suspect)
     }
 }

@@ -2,19 +2,20 @@
 //! registry change did not follow its resource.
 //!
 //! The path of a group leads through membership ([`nodes`]), the choice of an owner ([`owners`])
-//! and the start of each resource ([`groups`]). The path of a registry change is in
+//! and the start of each resource ([`groups`], [`failures`]). The path of a registry change is in
 //! [`checkpoints`]. A group may be online again by the time that an expectation fails, so most
 //! answers come from the recorded [`history`].
 
 mod case;
 mod checkpoints;
+mod failures;
 mod groups;
 mod history;
 mod nodes;
 mod owners;
 
 use super::ClusterWorld;
-use super::current::{name_of, resource};
+use super::current::{at_owner, name_of, resource};
 use super::metrics::{self, nodes_of, rule};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
@@ -97,7 +98,19 @@ impl Case<'_, '_> {
                     false => self.still_online(resource(id, self.site, self.world)?.group),
                 }
             }
-            (Subject::Members(nodes), true) => self.missing_members(nodes),
+            (Subject::Members(nodes, range), true) => {
+                let members =
+                    self.plan.config.node_ids().filter(|&node| self.is_member(node)).count();
+                range
+                    .at_most
+                    .is_none_or(|most| members as u64 <= most)
+                    .then(|| self.missing_members(nodes))?
+            }
+            (&Subject::Resources(group, range), true) => {
+                let online =
+                    at_owner(group, self.site, self.world).map_or(0, |it| it.online_in(group));
+                (range.at_least > Some(online as u64)).then(|| self.group_online(group, None))?
+            }
             (Subject::OneOwner, true) => self.split_brain(),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {
@@ -106,11 +119,13 @@ impl Case<'_, '_> {
             (&Subject::Downtime(group, range), is_wanted) => {
                 let limit = if is_wanted { range.at_most } else { range.at_least }?;
                 // The failure is dated at the moment when an outage exceeds the limit.
-                let outage =
-                    self.history.outages(group).rfind(|it| it.length(self.now) >= limit)?;
+                let outage = self
+                    .history
+                    .outages(group)
+                    .rfind(|it| it.start.is_some() && it.length(self.now) >= limit)?;
                 self.outage(outage, None)
             }
-            (Subject::Online(_, None) | Subject::Members(_), false)
+            (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
             | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
         }
     }

@@ -26,8 +26,12 @@ impl Case<'_, '_> {
         let all = self.plan.config.node_ids().filter(|it| nodes.is_empty() || nodes.contains(it));
         let missing = Vec::from_iter(all.filter(|&node| !self.is_member(node)));
         // A node that runs and still is no member says more than one that is switched off.
-        let node = missing.iter().find(|&&node| self.is_on(node)).or(missing.first())?;
-        self.unavailable(*node)
+        match missing.iter().find(|&&node| self.is_on(node)) {
+            Some(&node) => self.unavailable(node),
+            None => {
+                missing.into_iter().rev().fold(None, |found, node| self.unavailable(node).or(found))
+            }
+        }
     }
 
     /// Explains why a node is not working for the cluster now.
@@ -49,6 +53,23 @@ impl Case<'_, '_> {
         }
         if self.is_member(node) {
             return None;
+        }
+        let profile = &self.plan.config.profile;
+        let (wait, most) = (profile.challenge_wait, profile.arbitration_max);
+        if wait >= most
+            && history
+                .on(node)
+                .any(|it| it.is(ClusterObservation::ArbitrationBegan { challenge: true }))
+        {
+            let summary = format!(
+                "{name} cannot win the quorum disk: it must wait {wait} (`challenge_wait`), but an \
+                 arbitration ends after {most} (`arbitration_max`)."
+            );
+            let suspects = [
+                self.timer("challenge_wait", wait, "7s"),
+                self.timer("arbitration_max", most, &(wait * 2).to_exact_string()),
+            ];
+            return self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects);
         }
         let booted = history.on(node).rfind(|it| it.kind == NodeEventKind::Booted)?;
         let since = history.on(node).filter(|it| it.index > booted.index);
@@ -168,7 +189,10 @@ impl Case<'_, '_> {
             self.parameter("node_lost_after", profile.node_lost_after, "6"),
         ];
         let timers = Vec::from_iter(timers.into_iter().filter(|it| self.is_set(it)));
-        let summary = format!("{halted}: {}.", describe_halt(why));
+        let set = timers
+            .iter()
+            .filter_map(|it| Some(format!("; `{}` is {}", it.path.rsplit('.').next()?, it.value)));
+        let summary = format!("{halted}: {}{}.", describe_halt(why), String::from_iter(set));
         self.report(node, Event, "cluster.service-halted", summary, timers)
     }
 
@@ -261,7 +285,7 @@ impl Case<'_, '_> {
         let (profile, switches) = (&self.plan.config.profile, self.plan.switches);
         let (wait, renewal) = (profile.challenge_wait, profile.reservation_renewal);
         let mut events = self.history.events();
-        let formed = events
+        let taken = events
             .rfind(|it| matches!(it.kind.observed(), Some(ClusterObservation::GroupTaken(_))))?;
         let (code, reason, suspects) = if switches.fix_quorum {
             let reason = "the switch `fixquorum` lets a node form a cluster without the quorum";
@@ -278,8 +302,8 @@ impl Case<'_, '_> {
         } else {
             return None;
         };
-        let (name, at) = (self.name(formed.node), formed.at);
+        let (name, at) = (self.name(taken.node), taken.at);
         let summary = format!("{name} took over at {at} although the owner was running: {reason}.");
-        self.report(formed.node, Setting, code, summary, suspects)
+        self.report(taken.node, Setting, code, summary, suspects)
     }
 }
