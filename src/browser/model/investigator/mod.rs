@@ -1,13 +1,14 @@
 //! Explains why a browse list lacks or keeps an entry, and why a host has or lacks a role.
 //!
 //! An entry travels from its server's announcement to the master browser of the subnet, from there
-//! through the domain master to the other masters, and on to their backups ([`lists`]) and
-//! [`clients`]. Each hop needs a browser in the right role ([`roles`]).
+//! through the domain master to the other masters, and on to their backups ([`lists`],
+//! [`transfers`]) and [`clients`]. Each hop needs a browser in the right role ([`roles`]).
 
 mod case;
 mod clients;
 mod lists;
 mod roles;
+mod transfers;
 
 use super::events::{BrowseRequestEvent, EventKind, ForeignRequest, event_of};
 use super::metrics::{self, requests};

@@ -1,0 +1,226 @@
+//! Explains why one browser has not fetched the current list of another.
+
+use super::case::{ATTEMPT, Browser, Case, before};
+use crate::DomainRole;
+use crate::fetch::{FetchFailure, SESSION_PORT};
+use crate::model::plan::BrowserPlanExt;
+use crate::wire::datagram::PORT;
+use crate::wire::smb::rap::{NO_BROWSERS, NOT_ACCEPTED};
+use winstorm_base::SimTime;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::questions::UnresolvedName;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{HostRef, Port, Suspect};
+use winstorm_wire::{NetbiosName, Suffix, name_service};
+
+impl<'a> Case<'a, '_> {
+    /// Explains why `fetcher`, which is either the host of `master` or that of the domain master
+    /// `hub`, has not fetched the other's change to the entry `name`.
+    pub(super) fn exchange(
+        &mut self,
+        master: Browser<'a>,
+        hub: Browser<'a>,
+        fetcher: HostRef,
+        name: &str,
+    ) -> Option<()> {
+        let (host, history, profile) =
+            (master.host, self.history(master.host), self.profile(master.host));
+        let (local, central, every) =
+            (self.name(host), self.name(hub.host), profile.master_periodicity);
+        let source = if fetcher == host { hub.host } else { host };
+        if self
+            .absent(host)
+            .or_else(|| self.other_scope(host, &master.status.electorate.scope, hub))
+            .is_some()
+        {
+            return Some(());
+        }
+        if !profile.knows_domain_master {
+            let summary = format!(
+                "The master browser {local} never contacts the domain master browser: \
+                 `knows_domain_master` is false, as on Windows for Workgroups (Q117633)."
+            );
+            let suspect = self.key(host, "knows_domain_master", false, true);
+            return self.report(host, Setting, "browser.ignores-domain-master", summary, [suspect]);
+        }
+        let contact = history.contact.filter(|it| it.0 >= history.role_since);
+        let last = contact.map_or(history.role_since, |it| it.0);
+        let was_absent = last < self.history(hub.host).role_since;
+        if contact.is_some_and(|it| !it.1) {
+            let name = master.status.electorate.group.with_suffix(Suffix::DOMAIN_MASTER);
+            let lost = format!("{local} cannot find the domain master browser {central}");
+            // Samba does not even try without WINS.
+            let has_tried = self.plan.uses_wins(host) || !profile.nmbd;
+            if has_tried
+                && !was_absent
+                && let Some(cause) = self.inquiry.ask(&UnresolvedName { client: host, name })
+            {
+                cause.summary = format!("{lost}. {}", cause.summary);
+                return Some(());
+            }
+            if let Some(without) = [host, hub.host].into_iter().find(|&it| !self.plan.uses_wins(it))
+            {
+                let summary = format!(
+                    "{lost}: {} has no WINS server, and a broadcast for {name} does not leave the subnet.",
+                    self.name(without)
+                );
+                let servers = self
+                    .plan
+                    .host_refs()
+                    .find_map(|it| self.plan.nbt_of(it)?.server_addresses.first());
+                let path = self.inquiry.key_of(without, "nbt.servers");
+                let suspect =
+                    servers.map(|server| Suspect::new(path, "[]", format!("[\"{server}\"]")));
+                return self.report(without, Setting, "browser.no-wins", summary, suspect);
+            }
+            if !was_absent {
+                let summary = format!("{lost}: its lookup of {name} failed at {last}.");
+                return self.report(host, Event, "browser.domain-master-not-found", summary, []);
+            }
+        } else if self.failed_fetch(fetcher, self.plan.listed_as(source)).is_some() {
+            return Some(());
+        } else if contact.is_none() || self.now.since(last) > every + ATTEMPT {
+            // The node status query that follows the lookup was not answered.
+            let silent =
+                format!("{local} receives no answer from the domain master browser {central}.");
+            let period = (last, self.now);
+            if self.unreachable(host, hub, Port::Udp(name_service::PORT), period, &silent).is_some()
+            {
+                return Some(());
+            }
+            if self.now.since(last) > every {
+                return None;
+            }
+        } else if fetcher == hub.host && !was_absent && self.now.since(last) > ATTEMPT {
+            let fetched = self.history(fetcher).fetches.get(&self.plan.listed_as(source));
+            if fetched.is_none_or(|it| it.0 < last) && !self.profile(fetcher).nmbd {
+                if self.profile(fetcher).deaf_after_promotion && !self.was_primary_at_start(fetcher)
+                {
+                    let summary = format!(
+                        "{central} has ignored master browsers since its promotion to PDC, and does so \
+                         until it restarts (`deaf_after_promotion`, Q130401)."
+                    );
+                    let suspect = self.key(fetcher, "deaf_after_promotion", true, false);
+                    return self.report(
+                        fetcher,
+                        Setting,
+                        "browser.deaf-after-promotion",
+                        summary,
+                        [suspect],
+                    );
+                }
+                let unheard =
+                    format!("The master announcement of {local} did not reach {central}.");
+                return self.unreachable(
+                    host,
+                    hub,
+                    Port::Udp(PORT),
+                    (last, last + ATTEMPT),
+                    &unheard,
+                );
+            }
+        }
+        let summary = format!(
+            "{local} exchanges lists with {central} only every {every} (`master_periodicity`). It \
+             last tried at {last}, so the list of {} is out of date about {name}.",
+            self.name(fetcher)
+        );
+        let suspect = self.interval(host, "master_periodicity", every);
+        self.report(host, Timer, "browser.exchange-not-due", summary, [suspect])
+    }
+
+    fn was_primary_at_start(&self, host: HostRef) -> bool {
+        self.plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController)
+    }
+
+    /// Explains why the list of `backup` differs from that of its master. `differs` is a predicate
+    /// that states the difference.
+    pub(super) fn backup_behind(
+        &mut self,
+        backup: Browser<'_>,
+        master: Browser<'_>,
+        differs: &str,
+    ) -> Option<()> {
+        let (host, from) = (backup.host, self.plan.listed_as(master.host));
+        if self.failed_fetch(host, from).is_some() {
+            return Some(());
+        }
+        let every = self.profile(host).backup_periodicity;
+        let last = self.history(host).fetches.get(&from);
+        let last =
+            last.map_or("has not done so yet".into(), |it| format!("last did so at {}", it.0));
+        let summary = format!(
+            "The backup browser {} {differs}: it fetches the list of {} only every {every} \
+             (`backup_periodicity`), and {last}.",
+            self.name(host),
+            self.name(master.host)
+        );
+        let suspect = self.interval(host, "backup_periodicity", every);
+        self.report(host, Timer, "browser.fetch-not-due", summary, [suspect])
+    }
+
+    /// Explains why the last fetch of `host` from the browser `from` failed, if it did.
+    pub(super) fn failed_fetch(&mut self, host: HostRef, from: NetbiosName) -> Option<()> {
+        let &(at, outcome) = self.history(host).fetches.get(&from)?;
+        self.fetch_failure(host, self.host_listed_as(from)?, at, outcome.err()?)
+    }
+
+    pub(super) fn fetch_failure(
+        &mut self,
+        host: HostRef,
+        server: HostRef,
+        at: SimTime,
+        why: FetchFailure,
+    ) -> Option<()> {
+        let other = self.name(server);
+        let failed = format!("{} cannot fetch the browse list of {other}", self.name(host));
+        let (code, reason, suspect) = match (why, self.profile(server).listed_name_max) {
+            (FetchFailure::AccessDenied, _) => {
+                let reason =
+                    format!("{other} refuses anonymous sessions (`restrict_anonymous` is true)");
+                (
+                    "browser.anonymous-refused",
+                    reason,
+                    self.key(server, "restrict_anonymous", true, false),
+                )
+            }
+            (FetchFailure::RefusesSmb1, _) => {
+                let reason = format!(
+                    "{other} does not serve SMB1 (`smb1` is false), which browsing requires"
+                );
+                ("browser.smb1-refused", reason, self.key(server, "smb1", false, true))
+            }
+            (FetchFailure::Code(code), Some(most))
+                if code != NOT_ACCEPTED && code != NO_BROWSERS =>
+            {
+                let reason = format!(
+                    "the list contains a name of more than {most} characters (`listed_name_max`, Q123771)"
+                );
+                ("browser.name-too-long", reason, self.key(server, "listed_name_max", most, 15))
+            }
+            _ => {
+                let running = self.browsers().find(|it| it.host == server);
+                let found = match (why, running) {
+                    (_, None) => self.absent(server),
+                    (FetchFailure::Code(_), _) => None,
+                    (FetchFailure::NameNotFound, _) => {
+                        let name = self.plan.listed_as(server).with_suffix(Suffix::SERVER);
+                        let cause = self.inquiry.ask(&UnresolvedName { client: host, name });
+                        cause.map(|cause| cause.summary = format!("{failed}. {}", cause.summary))
+                    }
+                    (_, Some(to)) => self.unreachable(
+                        host,
+                        to,
+                        Port::Tcp(SESSION_PORT),
+                        before(at, ATTEMPT),
+                        &format!("{failed}."),
+                    ),
+                };
+                let summary = format!("{failed} at {at}: {why}.");
+                return found
+                    .or_else(|| self.report(server, Event, "browser.fetch-failed", summary, []));
+            }
+        };
+        self.report(server, Setting, code, format!("{failed}: {reason}."), [suspect])
+    }
+}
