@@ -65,7 +65,7 @@ fn the_causes_of_cluster_failures_are_named() {
 }
 
 #[test]
-fn the_causes_of_wrong_registry_values_and_stopped_services_are_named() {
+fn the_causes_of_wrong_registry_values_are_named() {
     assert_causes("host");
 }
 

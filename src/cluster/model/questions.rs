@@ -8,7 +8,7 @@ use winstorm_scenario::{Bounds, CountRange};
 /// The question why a condition on a cluster has the unwanted result.
 pub(super) struct ClusterCheck(pub ClusterRef, pub Subject);
 
-/// What a condition on a cluster checks.
+/// The subject of a condition on a cluster.
 pub(super) enum Subject {
     /// The groups are online, on the node if one is given.
     Online(Vec<GroupId>, Option<NodeId>),

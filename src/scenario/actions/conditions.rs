@@ -1,5 +1,6 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
+use crate::causes::ServiceRuns;
 use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
 use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
@@ -12,7 +13,7 @@ use crate::{
 };
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
-use winstorm_sim::{Host, HostEventKind, ProgramState};
+use winstorm_sim::{Host, HostEventKind, ProgramSpec, ProgramState};
 
 /// The conditions on hosts and on the whole run.
 pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
@@ -74,7 +75,8 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
             builder.require_program(&hosts.hosts, &program, service.span);
             let description =
                 format!("{program} is running on {}", builder.describer().target(&hosts));
-            let (wanted, check) = (program.clone(), ServiceCheck(hosts.clone(), program.clone()));
+            let question = ServiceRuns(hosts.clone(), program.clone());
+            let wanted = program.clone();
             let concerns = |what: &HostEventKind| {
                 matches!(what, Program { .. } | Up | Down(_)) || what.moves_roles()
             };
@@ -83,7 +85,7 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 true => format!("{program} is running on {name}"),
                 false => format!("{program} is not running on {name}"),
             };
-            Some(host_condition(description, hosts, concerns, holds, found).with_fact(check))
+            Some(host_condition(description, hosts, concerns, holds, found).with_fact(question))
         },
     ),
 ];
@@ -154,7 +156,7 @@ fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
 
 /// The expected state of a registry value.
 #[derive(Clone, PartialEq)]
-pub(super) enum WantedData {
+pub(crate) enum WantedData {
     Absent,
     Present,
     Equals(Data),
@@ -162,14 +164,22 @@ pub(super) enum WantedData {
 
 /// A test of a registry value or, if `name` is `None`, of a key.
 #[derive(Clone, PartialEq)]
-pub(super) struct ValueTest {
+pub(crate) struct ValueTest {
     pub key: KeyPath,
     pub name: Option<String>,
     pub wanted: WantedData,
 }
 
 impl ValueTest {
-    pub(super) fn holds(&self, registry: &winstorm_registry::Registry) -> bool {
+    /// Returns the tests that the registry must pass for `program` to start.
+    pub(crate) fn needed_by(program: &ProgramSpec) -> impl Iterator<Item = ValueTest> {
+        program.needs.iter().cloned().map(|(key, name, data)| {
+            let wanted = data.map_or(WantedData::Present, WantedData::Equals);
+            ValueTest { key, name: Some(name), wanted }
+        })
+    }
+
+    pub(crate) fn holds(&self, registry: &winstorm_registry::Registry) -> bool {
         let key = &self.key;
         match (&self.name, &self.wanted) {
             (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
@@ -180,7 +190,7 @@ impl ValueTest {
     }
 
     /// Returns a noun phrase for the value or key.
-    pub(super) fn subject(&self) -> String {
+    pub(crate) fn subject(&self) -> String {
         let key = &self.key;
         self.name.as_ref().map_or(key.to_string(), |name| format!("{} in {key}", value_name(name)))
     }
@@ -188,9 +198,6 @@ impl ValueTest {
 
 /// The question why a `registry_value` condition has the unwanted result.
 pub(super) struct RegistryCheck(pub HostTarget, pub ValueTest);
-
-/// The question why a `service_runs` condition has the unwanted result.
-pub(super) struct ServiceCheck(pub HostTarget, pub String);
 
 fn registry_value(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = table.get("on").and_then(|n| builder.step_hosts(n));
@@ -265,7 +272,7 @@ fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option
 }
 
 /// Returns whether a service or program is running on `host`.
-pub(super) fn runs(host: &Host, program: &str) -> bool {
+pub(crate) fn runs(host: &Host, program: &str) -> bool {
     let mut programs = host.system().into_iter().flat_map(|system| system.programs());
     let is_program = |name: &str| name.eq_ignore_ascii_case(program);
     host.is_up() && programs.any(|(name, state)| is_program(name) && state == ProgramState::Running)

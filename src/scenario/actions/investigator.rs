@@ -1,23 +1,20 @@
-//! Explains why a registry value has other data than expected, and why a service is not running.
+//! Explains why a registry value has other data than expected.
 //!
-//! This investigator knows who wrote each value and how each service behaves. It leaves the
-//! movement of keys and services between hosts to the plugin that moves them.
+//! This investigator knows what wrote each value. It leaves the movement of keys between hosts to
+//! the plugin that moves them.
 
-use super::conditions::{RegistryCheck, ServiceCheck, ValueTest, WantedData, runs};
-use super::questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
-use crate::document::quoted_key;
+use super::conditions::{RegistryCheck, ValueTest, runs};
+use super::questions::{MissingValue, UnreplicatedValue, VacantRole};
 use crate::metrics::CauseKind::{Event, Setting, Timer};
 use crate::{
     Edits, HostRef, HostTarget, HostUnavailable, Inquiry, Investigator, Plan, Selection, StepPlan,
-    Suspect, View, amounts, data_of, unavailable_reason,
+    View, data_of,
 };
 use std::any::Any;
 use std::sync::Arc;
-use winstorm_base::{Odds, SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_registry::names_equal;
-use winstorm_sim::{
-    Host, HostEvent, HostEventKind, ProgramSpec, ProgramState, StopKind, same_program,
-};
+use winstorm_sim::{Host, HostEvent, HostEventKind, StopKind};
 
 #[derive(Default)]
 struct RegistryInvestigator {
@@ -25,8 +22,6 @@ struct RegistryInvestigator {
     values: Vec<(ValueTest, Vec<Change>)>,
     /// The most recent stop of each host that has a registry.
     stops: SortedMap<HostRef, (SimTime, StopKind)>,
-    /// The most recent exit of each program, by host and program index.
-    exits: SortedMap<(HostRef, usize), SimTime>,
 }
 
 /// A change in whether a host's registry passes a [`ValueTest`].
@@ -57,7 +52,7 @@ pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
     let checked = checks.map(|RegistryCheck(_, test)| test.clone());
     let programs = plan.by_group().flat_map(|(host, _)| &plan.group_of(host).programs);
     let mut investigator = RegistryInvestigator::default();
-    for test in checked.chain(programs.flat_map(needs)) {
+    for test in checked.chain(programs.flat_map(ValueTest::needed_by)) {
         if investigator.values.iter().all(|(known, _)| *known != test) {
             investigator.values.push((test, Vec::new()));
         }
@@ -71,9 +66,6 @@ impl Investigator for RegistryInvestigator {
         let host = HostRef(host.0);
         match kind {
             HostEventKind::Down(how) => _ = self.stops.insert(host, (at, how)),
-            HostEventKind::Program { program, runs: false } => {
-                self.exits.insert((host, program.into()), at);
-            }
             HostEventKind::Up | HostEventKind::Registry => {
                 for (test, changes) in &mut self.values {
                     let holds = test.holds(system.registry());
@@ -97,16 +89,8 @@ impl Investigator for RegistryInvestigator {
             if let Some(host) = running_offender(hosts, holds, inquiry) {
                 self.wrong_value(host, test, is_wanted, inquiry);
             }
-        } else if let Some(ServiceCheck(hosts, service)) = question.downcast_ref()
-            && is_wanted
-            && let Some(host) = running_offender(hosts, |host| runs(host, service), inquiry)
-        {
-            let service = service.clone();
-            if inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none() {
-                self.stopped_service(host, &service, None, inquiry);
-            }
-        } else if let Some(FailedService { host, service, at_start }) = question.downcast_ref() {
-            self.stopped_service(*host, service, Some(*at_start), inquiry);
+        } else if let Some(&MissingValue { host, ref test }) = question.downcast_ref() {
+            self.wrong_value(host, test, true, inquiry);
         }
     }
 }
@@ -164,62 +148,6 @@ impl RegistryInvestigator {
         let written_at = is_edit(source).then_some(at);
         inquiry.ask(&UnreplicatedValue { host, key, description: what, written_on, written_at });
     }
-
-    /// Explains why a service is not running. `at_start` is `None` unless another plugin started
-    /// the service.
-    fn stopped_service(
-        &self,
-        host: HostRef,
-        service: &str,
-        at_start: Option<bool>,
-        inquiry: &mut Inquiry<'_>,
-    ) -> Option<()> {
-        let (programs, on) = (&inquiry.view.plan.group_of(host).programs, inquiry.name(host));
-        let index = programs.iter().position(|it| same_program(&it.name, service))?;
-        let (spec, system) = (&programs[index], inquiry.view.world.host(host.id()).system()?);
-        let (name, state) = system.programs().nth(index)?;
-        let path = inquiry.key_of(host, &format!("service.{}", quoted_key(name)));
-        let suspect =
-            |key, value: &str, remedy| Suspect::new(format!("{path}.{key}"), value, remedy);
-        let booted = self.stops.get(&host).map_or(SimTime::ZERO, |stop| stop.0);
-        let exit = self.exits.get(&(host, index)).filter(|&&at| at > booted);
-
-        if at_start.is_none() && !spec.automatic {
-            let summary = format!("Nothing starts {name} on {on}: `automatic` is false.");
-            let suspects = [suspect("automatic", "false", "true")];
-            inquiry.conclude(host, Setting, "service.not-automatic", summary, suspects);
-        } else if at_start.is_none() && state == ProgramState::Starting {
-            let takes = amounts::between(spec.starts_in);
-            let summary = format!("{name} is still starting on {on}: `starts_in` is {takes}.");
-            let suspects = [suspect("starts_in", &spec.starts_in.1.to_exact_string(), "1s")];
-            inquiry.conclude(host, Timer, "service.slow-start", summary, suspects);
-        } else if let Some(at) = exit.filter(|_| at_start != Some(true)) {
-            let summary = format!("{name} crashed on {on} at {at}");
-            match spec.crashes_every {
-                Some(mean) => {
-                    let summary = format!("{summary}: it crashes every {mean} on average.");
-                    let suspects = [suspect("crashes_every", &mean.to_exact_string(), "365d")];
-                    inquiry.conclude(host, Setting, "service.crashes", summary, suspects)
-                }
-                None => inquiry.stopped(host, Event, "service.crashed", summary + "."),
-            };
-        } else if let Some(need) = needs(spec).find(|need| !need.holds(system.registry())) {
-            let data = match &need.wanted {
-                WantedData::Equals(data) => format!(" with the data {}", data_of(data)),
-                WantedData::Absent | WantedData::Present => String::new(),
-            };
-            let what = need.subject();
-            let summary = format!("{name} cannot start on {on}, because it needs {what}{data}.");
-            inquiry.stopped(host, Setting, "service.missing-value", summary);
-            self.wrong_value(host, &need, true, inquiry);
-        } else if spec.start_fails != Odds::NEVER {
-            let rate = amounts::odds(spec.start_fails);
-            let summary = format!("{name} failed to start on {on}: `start_fails` is {rate}.");
-            let suspects = [suspect("start_fails", &rate, "0%")];
-            inquiry.conclude(host, Setting, "service.start-fails", summary, suspects);
-        }
-        Some(())
-    }
 }
 
 /// Explains why neither `host` nor a host that could pass the value on ever had the expected data.
@@ -265,7 +193,7 @@ fn never_written(host: HostRef, test: &ValueTest, inquiry: &mut Inquiry<'_>) {
 
 /// Returns a running host of `target` on which `holds` has the unwanted result. If that host is
 /// not running, or the target selects no host, reports that instead.
-fn running_offender(
+pub(crate) fn running_offender(
     target: &HostTarget,
     holds: impl Fn(&Host) -> bool,
     inquiry: &mut Inquiry<'_>,
@@ -283,19 +211,8 @@ fn running_offender(
     if world.host(host.id()).is_up() {
         return Some(host);
     }
-    if inquiry.ask(&HostUnavailable(host)).is_none() {
-        let summary = format!("{} {}.", inquiry.name(host), unavailable_reason(host, world)?);
-        inquiry.stopped(host, Event, "registry.host-down", summary);
-    }
+    inquiry.ask(&HostUnavailable(host));
     None
-}
-
-/// Returns the tests that the registry must pass for `program` to start.
-fn needs(program: &ProgramSpec) -> impl Iterator<Item = ValueTest> {
-    program.needs.iter().cloned().map(|(key, name, data)| {
-        let wanted = data.map_or(WantedData::Present, WantedData::Equals);
-        ValueTest { key, name: Some(name), wanted }
-    })
 }
 
 /// Returns `true` if `step` may edit the registry of `host`.

@@ -8,6 +8,9 @@ mod registry;
 mod steps;
 mod workloads;
 
+pub(crate) use conditions::{ValueTest, WantedData, runs};
+pub(crate) use investigator::running_offender;
+pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
 
 use crate::{Instrumentation, Keywords, Plugin, Reporting};
@@ -22,6 +25,7 @@ pub static COMMON: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation { oracle: invariants::oracle, ..Instrumentation::EMPTY },
+    reporting: Reporting { investigator: crate::causes::investigator, ..Reporting::EMPTY },
     ..Plugin::named("common")
 };
 

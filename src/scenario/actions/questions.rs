@@ -1,5 +1,6 @@
 //! The questions about registry values and services that pass between investigators.
 
+use super::conditions::ValueTest;
 use crate::HostRef;
 use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
@@ -40,3 +41,9 @@ pub struct FailedService {
 /// The question why no host has a role. The field is the description of a
 /// [`DynamicTarget`](crate::DynamicTarget).
 pub struct VacantRole(pub String);
+
+/// The question why a host lacks a registry value that one of its services needs.
+pub(crate) struct MissingValue {
+    pub host: HostRef,
+    pub test: ValueTest,
+}

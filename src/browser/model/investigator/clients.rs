@@ -121,7 +121,8 @@ impl<'a> Case<'a, '_> {
         }
         if since >= before(at, self.profile(host).backup_list_wait).0 {
             let summary = format!(
-                "{name} browsed at {at}, when its subnet had no master browser; {other} took that role at {since}."
+                "{name} browsed at {at}, when its subnet had no master browser; {other} took \
+                 that role at {since}."
             );
             return self.report(host, Timer, "browser.browsed-too-early", summary, []);
         }

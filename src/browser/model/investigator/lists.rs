@@ -143,14 +143,17 @@ impl<'a> Case<'a, '_> {
         let period = (before(self.now, every).0.max(self.history(host).role_since), self.now);
         let unheard = format!("The announcements of {server} do not reach {other}.");
         let found = self.absent(master.host).or_else(|| self.is_full(master, ListKind::Servers));
-        found.or_else(|| self.unreachable(host, master, Port::Udp(PORT), period, &unheard)).or_else(|| {
-            let summary = format!(
-                "{other} has been master browser since {since} and has not heard from {server}, \
-                 which announces itself only every {every} (`announce`)."
-            );
-            let suspect = self.interval(host, "announce", every);
-            (self.now.since(since) <= every).then(|| self.report(host, Timer, "browser.announcement-not-due", summary, [suspect]))?
-        })
+        let port = Port::Udp(PORT);
+        let found = found.or_else(|| self.unreachable(host, master, port, period, &unheard));
+        if found.is_some() || self.now.since(since) > every {
+            return found;
+        }
+        let summary = format!(
+            "{other} has been master browser since {since} and has not heard from {server}, which \
+             announces itself only every {every} (`announce`)."
+        );
+        let suspect = self.interval(host, "announce", every);
+        self.report(host, Timer, "browser.announcement-not-due", summary, [suspect])
     }
 
     /// Reports that `host`, which belongs to `own`, has another domain or scope than `other`.
@@ -193,7 +196,8 @@ impl<'a> Case<'a, '_> {
         });
         let (name, other_name) = (self.name(host), self.name(other.host));
         let summary = format!(
-            "{name} has {has} and {other_name} has {other_has}, so they ignore each other's browser frames."
+            "{name} has {has} and {other_name} has {other_has}, so they ignore each other's \
+             browser frames."
         );
         let (host, own, theirs) =
             if own.is_empty() { (other.host, theirs, own) } else { (host, own, theirs) };
@@ -267,13 +271,15 @@ impl<'a> Case<'a, '_> {
             let (code, summary, suspect) = match server.status.is_visible {
                 true => {
                     let summary = format!(
-                        "{server_name} is running and announces itself: `hidden` was false when it started."
+                        "{server_name} is running and announces itself: `hidden` was false when \
+                         it started."
                     );
                     ("browser.not-hidden", summary, self.key(host, "hidden", false, true))
                 }
                 false => {
                     let summary = format!(
-                        "{server_name} is hidden, but it is a master browser, and a master announces itself anyway."
+                        "{server_name} is hidden, but it is a master browser, and a master \
+                         announces itself anyway."
                     );
                     (
                         "browser.hidden-master",
@@ -300,7 +306,8 @@ impl<'a> Case<'a, '_> {
                 )
             });
             let summary = format!(
-                "{} keeps {name} until {}: an entry expires only after three missed announcements{rule}.",
+                "{} keeps {name} until {}: an entry expires only after three missed \
+                 announcements{rule}.",
                 self.name(master.host),
                 kept.expires
             );

@@ -108,7 +108,8 @@ impl Case<'_, '_> {
             (BrowserRole::Backup, _) => {
                 let every = profile.backup_periodicity;
                 let check = format!(
-                    "the backup browser {name} fetches its list only every {every} (`backup_periodicity`)"
+                    "the backup browser {name} fetches its list only every {every} \
+                     (`backup_periodicity`)"
                 );
                 (check, self.interval(host, "backup_periodicity", every))
             }
@@ -136,7 +137,8 @@ impl Case<'_, '_> {
     fn name_refused(&mut self, host: HostRef) -> Option<()> {
         let (at, ElectionStep::Refused(by)) = self.history(host).contest? else { return None };
         let summary = format!(
-            "{} won the election, but could not register {}<1D> at {at}, because {} holds that name.",
+            "{} won the election, but could not register {}<1D> at {at}, because {} holds that \
+             name.",
             self.name(host),
             self.plan.workgroup_of(host).text(),
             host_name_at(self.plan, self.world, by)
@@ -269,7 +271,8 @@ impl Case<'_, '_> {
             )
         } else if lost.is_none() && since < started {
             let reason = format!(
-                "it started later, at {started}, and does not force an election, because it is not a preferred master"
+                "it started later, at {started}, and does not force an election, because it is \
+                 not a preferred master"
             );
             ("browser.no-election", reason, vec![prefer, level])
         } else if browser_statuses(master, self.world).any(|it| it.is_domain_master) {
@@ -325,7 +328,8 @@ impl Case<'_, '_> {
         };
         let value = keyword_of(profile.maintain_server_list);
         let summary = format!(
-            "{name} became master browser at {since}: its `maintain_server_list` is {value}, and {reason}."
+            "{name} became master browser at {since}: its `maintain_server_list` is {value}, and \
+             {reason}."
         );
         let demote = profile
             .preferred_master

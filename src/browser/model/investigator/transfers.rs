@@ -61,7 +61,8 @@ impl<'a> Case<'a, '_> {
             if let Some(without) = [host, hub.host].into_iter().find(|&it| !self.plan.uses_wins(it))
             {
                 let summary = format!(
-                    "{lost}: {} has no WINS server, and a broadcast for {name} does not leave the subnet.",
+                    "{lost}: {} has no WINS server, and a broadcast for {name} does not leave \
+                     the subnet.",
                     self.name(without)
                 );
                 let servers = self
@@ -97,7 +98,8 @@ impl<'a> Case<'a, '_> {
                 if self.profile(fetcher).deaf_after_promotion && !self.was_primary_at_start(fetcher)
                 {
                     let summary = format!(
-                        "{central} has ignored master browsers since its promotion to PDC, and does so \
+                        "{central} has ignored master browsers since its promotion to PDC, and \
+                         does so \
                          until it restarts (`deaf_after_promotion`, Q130401)."
                     );
                     let suspect = self.key(fetcher, "deaf_after_promotion", true, false);
@@ -194,7 +196,8 @@ impl<'a> Case<'a, '_> {
                 if code != NOT_ACCEPTED && code != NO_BROWSERS =>
             {
                 let reason = format!(
-                    "the list contains a name of more than {most} characters (`listed_name_max`, Q123771)"
+                    "the list contains a name of more than {most} characters (`listed_name_max`, \
+                     Q123771)"
                 );
                 ("browser.name-too-long", reason, self.key(server, "listed_name_max", most, 15))
             }

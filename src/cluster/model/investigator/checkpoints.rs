@@ -5,6 +5,8 @@
 
 use super::case::{Case, list};
 use super::history::{NodeEvent, NodeEventKind};
+use crate::ClusterObservation::CheckpointSaved;
+use crate::model::ClusterProtocolEvent::Observed;
 use crate::model::current::{group_online, member, owner_of, resource, service};
 use crate::model::oracle::ClusterOracle;
 use crate::model::registry::CALLER;
@@ -50,9 +52,11 @@ impl Case<'_, '_> {
 
         let since = value.written_at.unwrap_or(SimTime::ZERO);
         let later = history.on(target).filter(|it| it.at >= since);
-        let restore = later.clone().rfind(|it| {
-            matches!(it.kind.observed(), Some(ClusterObservation::CheckpointRestored { resource, number: own, .. })
-                if (resource, own) == (id, number))
+        let restore = later.clone().rfind(|it| match it.kind.observed() {
+            Some(ClusterObservation::CheckpointRestored { resource, number: own, .. }) => {
+                (resource, own) == (id, number)
+            }
+            _ => false,
         });
         if let Some(at) = value.written_at {
             if self.unsaved(&Change { node: source, at, what, resource: id, key: &key }).is_some() {
@@ -168,8 +172,8 @@ impl Case<'_, '_> {
         for event in events.filter(|it| it.at >= at) {
             was_read |= event.read(key);
             match event.kind {
-                _ if was_read
-                    && matches!(event.kind.observed(), Some(ClusterObservation::CheckpointSaved { resource, .. }) if resource == id) =>
+                NodeEventKind::Service(Observed(CheckpointSaved { resource, .. }))
+                    if was_read && resource == id =>
                 {
                     return None;
                 }
@@ -202,7 +206,8 @@ impl Case<'_, '_> {
             None => "the save has not finished".to_string(),
         };
         let summary = format!(
-            "{changed}, but {outcome}: a change is saved {delay} after it is made (`checkpoint_save_delay`)."
+            "{changed}, but {outcome}: a change is saved {delay} after it is made \
+             (`checkpoint_save_delay`)."
         );
         let suspect = self.timer("checkpoint_save_delay", delay, "0s");
         self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])

@@ -142,7 +142,8 @@ impl Case<'_, '_> {
             }
             (ResourceKind::FileShare { path, .. }, Some(3)) => {
                 let reason = format!(
-                    "the disk of {path} is not online on the node; `depends_on` must include the disk"
+                    "the disk of {path} is not online on the node; `depends_on` must include the \
+                     disk"
                 );
                 ("cluster.share-without-disk", reason)
             }

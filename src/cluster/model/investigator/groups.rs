@@ -90,7 +90,8 @@ impl Case<'_, '_> {
                 Failback::Window { start, end } => format!("{start:02}:00-{end:02}:00"),
             };
             let summary = format!(
-                "{name} took {what} offline at {at} to fail it back to {to} (`failback` is {policy})."
+                "{name} took {what} offline at {at} to fail it back to {to} (`failback` is \
+                 {policy})."
             );
             let suspect = self.group_key(group, "failback", policy, "never");
             self.report(start.node, Setting, "cluster.failed-back", summary, [suspect])

@@ -229,9 +229,11 @@ impl Case<'_, '_> {
         });
         let to = config.node(peer)?.addresses[usize::from(config.internal_networks().next()?.0)]?;
         let (from, port) = (self.plan.host(node), Port::Udp(PORT));
-        let lost_contact = |it: NodeEvent| {
-            (since..=until).contains(&it.at)
-                && matches!(it.kind.observed(), Some(ClusterObservation::Silent(all)) if all.contains(peer))
+        let lost_contact = |it: NodeEvent| match it.kind.observed() {
+            Some(ClusterObservation::Silent(silent)) => {
+                silent.contains(peer) && (since..=until).contains(&it.at)
+            }
+            _ => false,
         };
         let cause = match self.inquiry.ask(&Unreachable { from, to, port, since, until }) {
             Some(cause) => {

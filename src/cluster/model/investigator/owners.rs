@@ -53,8 +53,9 @@ impl<'a> Case<'a, '_> {
         }
         let mut since =
             history.on(owner).filter(|it| it.index > taken.index && it.group == Some(group));
-        let failback = since.rfind(|it| {
-            matches!(it.declined(), Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) if to == wanted)
+        let failback = since.rfind(|it| match it.declined() {
+            Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,
+            _ => false,
         });
         self.still_online(group)
             .or_else(|| self.inaction(failback?))
@@ -83,7 +84,8 @@ impl<'a> Case<'a, '_> {
             }
             _ => (
                 format!(
-                    "the group moves only after {allowed} restarts within {period} (`restart_threshold`)"
+                    "the group moves only after {allowed} restarts within {period} \
+                     (`restart_threshold`)"
                 ),
                 None,
             ),

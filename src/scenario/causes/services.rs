@@ -1,0 +1,94 @@
+//! Explains why a service that the scenario defines is not running.
+
+use crate::actions::{
+    FailedService, MissingValue, UnstartedService, ValueTest, WantedData, running_offender, runs,
+};
+use crate::amounts::{between, clock, odds, time};
+use crate::document::quoted_key;
+use crate::metrics::CauseKind;
+use crate::{HostRef, HostTarget, Inquiry, data_of};
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_sim::{ProgramState, same_program};
+
+/// The question why the named service is not running on all of these hosts.
+pub(crate) struct ServiceRuns(pub HostTarget, pub String);
+
+/// The last time at which each program stopped, by host and program index.
+type Stops = SortedMap<(HostRef, usize), SimTime>;
+
+/// Answers [`ServiceRuns`]. A plugin that starts and stops the service is asked first.
+pub(super) fn not_running(
+    ServiceRuns(target, service): &ServiceRuns,
+    stopped: &Stops,
+    inquiry: &mut Inquiry<'_>,
+) {
+    if inquiry.is_wanted
+        && let Some(host) = running_offender(target, |host| runs(host, service), inquiry)
+        && inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none()
+    {
+        explain(host, service, None, stopped, inquiry);
+    }
+}
+
+/// Answers [`FailedService`].
+pub(super) fn failed(question: &FailedService, stopped: &Stops, inquiry: &mut Inquiry<'_>) {
+    explain(question.host, &question.service, Some(question.at_start), stopped, inquiry);
+}
+
+/// Reports why a service is not running. `at_start` is `None` unless a plugin started the service,
+/// and then says whether it failed while starting.
+fn explain(
+    host: HostRef,
+    service: &str,
+    at_start: Option<bool>,
+    stopped: &Stops,
+    inquiry: &mut Inquiry<'_>,
+) {
+    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let Some(system) = world.host(host.id()).system() else { return };
+    let mut programs = system.programs().enumerate();
+    let Some((index, (_, state))) = programs.find(|(_, it)| same_program(it.0, service)) else {
+        return;
+    };
+    let Some(spec) = plan.group_of(host).programs.get(index) else { return };
+    let subject = format!("{} on {}", spec.name, inquiry.name(host));
+    let stopped = stopped.get(&(host, index)).copied().filter(|_| at_start != Some(true));
+    let fault = inquiry.faults().rfind(|it| Some(it.from) == stopped && it.hosts.contains(&host));
+    let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
+    let (code, key, reason, value) = if state == ProgramState::Starting && at_start.is_none() {
+        let reason = format!("is still starting, which takes {}", between(spec.starts_in));
+        ("service.starting", "starts_in", reason, None)
+    } else if let Some(fault) = fault {
+        let summary = format!("{subject} was stopped by {}.", inquiry.describe_fault(fault));
+        inquiry.stopped(host, CauseKind::Event, "service.crashed", summary);
+        return;
+    } else if let Some((at, mean)) = stopped.zip(spec.crashes_every) {
+        let reason =
+            format!("crashed at {}; it crashes every {} on average", clock(at), time(mean));
+        ("service.crashes", "crashes_every", reason, None)
+    } else if !spec.automatic && stopped.is_none() && at_start.is_none() {
+        let reason = "was never started: it does not start automatically".into();
+        ("service.not-automatic", "automatic", reason, Some("true"))
+    } else if let Some(need) = &missing {
+        let data = match &need.wanted {
+            WantedData::Equals(data) => format!("is {}", data_of(data)),
+            WantedData::Absent | WantedData::Present => "exists".into(),
+        };
+        let reason = format!("cannot start unless {} {data}", need.subject());
+        ("service.needs-value", "needs", reason, None)
+    } else if stopped.is_none() && !spec.start_fails.is_never() {
+        let reason = format!("failed to start, as {} of its starts do", odds(spec.start_fails));
+        ("service.start-failed", "start_fails", reason, None)
+    } else {
+        return;
+    };
+    let path = inquiry.key_of(host, &format!("service.{}.{key}", quoted_key(&spec.name)));
+    let candidate = value.map(|value| vec![format!("{path}={value}")]);
+    let setting = inquiry.setting_in_file(path);
+    let cause = inquiry.stopped(host, CauseKind::Setting, code, format!("{subject} {reason}."));
+    cause.blame(setting).candidates.extend(candidate);
+    // If another node has the value, the way by which it should have come is a cause of its own.
+    if let Some(test) = missing.filter(|_| key == "needs" && at_start.is_some()) {
+        inquiry.ask(&MissingValue { host, test });
+    }
+}
