@@ -1,0 +1,388 @@
+//! The last part of a name's path: the sources that a client consults, and why none has the name.
+
+use super::case::{Case, Holder, clock, reason};
+use super::settings::array;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nbt::model::ground_truth::connects;
+use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::resolver::ResolverHook;
+use crate::nbt::{NameState, NbtClient};
+use crate::wins::NameRecord;
+use crate::wins::model::plan::WinsPlanExt;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::document::Item;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::{FailedLookup, HostRef};
+use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// A client's attempt to resolve a name.
+#[derive(Copy, Clone)]
+pub(super) struct Attempt<'a> {
+    pub client: HostRef,
+    pub nbt: &'a NbtClient,
+    pub name: NetbiosName,
+    /// The start of the lookup, or `None` if the attempt is judged by the current state alone.
+    pub started: Option<SimTime>,
+}
+
+impl<'a> Case<'a, '_> {
+    pub(super) fn attempt(
+        &self,
+        client: HostRef,
+        name: NetbiosName,
+        started: Option<SimTime>,
+    ) -> Option<Attempt<'a>> {
+        Some(Attempt { client, nbt: self.world.host(client.id()).nbt()?, name, started })
+    }
+
+    /// Reports why `lookup` failed, was slow, or had the wrong result. A lookup that went through
+    /// another resolver is explained only if NetBT supplied an unsuitable answer.
+    pub(super) fn failed_lookup(&mut self, lookup: &FailedLookup) -> bool {
+        use LookupOutcome::{Broadcast, Lmhosts, Wins};
+        let &FailedLookup { client, name, started, result, ref found, method } = lookup;
+        let is_direct = self.plan.part_of_group::<ResolverHook>(client).is_none();
+        if !is_direct && !matches!(method, Wins | Broadcast | Lmhosts) {
+            return false;
+        }
+        let Some(attempt) = self.attempt(client, name, Some(started)) else {
+            return self.netbt_down(client, &format!("It cannot look up {name}."));
+        };
+        let Some(&first) = found.first() else {
+            return self.inquiry.is_wanted && self.not_found(attempt);
+        };
+        let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
+        is_unwanted && self.wrong_address(attempt, method, first)
+            || self.unexpected_answer(attempt, method, found)
+            || self.waited_for_server(attempt)
+            || is_direct && self.slow(attempt, method)
+    }
+
+    /// Reports why `client` would not get the right address for `name` now.
+    pub(super) fn unresolved_name(&mut self, client: HostRef, name: NetbiosName) -> bool {
+        if self.netbt_down(client, &format!("It cannot look up {name} through NetBIOS.")) {
+            return true;
+        }
+        let Some(attempt) = self.attempt(client, name, None) else { return false };
+        let holders = self.holders(name);
+        let is_right = |&address: &Ipv4Addr| {
+            address.is_broadcast() || holders.iter().any(|it| it.nbt.has_address(address))
+        };
+        let cached = attempt.nbt.cached().find(|entry| entry.0 == name && entry.2 > self.at);
+        if let Some((_, address, _)) =
+            cached.filter(|entry| !holders.is_empty() && !is_right(&entry.1))
+        {
+            return self.wrong_address(attempt, LookupOutcome::Cache, address);
+        } else if let Some((server, record)) = self.answering_record(attempt)
+            && !holders.is_empty()
+            && !record.addresses().any(|address| is_right(&address))
+        {
+            return record
+                .addresses()
+                .next()
+                .is_some_and(|it| self.wrong_record(server, &record, it));
+        }
+        let is_listed = attempt.nbt.config().profile.uses_lmhosts && self.in_lmhosts(attempt, None);
+        !is_listed && self.not_found(attempt)
+    }
+
+    /// Returns the client's servers, starting with the one in use. A B-node has none.
+    pub(super) fn servers_of(&self, Attempt { nbt, name, .. }: Attempt<'_>) -> Vec<Ipv4Addr> {
+        let mut servers = nbt.server_list().to_vec();
+        let current = servers.iter().position(|&it| Some(it) == nbt.current_server());
+        servers.rotate_left(current.unwrap_or(0));
+        if nbt.resolves_as(&name) == NodeType::B { Vec::new() } else { servers }
+    }
+
+    /// Returns the first of the client's servers that has an active record of the name.
+    pub(super) fn answering_record(&self, attempt: Attempt<'_>) -> Option<(HostRef, NameRecord)> {
+        self.servers_of(attempt).into_iter().find_map(|address| {
+            let server = self.server_at(address)?;
+            Some((server, self.active_record(server, attempt.name, &attempt.nbt.config().scope)?))
+        })
+    }
+
+    /// Returns whether the client's LMHOSTS file maps the name to `address`, or to any address.
+    pub(super) fn in_lmhosts(
+        &self,
+        Attempt { nbt, name, .. }: Attempt<'_>,
+        address: Option<Ipv4Addr>,
+    ) -> bool {
+        nbt.config().lmhosts.iter().flat_map(|file| file.mappings()).any(|line| {
+            let is_any_suffix = !line.exact && !name.suffix().is_domain_suffix();
+            let is_named =
+                if is_any_suffix { line.name.base() == name.base() } else { line.name == name };
+            (is_named || [line.keywords.domain, line.keywords.group].contains(&Some(name)))
+                && address.is_none_or(|address| address == line.address)
+        })
+    }
+
+    /// Reports why the attempt yields no address.
+    fn not_found(&mut self, attempt: Attempt<'a>) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let (who, config) = (self.name(client), nbt.config());
+        if self.host_down(client, &format!("It cannot look up {name}.")) {
+            return true;
+        } else if self.in_lmhosts(attempt, None) {
+            let has = format!("The LMHOSTS file of {who} has {name}");
+            return self.report(if config.profile.uses_lmhosts {
+                let summary = format!("{has} only in an #INCLUDE file that {who} could not read.");
+                reason(client, Event, "nbt.lmhosts-include", summary)
+                    .blame(self.nbt_setting(client, "lmhosts", None))
+            } else {
+                let summary = format!("{has}, but LMHOSTS lookup is disabled on {who}.");
+                reason(client, Setting, "nbt.lmhosts-disabled", summary)
+                    .fix(self.nbt_setting(client, "uses_lmhosts", Some(&false)), [true])
+            });
+        }
+        let all = self.holders(name);
+        let holders =
+            Vec::from_iter(all.iter().copied().filter(|it| it.nbt.config().scope == config.scope));
+        let knows = self
+            .plan
+            .wins_servers()
+            .find(|&it| self.active_record(it, name, &config.scope).is_some());
+        let has_servers = !self.servers_of(attempt).is_empty();
+        match (holders.first(), all.first()) {
+            _ if knows.is_some() => {}
+            (None, Some(other)) => {
+                return self.other_scope(
+                    name,
+                    (other.host, &other.nbt.config().scope),
+                    (Some(client), &config.scope),
+                );
+            }
+            (None, None) if !has_servers => return self.no_holder(client, name),
+            (Some(&holder), _) if holder.state == NameState::Conflict => {
+                return self.not_registered(holder);
+            }
+            _ => {}
+        }
+        let neighbor = holders.iter().copied().find(|it| self.shares_subnet(client, it.host));
+        let neighbor = neighbor.filter(|_| nbt.node_type() != NodeType::P);
+        if let Some(holder) = neighbor {
+            if !has_servers && self.broadcast_unanswered(attempt, holder) {
+                return true;
+            } else if started.is_none() || !has_servers {
+                return self.passed(client, format!("{who} can resolve {name} by broadcast"));
+            }
+        }
+        if has_servers && nbt.servers_suspended_until() != SimTime::MAX {
+            return self.servers_failed(attempt);
+        }
+        self.beyond_router(attempt, holders.first().copied(), knows)
+    }
+
+    /// Reports why `holder` does not answer a broadcast on its own subnet, if that is so.
+    fn broadcast_unanswered(&mut self, attempt: Attempt<'_>, holder: Holder<'_>) -> bool {
+        let Attempt { client, name, started, .. } = attempt;
+        let (who, other) = (self.name(client), self.name(holder.host));
+        if holder.nbt.node_type() == NodeType::P {
+            let summary = format!(
+                "{other} is a P-node and ignores broadcasts, but {who} looks up {name} only by \
+                 broadcast."
+            );
+            let setting = self.nbt_setting(holder.host, "node_type", Some(&"\"P\""));
+            return self.report(
+                reason(holder.host, Setting, "nbt.p-node-holder", summary).fix(setting, ["H"]),
+            );
+        }
+        let question = self.unreachable(client, holder.nbt.address(), started.unwrap_or(self.at));
+        let consequence = format!("{other} does not answer the broadcast for {name}.");
+        self.host_down(holder.host, &consequence)
+            || self.not_registered(holder)
+            || self.ask(&question, &consequence)
+    }
+
+    /// Returns the WINS proxy that hears the client's broadcasts, unless the client is one itself.
+    pub(super) fn proxy_of(&self, Attempt { client, nbt, .. }: Attempt<'_>) -> Option<HostRef> {
+        let is_proxy = |host| self.plan.nbt_of(host).is_some_and(|it| it.profile.proxy);
+        let needs_one = nbt.node_type() != NodeType::P && !is_proxy(client);
+        self.plan
+            .host_refs()
+            .find(|&it| needs_one && is_proxy(it) && self.shares_subnet(client, it))
+    }
+
+    /// Reports why a client that asks no server cannot resolve a name on another subnet. `knows` is
+    /// a server that has the name.
+    fn beyond_router(
+        &mut self,
+        attempt: Attempt<'a>,
+        holder: Option<Holder<'_>>,
+        knows: Option<HostRef>,
+    ) -> bool {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let who = self.name(client);
+        let broadcasts = nbt.node_type() != NodeType::P;
+        if let Some(proxy) = self.proxy_of(attempt) {
+            let agent = self.name(proxy);
+            self.passed(client, format!("{who} relies on the WINS proxy {agent}"));
+            return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
+                || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
+        }
+        let place = holder.map_or(String::new(), |it| {
+            format!(", which does not reach {} beyond the router", self.name(it.host))
+        });
+        let consequence = match (broadcasts, knows.map(|it| self.plan.server_name(it))) {
+            (false, _) => format!("as a P-node it has no way to look up {name}"),
+            (true, Some(server)) => {
+                format!("it never asks {server} for {name} and only sends a broadcast{place}")
+            }
+            (true, None) => format!("it looks up {name} only by broadcast{place}"),
+        };
+        let setting = |host| self.nbt_setting(host, "proxy", None);
+        let mut meant = self.plan.by_group().map(|(host, _)| (host, setting(host)));
+        let meant = meant.find(|(host, setting)| *host != client && setting.value.is_some());
+        if let Some((host, setting)) = meant
+            .filter(|_| broadcasts && nbt.current_server().is_none() && !nbt.config().profile.proxy)
+        {
+            let is = if self.shares_subnet(client, host) {
+                "is not enabled as one"
+            } else {
+                "is on another subnet"
+            };
+            let summary = format!(
+                "{who} looks up {name} only by broadcast, and its subnet has no WINS proxy: {} \
+                 {is}.",
+                self.name(host)
+            );
+            return self
+                .report(reason(client, Setting, "nbt.no-proxy", summary).fix(setting, [true]));
+        }
+        let has_wins = self.plan.wins_servers().next().is_some();
+        let has_file = nbt.config().lmhosts.is_some() && nbt.current_server().is_none();
+        if let Some(holder) = holder.filter(|_| has_file || !has_wins) {
+            let setting = self.nbt_setting(client, "lmhosts", None);
+            let is_list = name.suffix() == Suffix::DOMAIN_CONTROLLERS;
+            let computer = &self.plan.hosts[holder.host.index()].computer;
+            let entry =
+                if is_list { format!("{computer} #PRE #DOM:{}", name.text()) } else { name.text() };
+            let lines = self.plan.source.get(&setting.path).filter(|it| it.text().is_none());
+            let lines =
+                lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
+            let lines = array(lines.chain([format!("{} {entry}", holder.nbt.address())]));
+            let kind = if is_list { "#DOM entry" } else { "entry" };
+            let summary = format!(
+                "{who} has no WINS server and no LMHOSTS {kind} for {name}, so {consequence}."
+            );
+            return self.report(
+                reason(client, Setting, "nbt.no-lmhosts-entry", summary).fix(setting, [lines]),
+            );
+        }
+        self.not_using_wins(client, nbt, &consequence, knows)
+    }
+
+    /// Reports why none of the client's servers supplied the name.
+    pub(super) fn servers_failed(&mut self, attempt: Attempt<'a>) -> bool {
+        let Attempt { client, nbt, name, started } = attempt;
+        let (who, config, since) = (self.name(client), nbt.config(), started.unwrap_or(self.at));
+        let (servers, profile) = (self.servers_of(attempt), &config.profile);
+        let response = |address| {
+            let server = self.server_at(address)?;
+            let has = self.active_record(server, name, &config.scope).is_some();
+            let Some(started) = started else {
+                let is_up =
+                    self.wins(server).is_some() && connects(client, address, self.at, self.world);
+                return is_up.then_some((server, has));
+            };
+            let &(at, positive) = self.past(server)?.queries.get(&name)?;
+            (at >= started).then_some((server, positive))
+        };
+        let responses = Vec::from_iter(servers.iter().map(|&address| response(address)));
+        let first = responses.iter().position(Option::is_some);
+        let mut found = false;
+        if let Some((server, false)) = first.and_then(|first| responses[first]) {
+            let own = self.plan.server_name(server);
+            self.passed(client, format!("{who} asks {own} for {name}"));
+            match self.answering_record(attempt) {
+                Some((other, record)) if other == server => {
+                    let at = self.had_since(server, &record).map_or(clock(self.at), clock);
+                    let summary = format!(
+                        "{name} reached {own} only at {at}, just after {who} had asked for it."
+                    );
+                    return self.report(reason(server, Timer, "wins.registered-too-late", summary));
+                }
+                Some(_) if started.is_none() && profile.asks_next_on_negative => return false,
+                Some((other, _)) if !profile.asks_next_on_negative => {
+                    self.missing_record(server, name, &config.scope);
+                    let other = self.plan.server_name(other);
+                    let summary = format!(
+                        "{who} accepts the negative response of {own} and does not ask {other}, \
+                         which has {name}."
+                    );
+                    let setting = self.nbt_setting(client, "asks_next_on_negative", Some(&false));
+                    return self.report(
+                        reason(client, Setting, "nbt.negative-is-final", summary)
+                            .fix(setting, [true]),
+                    );
+                }
+                _ => found = self.missing_record(server, name, &config.scope),
+            }
+        }
+        let resumes = nbt.servers_suspended_until();
+        let suspended = SimTime(resumes.0.saturating_sub(profile.wins_down.0));
+        // If a server has the name, only its response can have been lost.
+        let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
+        for &address in &servers[source.map_or(0..first.unwrap_or(servers.len()), |it| it..it + 1)]
+        {
+            let only = if servers.len() == 1 { "its only WINS server " } else { "" };
+            let consequence = format!(
+                "{who} gets no answer for {name} from {only}{}.",
+                self.server_label(address)
+            );
+            found |= self.server_silent(client, address, since, &consequence);
+        }
+        if found {
+            let is_alone =
+                first.is_none() && matches!(servers[..], [only] if self.server_at(only).is_some());
+            let is_spare = |&it: &HostRef| {
+                let address = self.plan.server_address(it);
+                !servers.contains(&address)
+                    && self.active_record(it, name, &config.scope).is_some()
+                    && connects(client, address, self.at, self.world)
+            };
+            if let Some(spare) = self.plan.wins_servers().find(is_spare).filter(|_| is_alone) {
+                let summary = format!(
+                    "{who} has no secondary WINS server, although {} has {name}.",
+                    self.plan.server_name(spare)
+                );
+                self.wrong_servers(client, "nbt.no-secondary", summary, Some(spare));
+            }
+            return true;
+        } else if suspended < since && resumes > since {
+            let summary = format!(
+                "{who} asks no WINS server until {}, because none of them had answered at {}.",
+                clock(resumes),
+                clock(suspended)
+            );
+            let setting = self.nbt_setting(client, "wins_down", Some(&profile.wins_down));
+            return self.report(
+                reason(client, Timer, "nbt.servers-suspended", summary).fix(setting, ["0s"]),
+            );
+        }
+        let own = self.server_label(servers[first.unwrap_or(0)]);
+        let patience = profile.server_timeout * u64::from(profile.server_tries);
+        let summary = format!(
+            "{who} waits only {patience} for a WINS server, and {own} did not answer in that time."
+        );
+        if started.is_some() && (source.is_some() || patience < SimDuration::from_secs(1)) {
+            let setting = self.nbt_setting(client, "server_timeout", Some(&profile.server_timeout));
+            return self.report(
+                reason(client, Timer, "nbt.answer-too-late", summary)
+                    .fix(setting, ["1500ms", "10s"]),
+            );
+        }
+        match first {
+            Some(_) => self.passed(client, format!("{who} reaches {own}")),
+            None => {
+                let summary = format!(
+                    "The queries of {who} for {name} did not reach the WINS service on {own}."
+                );
+                self.report(reason(client, Event, "nbt.no-response", summary))
+            }
+        }
+    }
+}
