@@ -63,6 +63,7 @@ mod reference;
 mod registries;
 mod regressions;
 mod report;
+mod role_causes;
 mod rule_coverage;
 mod run_reporting;
 mod same_cause;

@@ -2,9 +2,16 @@
 
 mod conditions;
 mod invariants;
+mod investigator;
+mod questions;
 mod registry;
 mod steps;
 mod workloads;
+
+pub(crate) use conditions::{ValueTest, WantedData, runs};
+pub(crate) use investigator::running_offender;
+pub(crate) use questions::MissingValue;
+pub use questions::{FailedService, UnreplicatedValue, UnstartedService, VacantRole};
 
 use crate::{Instrumentation, Keywords, Plugin, Reporting};
 
@@ -29,5 +36,6 @@ pub static REGISTRIES: Plugin = Plugin {
         conditions: conditions::REGISTRY_CONDITIONS,
         ..Keywords::EMPTY
     },
+    reporting: Reporting { investigator: investigator::investigator, ..Reporting::EMPTY },
     ..Plugin::named("registry")
 };

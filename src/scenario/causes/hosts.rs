@@ -75,6 +75,8 @@ impl Investigator for History {
             self.unreachable(question, inquiry);
         } else if let Some(question) = question.downcast_ref() {
             services::not_running(question, &self.stopped, inquiry);
+        } else if let Some(question) = question.downcast_ref() {
+            services::failed(question, &self.stopped, inquiry);
         } else if let Some(UnexpectedEvent(id)) = question.downcast_ref()
             && let Some(&(until, from, to)) = self.logged.get(id).filter(|it| it.0 == inquiry.at)
         {
