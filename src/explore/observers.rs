@@ -145,8 +145,17 @@ impl RunObservers {
     ) {
         let RunObservers { oracles, metrics, timeline, probes, lanes, evaluator, .. } = self;
         let investigation = self.investigation.as_deref_mut();
-        let mut sink =
-            ObserverSink { at, driver, world, metrics, timeline, probes, lanes, evaluator, investigation };
+        let mut sink = ObserverSink {
+            at,
+            driver,
+            world,
+            metrics,
+            timeline,
+            probes,
+            lanes,
+            evaluator,
+            investigation,
+        };
         oracles.iter_mut().for_each(|oracle| call(&mut **oracle, &mut sink));
     }
 }

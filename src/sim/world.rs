@@ -25,8 +25,8 @@ use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase, prefetch,
-    reserve_in_large_pages,
+    ActorId, Event, RngFactory, Scheduler, SimTime, SortedMap, SortedSet, SpareOutbox, TimerPhase,
+    prefetch, reserve_in_large_pages,
 };
 
 /// A placeholder that is used as the sending service's index when a notice does not come from a

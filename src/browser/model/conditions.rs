@@ -291,15 +291,16 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    let condition = electorate_condition(description, (filter, false), affects_lists, fits, |it, view| {
-        let (server, browser) = it.lists.first_missing()?;
-        let Some((host, _)) = browser else {
-            return Some("no host maintains a browse list".into());
-        };
-        let name = view.seen::<BrowserCollector>()?.census.names[server].text();
-        let who = view.plan.name_of(HostRef(host.0));
-        Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
-    });
+    let condition =
+        electorate_condition(description, (filter, false), affects_lists, fits, |it, view| {
+            let (server, browser) = it.lists.first_missing()?;
+            let Some((host, _)) = browser else {
+                return Some("no host maintains a browse list".into());
+            };
+            let name = view.seen::<BrowserCollector>()?.census.names[server].text();
+            let who = view.plan.name_of(HostRef(host.0));
+            Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
+        });
     Some(condition.with_fact(BrowserCheck::Complete(filter)))
 }
 

@@ -27,8 +27,8 @@ use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service, ServiceProcess,
-    StopKind, Subscription, World,
+    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service,
+    ServiceProcess, StopKind, Subscription, World,
 };
 use winstorm_wire::name_notices::{
     NetbiosSwitched, PrimaryController, VirtualNameChange, VirtualNameStatus,

@@ -131,11 +131,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = &builder.plan.cluster(cluster).name;
             let description = format!("no group of {name} has two owners");
             let now = |site: &ClusterSite, world: &World| contested(site, world).is_none();
-            let condition = on_state(builder, cluster, Subject::OneOwner, description, now, |site, view| {
-                let (group, owners) = contested(site, view.world)?;
-                let name = &site.spec().config.groups[usize::from(group.0)].name;
-                Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
-            });
+            let condition =
+                on_state(builder, cluster, Subject::OneOwner, description, now, |site, view| {
+                    let (group, owners) = contested(site, view.world)?;
+                    let name = &site.spec().config.groups[usize::from(group.0)].name;
+                    Some(format!("{name} is owned by {}", hosts_by_name(view.plan, &owners)))
+                });
             Some(condition.only_while(move |view| {
                 view.seen::<ClusterOracle>().is_some_and(|it| it.sites[cluster.index()].was_formed)
             }))
@@ -665,7 +666,7 @@ fn lost_changes(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Opt
         (range.holds(lost), text + &why)
     };
     let condition = on_interval(builder, cluster, description, is_final, evaluate, doubt);
-Some(condition.with_fact(ClusterCheck(cluster, Subject::LostChanges(id, range))))
+    Some(condition.with_fact(ClusterCheck(cluster, Subject::LostChanges(id, range))))
 }
 
 fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
@@ -699,7 +700,7 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         .then_some("the group was still offline when the run ended")
     };
     let condition = on_interval(builder, cluster, description, is_final, judge, doubt);
-Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
+    Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
 }
 
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.

@@ -96,6 +96,7 @@ pub static CLUSTER: Plugin = Plugin {
         state: oracle::state,
         lane: oracle::lane,
         topology,
+        ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")
 };

@@ -59,7 +59,7 @@ impl Diagnosis<'_> {
                 return Ok(Ok(other));
             }
         }
-        let fix = self.causes_and_fix()?.fix;
+        let fix = self.why()?.findings.fix;
         if !fix.is_empty() {
             return Ok(Ok(ComparisonRun::WithSettings(fix)));
         }
@@ -108,7 +108,7 @@ impl Diagnosis<'_> {
             }
             _ => self.plan.clone(),
         };
-        let theirs = Diagnosis { plan: &plan, ..*self };
+        let theirs = self.with_plan(&plan);
         let until = Some(SimTime::ZERO + plan.duration);
         let verdict = theirs.rerun(RunOptions { until, ..options_of(&other) })?.verdict();
         let their_trace = theirs.causal_trace(at, options_of(&other))?;

@@ -71,6 +71,11 @@ impl<'a> Diagnosis<'a> {
         Diagnosis { is_quick: true, ..self }
     }
 
+    /// Returns a diagnosis whose replays run `plan` instead.
+    pub(super) fn with_plan<'o>(&'o self, plan: &'o Arc<Plan>) -> Diagnosis<'o> {
+        Diagnosis { plan, skipped: self.skipped.clone(), ..*self }
+    }
+
     /// Returns a diagnosis of the same expectation in a run of another plan, if it fails there too.
     pub(super) fn of_other_run<'o>(
         &'o self,

@@ -100,7 +100,7 @@ fn suspects(
     scenario: &ScenarioNode,
     file: &Path,
     overrides: &[String],
-    fix: &[String],
+    fix: impl FnOnce() -> Vec<String>,
 ) -> impl Iterator<Item = (String, ScenarioNode)> {
     let mut injected = scenario.clone();
     injected.change_all(&mut |node| node.is_suspect = node.key == INJECTED_BUGS_KEY);
@@ -112,8 +112,10 @@ fn suspects(
         let rest = overrides.iter().filter(|set| !left_out.contains(set)).cloned();
         (format!("without {}", options(&left_out)), Vec::from_iter(rest))
     });
+    // The search for a fix takes many runs, so it is made only if no other suspect is confirmed.
+    let fixed = std::iter::once_with(fix).filter(|fix| !fix.is_empty());
     let fixed =
-        (!fix.is_empty()).then(|| (format!("with {}", options(fix)), [overrides, fix].concat()));
+        fixed.map(move |fix| (format!("with {}", options(&fix)), [overrides, &fix].concat()));
     let overridden = without.chain(fixed).filter_map(move |(change, rest)| {
         let mut marked = scenario.clone();
         marked.contrast(&load_with_overrides(plugins, file, &rest).ok()?);
@@ -136,7 +138,7 @@ pub(super) fn controls_of(
     trial: &Trial<'_>,
     it: &mut Counterexample,
     overrides: &[String],
-    fix: &[String],
+    fix: impl FnOnce() -> Vec<String>,
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
     for (what, scenario) in

@@ -86,8 +86,8 @@ pub fn shrink(
     trial.findings = trial.investigate(&first)?;
     let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
-    let fix = diagnosis.and_then(|it| it.causes_and_fix().ok()).unwrap_or_default().fix;
-    trial.controls = controls_of(&trial, &mut first, &result.overrides, &fix)?;
+    let fix = || diagnosis.and_then(|it| it.why().ok()).map_or(Vec::new(), |it| it.findings.fix);
+    trial.controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }
