@@ -30,7 +30,8 @@ impl Case<'_, '_> {
             lease_of(host).filter(|it| !is_over && !subnet.prefix.contains(it.address))
         {
             let summary = format!(
-                "{who} moved to {} but keeps its lease of {} from another subnet, because {} does not notice a move until it renews or restarts.",
+                "{who} moved to {} but keeps its lease of {} from another subnet, because {} \
+                 does not notice a move until it renews or restarts.",
                 subnet.name,
                 lease.address,
                 self.plan.group_of(client).profile
@@ -66,7 +67,8 @@ impl Case<'_, '_> {
             Some(at) => (
                 "dhcp.retry-not-due",
                 format!(
-                    "{who} got no response from a DHCP server until {}, and tries again only every 5 min.",
+                    "{who} got no response from a DHCP server until {}, and tries again only \
+                     every 5 min.",
                     clock(at)
                 ),
             ),
@@ -178,7 +180,8 @@ impl Case<'_, '_> {
         };
         if !scope.config.is_active {
             let summary = format!(
-                "The scope of {whom} for the subnet {subnet} is not active, so it leases no address to {who}."
+                "The scope of {whom} for the subnet {subnet} is not active, so it leases no \
+                 address to {who}."
             );
             self.blame(
                 server,
@@ -189,7 +192,8 @@ impl Case<'_, '_> {
             );
         } else if facts::<RelayFact>(self.plan).any(|(hosts, _)| hosts.contains(&server)) {
             let summary = format!(
-                "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server receives no requests."
+                "{whom} also runs a relay agent, which takes UDP port 67, so its DHCP server \
+                 receives no requests."
             );
             self.blame(
                 server,
@@ -203,7 +207,8 @@ impl Case<'_, '_> {
             let all =
                 abbreviate_list(all.iter().map(|&it| host_name_at(self.plan, self.world, it)));
             let summary = format!(
-                "{} relays the requests from {subnet} to {all} but not to {whom}, which has the scope for that subnet.",
+                "{} relays the requests from {subnet} to {all} but not to {whom}, which has the \
+                 scope for that subnet.",
                 self.name(*agent)
             );
             let path = self.path(*agent, "dhcp_relay");
@@ -211,7 +216,8 @@ impl Case<'_, '_> {
             self.blame(*agent, "dhcp.relay-to-other-server", summary, path, Some(wanted));
         } else if let Some(router) = routers().next().filter(|_| !is_direct && relay.is_none()) {
             let summary = format!(
-                "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at the router and never reach {whom}."
+                "The subnet {subnet} has no DHCP relay agent, so the broadcasts of {who} end at \
+                 the router and never reach {whom}."
             );
             let path = format!("router.{}.dhcp_relay", quoted_key(&router.name));
             self.blame(client, "dhcp.no-relay", summary, path, Some(format!("[{target}]")));
@@ -350,7 +356,8 @@ impl Case<'_, '_> {
             Some(other) if other.server != server => self.overlap(scope, other, address),
             Some(_) => {
                 let summary = format!(
-                    "{whom} offered {address}, although {user} still had a lease of it that the server had lost."
+                    "{whom} offered {address}, although {user} still had a lease of it that the \
+                     server had lost."
                 );
                 self.blame(
                     server,
@@ -362,7 +369,8 @@ impl Case<'_, '_> {
             }
             None => {
                 let summary = format!(
-                    "{user} has the static address {address}, which is in the range of {whom} ({}) and not excluded.",
+                    "{user} has the static address {address}, which is in the range of {whom} \
+                     ({}) and not excluded.",
                     scope.config.range
                 );
                 let is_static = |it: &Ipv4Addr| {
@@ -384,7 +392,8 @@ impl Case<'_, '_> {
     /// Reports that two servers can both lease `address`.
     fn overlap(&mut self, one: Scope<'_>, other: Scope<'_>, address: Ipv4Addr) {
         let summary = format!(
-            "The ranges of {} ({}) and {} ({}) overlap, and the servers do not share their leases, so both leased {address}.",
+            "The ranges of {} ({}) and {} ({}) overlap, and the servers do not share their \
+             leases, so both leased {address}.",
             self.name(one.server),
             one.config.range,
             self.name(other.server),
@@ -427,7 +436,8 @@ impl Case<'_, '_> {
             }
             (Refusal::NotGivenOut, Some(own), Some(other)) => {
                 let summary = format!(
-                    "{refusal}, because the address is outside its range; it belongs to {}, which serves the same subnet.",
+                    "{refusal}, because the address is outside its range; it belongs to {}, \
+                     which serves the same subnet.",
                     self.name(other.server)
                 );
                 return self.blame(

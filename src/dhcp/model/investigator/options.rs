@@ -92,7 +92,8 @@ impl Case<'_, '_> {
             (_, Some((other, value))) => (
                 "dhcp.other-server",
                 format!(
-                    "{who} took its lease from {whom}, where {what} is {}, and not from {}, where it is {value}.",
+                    "{who} took its lease from {whom}, where {what} is {}, and not from {}, \
+                     where it is {value}.",
                     describe(&held),
                     self.name(*other)
                 ),
@@ -100,13 +101,15 @@ impl Case<'_, '_> {
             (None, None) => (
                 "dhcp.option-missing",
                 format!(
-                    "The lease of {who} has no {what}, because {whom} does not set it for that scope."
+                    "The lease of {who} has no {what}, because {whom} does not set it for that \
+                     scope."
                 ),
             ),
             (Some(value), None) if overrides => (
                 "dhcp.scope-option",
                 format!(
-                    "The lease of {who} sets {what} to {value}, because the scope on {whom} overrides the server's value."
+                    "The lease of {who} sets {what} to {value}, because the scope on {whom} \
+                     overrides the server's value."
                 ),
             ),
             (Some(value), None) => (

@@ -63,7 +63,8 @@ impl Case<'_, '_> {
         match (failed.method, lookup.attempt.queries.last()) {
             (LookupOutcome::Number, _) => {
                 let summary = format!(
-                    "The name {name} consists only of digits, so socket programs on {who} read it as the address {found}."
+                    "The name {name} consists only of digits, so socket programs on {who} read \
+                     it as the address {found}."
                 );
                 let owner = lookup
                     .label
@@ -87,7 +88,8 @@ impl Case<'_, '_> {
                 let instead = right.filter(|it| !failed.found.contains(it));
                 let instead = instead.map_or(String::new(), |it| format!(" instead of {it}"));
                 let summary = format!(
-                    "The hosts file of {who} maps {name} to {found}{instead}, and takes precedence over the servers."
+                    "The hosts file of {who} maps {name} to {found}{instead}, and takes \
+                     precedence over the servers."
                 );
                 self.blame(
                     client,
@@ -102,7 +104,8 @@ impl Case<'_, '_> {
             }
             (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => {
                 let summary = format!(
-                    "{} has the computer name {name} too, and answered the link-local query of {who}.",
+                    "{} has the computer name {name} too, and answered the link-local query of \
+                     {who}.",
                     self.names_at(&failed.found)
                 );
                 if let Some(host) =

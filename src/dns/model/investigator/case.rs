@@ -257,8 +257,8 @@ impl<'a> Case<'_, 'a> {
         self.inquiry.stopped(host, CauseKind::Event, code, summary);
     }
 
-    /// Asks `question`, and puts `context` before the summary of the cause. Returns `false` if there
-    /// is no cause.
+    /// Asks `question`, and puts `context` before the summary of the cause. Returns `false` if
+    /// there is no cause.
     pub(super) fn ask_after(&mut self, context: &str, question: &dyn std::any::Any) -> bool {
         let cause = self.inquiry.ask(question);
         cause.map(|cause| cause.summary = format!("{context} {}", cause.summary)).is_some()

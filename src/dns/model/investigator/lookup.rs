@@ -188,7 +188,8 @@ impl Case<'_, '_> {
         let enable = || Blame::key("dns.llmnr").by_default("false").wanted("true".to_string());
         if asks && !is_neighbor {
             let summary = format!(
-                "{who} has no DNS server, and its LLMNR and mDNS queries end at the router; {whom} is on another subnet."
+                "{who} has no DNS server, and its LLMNR and mDNS queries end at the router; \
+                 {whom} is on another subnet."
             );
             self.blame(client, "dns.link-local-only", summary, Blame::key(SERVERS));
         } else if asks && !answers {
@@ -277,7 +278,8 @@ impl Case<'_, '_> {
         let suffixes = resolver.suffixes();
         let (code, why, blame) = if caller == CallerKind::Netbios || lookup.label.is_none() {
             let summary = format!(
-                "{who} resolves {} only through NetBIOS, because the program or the name requires it{has}.",
+                "{who} resolves {} only through NetBIOS, because the program or the name \
+                 requires it{has}.",
                 lookup.failed.name
             );
             self.inquiry.stopped(client, CauseKind::Setting, "dns.netbios-only", summary);

@@ -236,7 +236,8 @@ impl Case<'_, '_> {
         let wanted = self.server_for(name);
         if server != first {
             let summary = format!(
-                "{} forwards {name} to {who}, which has no zone {domain} and no further forwarder{holder}.",
+                "{} forwards {name} to {who}, which has no zone {domain} and no further \
+                 forwarder{holder}.",
                 self.name(first)
             );
             let other = wanted.as_ref().map(|it| self.set(server, "dns_server.forwarders", it));

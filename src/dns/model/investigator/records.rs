@@ -1,5 +1,5 @@
-//! Explains why a zone lacks a record or has a wrong one: static records, dynamic updates, and their
-//! replication between the servers of a zone.
+//! Explains why a zone lacks a record or has a wrong one: static records, dynamic updates, and
+//! their replication between the servers of a zone.
 
 use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, array, zone_key};
 use super::path::Trail;
@@ -136,7 +136,8 @@ impl Case<'_, '_> {
             let own = self.own_name(alias).or(self.own_name(target)).filter(|own| own != alias);
             let wanted = own.map(|it| quoted(it.as_str())).or(self.right_address(alias));
             let summary = format!(
-                "{} has {alias} as an alias of {target}, which is not the name of the intended host.",
+                "{} has {alias} as an alias of {target}, which is not the name of the intended \
+                 host.",
                 self.name(*server)
             );
             self.blame(*server, "dns.wrong-alias", summary, Blame::key(key).wanted(wanted));
@@ -166,16 +167,21 @@ impl Case<'_, '_> {
         };
         if addresses.contains(&owner.address) {
             let summary = format!(
-                "{has}, one address for each adapter, and the client cannot reach the one that it chose."
+                "{has}, one address for each adapter, and the client cannot reach the one that \
+                 it chose."
             );
             return self.event(server, "dns.unreachable-address", summary);
         }
         let update = self.history.updates.get(name).copied();
         let has = format!("{has}, but the name is at {}", owner.address);
+        let is_current = |it: &ZoneData| match it {
+            ZoneData::Registered(all, _) => all.contains(&owner.address),
+            ZoneData::Addresses(_) | ZoneData::Alias(_) => false,
+        };
         let has_update = update.is_some_and(|(_, at, result)| {
-            let zones = &self.server(at).config.zones;
-            let is_current = |it: &ZoneData| matches!(it, ZoneData::Registered(all, _) if all.contains(&owner.address));
-            result.is_ok() && at != server && zones.iter().any(|zone| zone.records.get(name).is_some_and(is_current))
+            let zones = self.server(at).config.zones.iter();
+            let mut records = zones.filter_map(|zone| zone.records.get(name));
+            result.is_ok() && at != server && records.any(is_current)
         });
         if let Some((_, other, _)) = update.filter(|_| has_update && (is_registered || is_static)) {
             return self.not_replicated(other, server, name, &has);
@@ -215,7 +221,8 @@ impl Case<'_, '_> {
             .is_some_and(|it| self.server(from).config.zones[it].name != zone.name)
         {
             let summary = format!(
-                "{state}. The record is in a subdomain on {source}, for which {} has no conditional forwarder.",
+                "{state}. The record is in a subdomain on {source}, for which {} has no \
+                 conditional forwarder.",
                 self.name(to)
             );
             let blame = Blame::key("dns_server.zones").wanted(self.with_forwarder(to, name));
@@ -254,7 +261,8 @@ impl Case<'_, '_> {
             self.history.wiped.get(&server).filter(|&&at| updated.is_some_and(|it| it.0 < at));
         if let Some(at) = wiped {
             let summary = format!(
-                "{state}. The server's disk was wiped at {}, and hosts register again only once a day.",
+                "{state}. The server's disk was wiped at {}, and hosts register again only once \
+                 a day.",
                 clock(*at)
             );
             self.event(server, "dns.zone-wiped", summary);
@@ -353,7 +361,8 @@ impl Case<'_, '_> {
                 return;
             }
             let summary = format!(
-                "{state}. {} has not answered a dynamic update of {name} yet, and {} retries only every 5 min.",
+                "{state}. {} has not answered a dynamic update of {name} yet, and {} retries \
+                 only every 5 min.",
                 self.name(first),
                 self.name(host)
             );
