@@ -17,7 +17,7 @@ pub(super) struct RunSelection {
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
     /// Override a value in the scenario, such as `host.wins-a.wins.pull_interval=15min`. Can be
-    /// repeated.
+    /// repeated. Nothing after the `=` removes the key.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
     /// Run the smaller version that the scenario defines in its `small` table.

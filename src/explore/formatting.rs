@@ -11,6 +11,9 @@ use winstorm_scenario::{Annotation, CompletedLookup, EventFormatter, HostRef, Pl
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
+/// The words with which the description of a failed lookup begins.
+pub(super) const NOT_RESOLVED: &str = "fails to resolve";
+
 /// Returns the event formatters for a run of `plan`.
 pub(super) fn formatters(plan: &Arc<Plan>) -> Vec<Box<dyn EventFormatter>> {
     let own = plan.plugins().iter().filter_map(|plugin| (plugin.reporting.formatter)(plan));
@@ -100,7 +103,7 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
         _ => "",
     };
     let description = match found {
-        [] => format!("fails to resolve {name} after {took}"),
+        [] => format!("{NOT_RESOLVED} {name} after {took}"),
         all => format!("resolves {name} to {} in {took}{flaw}", abbreviate_list(all.iter())),
     };
     let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
@@ -109,5 +112,5 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
 
 /// Returns whether `incident` was made by [`describe_lookup`].
 pub(super) fn is_lookup_result(incident: &Incident) -> bool {
-    ["fails to resolve ", "resolves "].iter().any(|verb| incident.description.starts_with(verb))
+    [NOT_RESOLVED, "resolves "].iter().any(|verb| incident.description.starts_with(verb))
 }

@@ -42,7 +42,7 @@ struct RunSummary<'a> {
     /// The causes of the first failure, what was ruled out, and the fix. Absent if nothing failed.
     #[serde(flatten)]
     findings: Option<&'a Findings>,
-    /// What the explanation of the first failure adds to its causes, and what it did not try.
+    /// Further findings about the first failure, and the limits of its analysis.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     remarks: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -5,9 +5,10 @@
 //! that knows the type follows the path by which the missing thing should have arrived. Where that
 //! path leaves its protocol, it asks a further question.
 //!
-//! The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the expectation. Otherwise, the
-//! questions are the condition's [`Facts`](crate::Facts), a [`FailedMetric`] or a
-//! [`FailedInvariant`].
+//! The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
+//! expectation. Otherwise, the questions are the condition's [`Facts`](crate::Facts), a
+//! [`FailedMetric`], a [`FailedInvariant`] or an [`UnexpectedEvent`]. For a metric of lookups, a
+//! representative lookup is also investigated when it completes.
 
 use super::condition::View;
 use super::occurrence::Occurrence;

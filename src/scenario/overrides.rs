@@ -1,7 +1,7 @@
 //! Command-line overrides: `--set path=value` and `--vary path=value,value`.
 //!
-//! `--set path=` removes a key. Overrides modify the document before validation, so an error in one is reported like an error in
-//! the file, but points at the override.
+//! Overrides modify the document before validation, so an error in one is reported like an error in
+//! the file, but points at the override. `--set path=` removes a key.
 
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Table, override_value, span_of};

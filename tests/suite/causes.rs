@@ -296,7 +296,7 @@ fn the_events_omit_the_lookup_itself_and_other_clients() {
 #[test]
 fn an_empty_value_removes_a_key() {
     assert!(try_load(SITES, &["step.1=", "expect="]).unwrap().steps.is_empty());
-    assert_eq!(try_load(SITES, &["title=\"\""]).unwrap().title, "");
+    assert!(try_load(SITES, &["title=\"\""]).unwrap_err().contains("`title` is empty"));
     let (_folder, file) = temp_file("case.toml", SITES);
     let error = output_of(2, &["run", arg(&file), "--set", "host.pc.boot="]);
     assert!(error.contains("cannot remove `boot`, because it does not exist"), "{error}");

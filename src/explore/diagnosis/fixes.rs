@@ -10,7 +10,8 @@ use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::sort_by_key;
 use winstorm_scenario::document::{Item, Toml, write_value};
-use winstorm_scenario::metrics::definition::{Better, Prominence};
+use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
+use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
     BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, RunResult, Verdict,
 };
@@ -24,6 +25,8 @@ const TRIALS_MIN: usize = 2;
 const DEPTH_MAX: usize = 3;
 /// The number of other seeds with which a setting that was found by trial is confirmed.
 const OTHER_SEEDS: u64 = 2;
+/// The length in bytes of the longest value that the summary of a cause repeats.
+const VALUE_MAX: usize = 60;
 
 /// The top-level keys that define the experiment rather than the network. No trial removes them.
 const EXPERIMENT: [&str; 15] = [
@@ -185,7 +188,7 @@ impl<'a> Trials<'a> {
         let diagnosis = self.diagnosis;
         let source = &diagnosis.plan.source;
         let mut settings = source.settings();
-        settings.retain(|(keys, item)| diagnosis.may_change(keys, item, known.is_empty()));
+        settings.retain(|(keys, item)| diagnosis.may_change(keys, item));
         sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));
         if settings.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
             self.untried += settings.len();
@@ -203,6 +206,7 @@ impl<'a> Trials<'a> {
                 Toml::Switch(on) => {
                     (vec![format!("{path}={}", !on)], format!("with {path} = {}", !on))
                 }
+                _ if old.len() > VALUE_MAX => (vec![format!("{path}=")], format!("without {path}")),
                 _ => (vec![format!("{path}=")], format!("without {path} = {old}")),
             };
             let Some((plan, result)) = self.attempt(&overrides)? else { continue };
@@ -322,28 +326,36 @@ impl Diagnosis<'_> {
         self.outcome_in(other).map_or(is_absent_pass, |it| it.verdict == Verdict::Pass)
     }
 
-    /// Returns `false` if a headline activity of the failed run is missing from `other`. Such a run
-    /// passes because the change has switched off the subject.
+    /// Returns `false` if a headline activity of the failed run is missing from `other`, or if
+    /// lookups work less well there. Such a run passes because the change has switched off the
+    /// subject.
     fn is_as_active(&self, other: &RunResult) -> bool {
         let catalogue = &self.result.catalogue;
-        self.result.metrics.iter().all(|before| {
-            let is_activity = catalogue.prominence(&before.name) == Prominence::Headline
-                && catalogue.find(&before.name).is_some_and(|it| it.better != Better::Less);
-            let mut after = other.metrics.iter().filter(|it| it.name == before.name);
-            !is_activity || before.max <= 0.0 || after.any(|it| it.max > 0.0)
-        })
+        let value = |run: &RunResult, metric: &MetricDefinition| {
+            run.metrics.iter().find(|it| it.name == metric.name).map(|it| it.max)
+        };
+        // A lookup that fails at once is neither slow nor stale.
+        let keeps_lookups = value(other, &FAILED) <= value(self.result, &FAILED)
+            && value(other, &SUCCESS).is_none_or(|share| share > 0.0);
+        keeps_lookups
+            && self.result.metrics.iter().all(|before| {
+                let is_activity = catalogue.prominence(&before.name) == Prominence::Headline
+                    && catalogue.find(&before.name).is_some_and(|it| it.better != Better::Less);
+                let mut after = other.metrics.iter().filter(|it| it.name == before.name);
+                !is_activity || before.max <= 0.0 || after.any(|it| it.max > 0.0)
+            })
     }
 
     /// Returns whether the search may remove or invert the setting at `keys`.
-    fn may_change(&self, keys: &[String], item: &Item, is_unexplained: bool) -> bool {
+    fn may_change(&self, keys: &[String], item: &Item) -> bool {
         if EXPERIMENT.contains(&&*keys[0]) || keys.iter().any(|key| PROTECTED.contains(&&**key)) {
             return false;
         }
         match (keys, &item.value) {
             // This would uninstall a service.
             ([_, _, _], Toml::Switch(true)) => keys[0] != "host",
-            // A boot time shifts every timer of its host, which can hide any known cause.
-            ([_, _, key], _) if key == "boot" => is_unexplained,
+            // A boot time is usually the occasion of a failure, like the time of a step.
+            ([_, _, key], _) if key == "boot" => item.text() == Some("off"),
             // A list may name the subjects of the condition. Only lookups can be counted to show
             // that the subjects remain.
             (_, Toml::List(_)) => {

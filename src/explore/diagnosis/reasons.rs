@@ -4,6 +4,7 @@
 use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
 use crate::fingerprint::role_of;
+use crate::formatting::NOT_RESOLVED;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason};
@@ -81,7 +82,9 @@ pub(super) fn clues(trace: &CausalTrace, focus: &Focus) -> Vec<Clue> {
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
         let trigger = describe_trigger(action, earlier, trace);
         // The failed lookup is the failure itself. Only what it was waiting for is informative.
-        if focus.is_the_lookup(action) && trigger.is_none() {
+        let is_denied =
+            action.trigger != ActionTrigger::Deadline && description.starts_with(NOT_RESOLVED);
+        if focus.is_the_lookup(action) && (trigger.is_none() || is_denied) {
             continue;
         }
         description.extend(trigger);

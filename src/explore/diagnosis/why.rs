@@ -150,8 +150,8 @@ impl Diagnosis<'_> {
         hosts.flat_map(both).collect()
     }
 
-    /// Returns the loader's warnings that mention one of `hosts`, or point at one of their settings
-    /// or at the failed expectation.
+    /// Returns the loader's warnings that mention one of `hosts` or a name in the failure, or that
+    /// point at a setting of those hosts or at the failed expectation.
     fn notes_about(&self, hosts: &SortedSet<String>) -> Vec<Note> {
         let (source, index) =
             (&self.plan.source, self.failure_index().map(|it| (it + 1).to_string()));
@@ -163,10 +163,15 @@ impl Diagnosis<'_> {
         let settings = if self.plan.notes.is_empty() { Vec::new() } else { source.settings() };
         let own = settings.iter().filter(|(keys, _)| is_related(keys));
         let places = Vec::from_iter(own.filter_map(|(keys, _)| source.origin_of(&path_of(keys))));
+        let condition = self.expectation().map_or("", |it| &it.condition.description);
+        let subject = format!("{} {condition}", self.violation.description).replace('<', " ");
         let concerns = |note: &&Note| {
-            let asked = self.violation.lookup.as_ref().map(|it| it.name.to_string());
+            // A warning quotes a name as the file spells it, such as `files#1c` for FILES<1C>.
+            let quoted = note.message.split('`').skip(1).step_by(2);
+            let mut names = quoted.filter_map(|it| it.split(['#', '<']).next());
             places.contains(&Origin::File { file: note.file.clone(), line: note.line })
-                || hosts.iter().chain(&asked).any(|name| mentions(&note.message, name))
+                || hosts.iter().any(|name| mentions(&note.message, name))
+                || names.any(|name| mentions(&subject, &name.to_uppercase()))
         };
         self.plan.notes.iter().filter(concerns).cloned().collect()
     }

@@ -16,7 +16,7 @@ use winstorm_sim::{HostEvent, HostEventKind, HostState, StopKind};
 /// How long before a log entry about a peer the network is examined.
 const LOGGED_WITHIN: SimDuration = SimDuration::from_mins(1);
 
-/// What the replay has shown about hosts, as far as the world does not keep it.
+/// The history of the hosts in the replay, as far as the world does not keep it.
 #[derive(Default)]
 struct History {
     /// The time at which each host first came up, indexed by host.

@@ -13,7 +13,7 @@ pub struct Cause {
     /// The name of the host at which the path stopped. Empty if the cause was found by trial and
     /// belongs to no host.
     pub host: String,
-    /// One or two sentences that state the cause without further context.
+    /// The cause in one or two sentences that need no further context.
     pub summary: String,
     /// The hops that were examined and found to work before this cause was found, in order.
     pub path: Vec<Hop>,
@@ -139,7 +139,7 @@ impl std::fmt::Display for BlamedSetting {
     }
 }
 
-/// What the investigators found out about a failure.
+/// The result of investigating a failure.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Findings {
     /// The independent causes, in the order of the path. Empty if none was found.
@@ -148,6 +148,6 @@ pub struct Findings {
     pub ruled_out: Vec<Hop>,
     /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.
     pub fix: Vec<String>,
-    /// What `fix` achieves, such as `the run passes`. Empty if there is no fix.
+    /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
 }

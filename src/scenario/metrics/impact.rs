@@ -113,7 +113,7 @@ pub struct ImpactCause {
     pub code: String,
     /// The name of the host at which the lookup stopped.
     pub host: String,
-    /// One or two sentences that state the cause.
+    /// The cause in one or two sentences.
     pub summary: String,
     /// The settings that are to blame.
     pub settings: Vec<BlamedSetting>,
