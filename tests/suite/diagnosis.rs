@@ -275,7 +275,7 @@ fn the_next_command_is_about_the_same_failure() {
 fn a_network_fault_is_reported_with_the_message_that_it_stopped() {
     let pull = r#"
 host.hub = { on = "office", wins = { partners = ["spoke"], pull_interval = "10min" } }
-host.spoke = { on = "office", wins = { partners = ["hub"], pull_interval = "10min" } }
+host.spoke = { on = "office", boot = "00:00", wins = { partners = ["hub"], pull_interval = "10min" } }
 host.new = { on = "office", boot = "3min", nbt.servers = ["hub"] }
 host.user = { on = "office", nbt = { servers = ["spoke"], node_type = "P" } }
 workload.day.lookups = { hosts = "user", names = "new", every = "20s", from = "15min" }
