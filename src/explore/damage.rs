@@ -132,7 +132,8 @@ impl Damages {
         if let Some(outage) = outage {
             self.charge_outage(&causes, outage);
         }
-        // A slow lookup is a complete outage. It is kept only to recognize a name that is always slow.
+        // A slow lookup is a complete outage. It is kept only to recognize a name that is always
+        // slow.
         if harm != Harm::Slow || causes.is_empty() {
             self.episodes.insert(pair, Episode { harm, causes });
         }

@@ -217,7 +217,8 @@ duration = '40min'
 subnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }
 router.r.on = ['a', 'b']
 host.near = { on = 'a', browser = true }
-host.dhcp = { on = 'b', boot = 'off', dhcp_server.scopes = [{ subnet = 'b', range = '10.2.0.100..10.2.0.150' }] }
+host.dhcp = { on = 'b', boot = 'off', \
+dhcp_server.scopes = [{ subnet = 'b', range = '10.2.0.100..10.2.0.150' }] }
 host.far = { on = 'b', profile = 'nt40', dhcp = true, browser = true }
 ";
     assert_eq!(check(base, "", "from = '30min', browse_lists_complete = true").0, Fail);

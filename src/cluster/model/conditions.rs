@@ -234,8 +234,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
 /// violate its invariants.
 pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
-const ONLINE_DOC: &str = "The given groups are online: each has resources, and all of those resources are online on a node \
-     that is neither paused nor unreachable.";
+const ONLINE_DOC: &str = "The given groups are online: each has resources, and all of those \
+     resources are online on a node that is neither paused nor unreachable.";
 const CHECKPOINT_DOC: &str =
     "The saved registry checkpoints of a resource match the registry of its owner.";
 const SEEN_DOC: &str = "A known Windows bug, such as Q289863, has caused an invariant violation.";

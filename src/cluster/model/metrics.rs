@@ -77,7 +77,8 @@ metrics! {
     GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
         "The length of each outage of the group, from when it ceased to be online until it was \
-         online again or the run ended. A group whose owner is paused or unreachable is not online.";
+         online again or the run ended. A group whose owner is paused or unreachable is not \
+         online.";
     DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each outage of any group of the cluster, from when the group ceased to be \
          online until it was online again or the run ended.";

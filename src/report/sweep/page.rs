@@ -60,11 +60,11 @@ fn loss_table(page: &mut Html, sweep: &Sweep) {
     page.table(&columns.collect::<Vec<_>>(), rows);
     page.markup(
         "<p class=\"soft\">Each cell shows the median of the runs, with the 10th to 90th percentile \
-         in parentheses. The time with slow or failed lookups is the time, summed over all clients, \
-         from a failed lookup to the next answer, plus the duration of lookups that took over a \
-         second. Stale or wrong answers returned an address at which no running host owned the \
-         name. Lost registrations are names of running hosts that no running server knew for more \
-         than a minute.</p>",
+         in parentheses. The time with slow or failed lookups is the time, summed over all \
+         clients, from a failed lookup to the next answer, plus the duration of lookups that took \
+         over a second. Stale or wrong answers returned an address at which no running host owned \
+         the name. Lost registrations are names of running hosts that no running server knew for \
+         more than a minute.</p>",
     );
 }
 

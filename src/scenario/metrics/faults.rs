@@ -19,8 +19,8 @@ metrics! {
         "s", Less, has_lookups, Cost,
         "The recovery time: the time from the start of the fault until the end of the last \
          period of slow or failed lookups (see `fault.LABEL.unresolved_time`), or until the run \
-         ended. A lookup is slow if it takes more than 1 s. A client's recovery is seen only when it next \
-         looks up the name.";
+         ended. A lookup is slow if it takes more than 1 s. A client's recovery is seen only when \
+         it next looks up the name.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose lookups failed because of the fault \
@@ -31,8 +31,8 @@ metrics! {
          client recovered.";
     STALE_ANSWERS = "fault.LABEL.stale_answers", "Stale or wrong answers",
         "answers", Less, has_lookups, Cost,
-        "The number of answers whose address did not lead to a running owner of the name, attributed \
-         in the same way as `fault.LABEL.failed_lookups`.";
+        "The number of answers whose address did not lead to a running owner of the name, \
+         attributed in the same way as `fault.LABEL.failed_lookups`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
         "s", Less, disturbs_replication, Cost,
         "The time from the end of the fault until all WINS servers were running and their \

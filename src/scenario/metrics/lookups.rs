@@ -28,8 +28,8 @@ metrics! {
         "The number of lookups that returned an address that no owner of the name ever had.";
     GHOST = "lookup.host_down", "Stale answers for a host that was down",
         "lookups", Less, has_lookups, Cost,
-        "The number of lookups in `lookup.stale` for which the name's owner was down or paused. These \
-         lookups could not have succeeded, so `lookup.success` excludes them.";
+        "The number of lookups in `lookup.stale` for which the name's owner was down or paused. \
+         These lookups could not have succeeded, so `lookup.success` excludes them.";
     SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups, Cost,
         "The number of lookups that got a correct answer after more than 1 s.";
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
@@ -85,7 +85,8 @@ pub struct Lookup {
     /// The client's site, as an index into the site names passed to [`Lookups::new`].
     pub site: u32,
     /// A number that identifies the requested name: the owner's host index for a computer name, a
-    /// number above all host indices for a cluster name, and one near `u32::MAX` for any other name.
+    /// number above all host indices for a cluster name, and one near `u32::MAX` for any other
+    /// name.
     pub target: u32,
     /// The time at which the lookup began.
     pub started: SimTime,

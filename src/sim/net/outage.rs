@@ -106,7 +106,8 @@ impl Outages {
         !self.down.is_empty()
     }
 
-    /// Returns `true` if two subnets are normally connected, but the current failures separate them.
+    /// Returns `true` if two subnets are normally connected, but the current failures separate
+    /// them.
     pub(super) fn separate(&self, a: SubnetId, b: SubnetId) -> bool {
         let connects = |labels: &Vec<usize>| labels[a.0 as usize] == labels[b.0 as usize];
         self.components.first().is_some_and(connects)

@@ -101,7 +101,7 @@ impl Generator {
         let mut all =
             ["crash", "power_cut", "pause"].map(|how| format!("{how} = '{host}'")).to_vec();
         let side = if self.wins_servers.contains(&host) { &host } else { "node-*" };
-        let mut others = self.hosts();
+        let mut others = [self.hosts(), vec!["late-*".into(), "spare".into()]].concat();
         others.retain(|it| it != side && !(side == "node-*" && it.starts_with("node-")));
         all.push(format!("partition = ['{side}', {others:?}]"));
         all.extend(self.backbone_fault.clone());
@@ -295,7 +295,8 @@ impl Generator {
         let (profile, servers) = (self.pick(&["w2k", "w2k3"]), self.some_wins_servers());
         self.line(&format!(
             "subnet.heart = '10.9.0.0/24'
-host.'node-{{1..2}}' = {{ on = 's1', also_on = 'heart', profile = '{profile}', nbt.servers = {servers}, service.Sql = {{}} }}
+host.'node-{{1..2}}' = {{ on = 's1', also_on = 'heart', profile = '{profile}', \
+nbt.servers = {servers}, service.Sql = {{}} }}
 cluster.c.nodes = ['node-1', 'node-2']
 cluster.c.networks = {{ s1 = 'all', heart = 'internal' }}
 cluster.c.quorum = 'quorum'

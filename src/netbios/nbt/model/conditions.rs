@@ -214,8 +214,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "registered",
             Table(&REGISTERED),
-            "At least a given percentage of hosts is running with all names registered. A host that \
-             uses WINS counts only once a server has accepted its computer names.",
+            "At least a given percentage of hosts is running with all names registered. A host \
+             that uses WINS counts only once a server has accepted its computer names.",
         ),
         "The share of computers that have started correctly after being turned on.",
         |builder, table| {

@@ -1,8 +1,8 @@
 //! Classifies a lookup by comparing its answer with the ground truth at the time it completes.
 //!
 //! - A computer's name (suffixes `<00>`, `<03>` and `<20>`) or a cluster's network name belongs to
-//!   one host. While that host is down or paused no address can be correct; a negative answer is then true
-//!   and counts as neither success nor failure.
+//!   one host. While that host is down or paused no address can be correct; a negative answer is
+//!   then true and counts as neither success nor failure.
 //! - If an answer has several addresses, only the one that the client uses counts.
 //! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
 //!   and the addresses that a static mapping or other software assigned to it. A group name or a
@@ -265,7 +265,8 @@ impl NameGroundTruth {
 /// Returns whether a packet sent to `address` reaches a holder of the name.
 ///
 /// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
-/// the client's own subnet. The members of a static group that no host joins are outside the scenario.
+/// the client's own subnet. The members of a static group that no host joins are outside the
+/// scenario.
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
     let is_foreign = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() && !holders.hosts.is_empty() {

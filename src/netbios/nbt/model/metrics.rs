@@ -14,7 +14,8 @@ use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 metrics! {
     REGISTER_TIME = each "client.register_time", "Name registration time", "s", Less, has_nbt,
         "The time from the start of a host's services until all of its names were registered, with \
-         a WINS server if the host has one. If they never were, the time until the host went down or the run ended.";
+         a WINS server if the host has one. If they never were, the time until the host went down \
+         or the run ended.";
     NAMES_REGISTERED = "client.names_registered", "Name registrations", "1", Neither, has_nbt,
         "The number of times that a host registered a name.";
     NAMES_IN_CONFLICT = "client.names_in_conflict", "Names in conflict", "1", Less, has_nbt, Cost,

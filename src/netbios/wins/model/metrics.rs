@@ -82,8 +82,8 @@ pub(super) enum ServerFinding {
     /// The peak queue length, reported at the end of the run.
     LongestQueue(u64),
     /// At the end of the run, the server lacks these versions of `owner`, although replication
-    /// should have delivered them, directly or through other partners. `is_stalled` is `true` if the
-    /// server or the owner is not running.
+    /// should have delivered them, directly or through other partners. `is_stalled` is `true` if
+    /// the server or the owner is not running.
     Lacks { owner: Owner, versions: RangeInclusive<u64>, is_stalled: bool },
 }
 
