@@ -300,6 +300,7 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
+        let source = self.plan.server_name(from);
         let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
         let is_reused = self
             .had_since(to, record)
@@ -328,7 +329,7 @@ impl<'a> Case<'a, '_> {
                 let (state, addresses) =
                     (keyword_of(stored.state), self.describe(stored.addresses()));
                 let summary = format!(
-                    "{own} has pulled {name} from {owner}, but keeps its conflicting record \
+                    "{own} has pulled {name} from {source}, but keeps its conflicting record \
                      ({state}, {addresses}, owned by {}).",
                     self.server_label(stored.owner.0)
                 );
