@@ -29,7 +29,7 @@ struct Prediction {
     cdf: fn(f64) -> f64,
 }
 
-/// One wait for a pull: uniform.
+/// The wait for the next pull: uniform.
 const ONE_WAIT: Prediction =
     Prediction { start: 0.0, unit: PULL, width: 1.0, mean: 0.5, cdf: |x| x };
 
@@ -52,7 +52,7 @@ const THREE_WAITS: Prediction = Prediction {
     ..ONE_WAIT
 };
 
-/// One wait at the hub, and then the longest of the waits at three spokes.
+/// The wait at the hub, plus the longest of the waits at three spokes.
 const HUB: Prediction = Prediction {
     width: 2.0,
     mean: 1.25,
