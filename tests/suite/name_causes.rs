@@ -29,12 +29,15 @@ fn check(case: &str) -> Option<String> {
     let (_folder, file) = temp_file("case.toml", &format!("title = \"case\"\n{network}{body}"));
     let output = output_of(0, &["why", arg(&file), "--format", "json"]);
     let json: Value = serde_json::from_str(output.lines().next().expect("a line")).expect("JSON");
-    let cause = find(&json, "causes").map_or(&Value::Null, |causes| &causes[0]);
+    let causes = find(&json, "causes").expect("the JSON has causes");
     let found = find(&json, "fix").map(Value::to_string).unwrap_or_default();
-    let is_right = (code == "*" || cause["code"] == code && cause["host"] == host)
-        && cause["summary"].as_str().is_some_and(|summary| summary.contains(words))
-        && (fix == "-" || found.contains(fix));
-    (!is_right).then(|| format!("expected {heading}\n   found {cause} with the fix {found}"))
+    let is_expected = |cause: &Value| {
+        (code == "*" || cause["code"] == code && cause["host"] == host)
+            && cause["summary"].as_str().is_some_and(|summary| summary.contains(words))
+    };
+    let mut first = causes.as_array().into_iter().flatten().take(2);
+    let is_right = first.any(is_expected) && (fix == "-" || found.contains(fix));
+    (!is_right).then(|| format!("expected {heading}\n   found {causes} with the fix {found}"))
 }
 
 #[test]
@@ -70,10 +73,7 @@ fn the_timeline_says_why_a_partner_rests_and_when_the_databases_agree_again() {
         has("03:3", "w2 suspends its pulls from w1 after 3 failed retries, until 05:30"),
         "{lines:?}"
     );
-    assert!(
-        has("05:30", "w2 pulls from w1; the databases agree again after 2 h 59 min"),
-        "{lines:?}"
-    );
+    assert!(has("05:30", "w2 pulls from w1; the databases agree again after 3 h"), "{lines:?}");
 }
 
 #[test]

@@ -44,6 +44,11 @@ impl<'a> Case<'a, '_> {
             return true;
         }
         let owner = holders.iter().find(|it| it.state != NameState::Conflict);
+        if let Some(owner) = owner.filter(|_| {
+            method == LookupOutcome::Lmhosts && name.suffix() == Suffix::DOMAIN_CONTROLLERS
+        }) {
+            return self.controller_omitted(attempt, owner.nbt.address());
+        }
         let is = owner.map_or(String::new(), |it| {
             format!(", but {} has {}", self.name(it.host), it.nbt.address())
         });
@@ -98,6 +103,31 @@ impl<'a> Case<'a, '_> {
         self.report(reason(client, Timer, "nbt.cached-address", summary).fix(setting, ["0s"]))
     }
 
+    /// Reports why the domain controllers from the client's LMHOSTS file do not include `address`.
+    fn controller_omitted(&mut self, attempt: Attempt<'_>, address: Ipv4Addr) -> bool {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let (who, missing) = (self.name(client), self.describe([address]));
+        let cause = |code, why| {
+            reason(
+                client,
+                Setting,
+                code,
+                format!("{who} takes {name} from its LMHOSTS file, {why} {missing}."),
+            )
+        };
+        self.report(if self.in_lmhosts(attempt, Some(address)) {
+            let most = nbt.config().profile.domain_lines_max;
+            cause(
+                "nbt.lmhosts-line-unused",
+                format!("but uses at most {most} #DOM lines, preloaded ones first, and so omits"),
+            )
+            .fix(self.nbt_setting(client, "domain_lines_max", Some(&most)), [25])
+        } else {
+            cause("nbt.no-lmhosts-entry", "which has no #DOM line for".into())
+                .blame(self.nbt_setting(client, "lmhosts", None))
+        })
+    }
+
     /// Reports why the addresses `found` are not those that an expectation lists.
     pub(super) fn unexpected_answer(
         &mut self,
@@ -131,6 +161,9 @@ impl<'a> Case<'a, '_> {
                     let consequence =
                         format!("it gets only the first answer to its broadcast for {name}");
                     self.not_using_wins(client, attempt.nbt, &consequence, None)
+                }
+                (Some(address), LookupOutcome::Lmhosts) if name.suffix().is_domain_suffix() => {
+                    self.controller_omitted(attempt, address)
                 }
                 (Some(_), _) => self.wrong_address(attempt, method, found[0]),
             };
@@ -210,9 +243,18 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         if method == LookupOutcome::Lmhosts {
+            let mut lines = nbt.config().lmhosts.iter().flat_map(|file| file.mappings());
+            let why = match lines.any(|it| it.name.base() == name.base() && it.keywords.preload) {
+                true => format!(
+                    "is beyond the limit of {} #PRE lines or in a file that was not available at \
+                     boot",
+                    profile.preloads_max
+                ),
+                false => "lacks #PRE".into(),
+            };
             let summary = format!(
-                "The LMHOSTS entry for {name} on {who} lacks #PRE, so {who} reads it only after \
-                 the network lookup has failed."
+                "The LMHOSTS entry for {name} on {who} {why}, so {who} reads it only after the \
+                 network lookup has failed."
             );
             let cause = reason(client, Setting, "nbt.lmhosts-not-preloaded", summary);
             return self.report(cause.blame(self.nbt_setting(client, "lmhosts", None)));

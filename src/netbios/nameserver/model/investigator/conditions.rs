@@ -367,8 +367,8 @@ impl<'a> Case<'a, '_> {
         } else if place(address) < place(current) {
             let at = self.history.switches.get(&host).map_or(clock(self.at), |&at| clock(at));
             let summary = format!(
-                "{who} switched to {used} at {at}, when {own} did not answer, and its Windows \
-                 version has not tried {own} again since it came back."
+                "{who} switched to {used} at {at}, when {own} did not answer, and has not tried \
+                 {own} again since it came back."
             );
             self.report(reason(host, Timer, "nbt.not-switched-back", summary))
         } else if self.server_at(current).and_then(|it| self.wins(it)).is_none() {

@@ -35,6 +35,7 @@ pub(super) struct ServerHistory {
     pub started: SimTime,
     pub stopped: Option<SimTime>,
     pub wiped: Option<SimTime>,
+    pub scavenged: Option<SimTime>,
     pub queue_full: Option<SimTime>,
     /// The latest event log entry of the host.
     pub logged: Option<(SimTime, &'static str)>,
@@ -168,6 +169,7 @@ impl History {
             Observation::Answered { request: RequestKind::Query, name, positive } => {
                 past.queries.insert(name, (at, positive));
             }
+            Observation::Scavenged { .. } => past.scavenged = Some(at),
             Observation::BurstAnswered { name, .. } => _ = past.burst.insert(name),
             Observation::ChallengeEnded { name, held: false } => {
                 past.undefended.insert(name, at);

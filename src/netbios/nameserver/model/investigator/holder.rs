@@ -131,6 +131,8 @@ impl Case<'_, '_> {
         let holders = self.plan.holders(&SortedSet::from([name]));
         if holders.values().any(|it| !it.hosts.is_empty())
             || self.plan.virtual_server_named(&name).is_some()
+            || self.plan.facts::<NameAssignment>().any(|(at, it)| it.name == name && at <= self.at)
+            || self.history.servers.values().any(|past| past.removals.contains_key(&name))
         {
             return self.passed(asker, format!("no host currently holds {name}"));
         }

@@ -55,7 +55,10 @@ impl<'a> Case<'a, '_> {
             return self.inquiry.is_wanted && self.not_found(attempt);
         };
         let is_unwanted = result != LookupResult::Right || !self.inquiry.is_wanted;
-        is_unwanted && self.wrong_address(attempt, method, first)
+        // Of a multihomed host's addresses, the client may have chosen one that it cannot reach.
+        let is_unreachable = |it: &Ipv4Addr| !connects(client, *it, self.at, self.world);
+        let used = found.iter().copied().find(is_unreachable).unwrap_or(first);
+        is_unwanted && self.wrong_address(attempt, method, used)
             || self.unexpected_answer(attempt, method, found)
             || self.waited_for_server(attempt)
             || is_direct && self.slow(attempt, method)

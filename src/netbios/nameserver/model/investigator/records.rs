@@ -57,7 +57,8 @@ impl Case<'_, '_> {
         // A record that this server has released may still be active on its partners.
         let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
         let elsewhere = self.plan.wins_servers().find_map(|it| self.active_record(it, name, scope));
-        if let Some(record) = elsewhere.filter(|_| !was_removed) {
+        let is_own = |it: &NameRecord| it.owner.0 == self.plan.server_address(server);
+        if let Some(record) = elsewhere.filter(|it| !was_removed || !is_own(it)) {
             self.not_replicated(&record, server)
         } else if let Some(&holder) = in_scope.next() {
             self.not_at_server(holder, Some(server))
@@ -70,7 +71,8 @@ impl Case<'_, '_> {
 
     /// Reports a static mapping that was meant to provide `name` but does not.
     fn missing_mapping(&mut self, server: HostRef, name: NetbiosName, scope: &ScopeId) -> bool {
-        for other in self.plan.wins_servers() {
+        let plan = self.plan;
+        for other in [server].into_iter().chain(plan.wins_servers().filter(|&it| it != server)) {
             let own = self.plan.server_name(other);
             let mut statics = self.plan.wins_of(other).into_iter().flat_map(|it| &it.statics);
             let Some(mapping) = statics.find(|it| it.name.base() == name.base()) else { continue };
@@ -256,11 +258,14 @@ impl Case<'_, '_> {
         let time = added.map(|at| format!(" by a step at {}", clock(at)));
         let origin = String::from_iter(place.into_iter().chain(time));
         let entered = if origin.is_empty() { "" } else { ", entered" };
-        let migrates = self.wins(server).is_some_and(|it| it.core().profile.migrate_on);
-        let rule = if migrates {
-            ""
-        } else {
+        let is_refused =
+            |it: &Holder<'_>| !record.addresses().any(|address| it.nbt.has_address(address));
+        let needs_migrate = self.holders(name).iter().any(is_refused)
+            && self.wins(server).is_some_and(|it| !it.core().profile.migrate_on);
+        let rule = if needs_migrate {
             " Registrations cannot replace it while `migrate_on` is off."
+        } else {
+            ""
         };
         let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
         let summary = format!(
@@ -273,7 +278,7 @@ impl Case<'_, '_> {
                 cause = cause.blame(setting);
             }
         }
-        if !migrates {
+        if needs_migrate {
             let all = self.plan.wins_servers().map(|it| self.wins_path(it, "migrate_on") + "=true");
             cause = cause.suggest(all);
         }
@@ -374,8 +379,26 @@ impl Case<'_, '_> {
         if record.is_static() {
             return self.static_mapping(server, record, &format!("{own} has"));
         } else if record.stamp <= wall {
+            let overdue = SimDuration(wall.0 - record.stamp.0);
+            if self
+                .past(server)
+                .and_then(|it| it.scavenged)
+                .is_some_and(|at| self.at.since(at) < overdue)
+            {
+                let wait = profile.replica_tombstones_wait;
+                let summary =
+                    format!("{subject} stays a tombstone until {own} has been running for {wait}.");
+                let setting = self.wins_setting(server, "replica_tombstones_wait", Some(&wait));
+                let is_young = self.at.since(wins.core().started) < wait;
+                return record.state == RecordState::Tombstone
+                    && is_young
+                    && self.report(reason(server, Timer, code, summary).fix(setting, ["0s"]));
+            }
             let every = profile.scavenge_every.unwrap_or(profile.renewal_interval / 2);
-            let summary = format!("{subject} has expired, but {own} scavenges only every {every}.");
+            let summary = format!(
+                "{subject} has expired, but {own} scavenges only every {every}, counted from the \
+                 start of the service."
+            );
             let setting = self.wins_setting(server, "scavenge_every", Some(&every));
             let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
             return self.report(cause.fix(setting, ["10min", "1min"]));

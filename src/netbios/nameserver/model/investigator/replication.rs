@@ -198,8 +198,8 @@ impl<'a> Case<'a, '_> {
         Some(format!("{path}.{}.{key}", index + 1))
     }
 
-    /// Describes `key` in the entry for `other` in the list `list` of `server`. If the scenario does
-    /// not set the key, describes the whole list, whose entry may come from the `registry` value.
+    /// Describes `key` in the entry for `other` in the list `list` of `server`. If the scenario
+    /// does not set the key, describes the whole list, which may come from the `registry` value.
     pub(super) fn entry_setting(
         &self,
         server: HostRef,
@@ -300,6 +300,7 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
+        let source = self.plan.server_name(from);
         let assigned = self.server_at(record.owner.0).and_then(|it| self.had_since(it, record));
         let is_reused = self
             .had_since(to, record)
@@ -328,7 +329,7 @@ impl<'a> Case<'a, '_> {
                 let (state, addresses) =
                     (keyword_of(stored.state), self.describe(stored.addresses()));
                 let summary = format!(
-                    "{own} has pulled {name} from {owner}, but keeps its conflicting record \
+                    "{own} has pulled {name} from {source}, but keeps its conflicting record \
                      ({state}, {addresses}, owned by {}).",
                     self.server_label(stored.owner.0)
                 );
