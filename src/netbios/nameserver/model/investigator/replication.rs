@@ -198,8 +198,8 @@ impl<'a> Case<'a, '_> {
         Some(format!("{path}.{}.{key}", index + 1))
     }
 
-    /// Describes `key` in the entry for `other` in the list `list` of `server`. If the scenario does
-    /// not set the key, describes the whole list, whose entry may come from the `registry` value.
+    /// Describes `key` in the entry for `other` in the list `list` of `server`. If the scenario
+    /// does not set the key, describes the whole list, which may come from the `registry` value.
     pub(super) fn entry_setting(
         &self,
         server: HostRef,
