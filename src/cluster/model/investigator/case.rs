@@ -82,6 +82,12 @@ impl<'a, 'i> Case<'a, 'i> {
         self.plan.config.node_ids().find(|&node| self.plan.host(node) == host)
     }
 
+    /// Returns `true` if the scenario has faults and none has struck. A group that stayed where it
+    /// was is then no cause, because a fault was probably meant to move it.
+    pub(super) fn awaits_fault(&self) -> bool {
+        !self.inquiry.view.plan.faults.is_empty() && self.inquiry.faults().next().is_none()
+    }
+
     /// Returns `true` if the node's host is running.
     pub(super) fn is_on(&self, node: NodeId) -> bool {
         self.world.host(self.plan.host(node).id()).state() == HostState::On

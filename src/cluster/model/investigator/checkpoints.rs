@@ -92,6 +92,7 @@ impl Case<'_, '_> {
             None if !group_online(config.group, self.site, self.world) => {
                 self.group_online(config.group, Some(target))
             }
+            None if self.awaits_fault() => None,
             None => {
                 let summary = format!(
                     "{key} is a checkpoint of {}, which is online on {}. A checkpoint reaches \

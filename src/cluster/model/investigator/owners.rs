@@ -57,6 +57,9 @@ impl<'a> Case<'a, '_> {
             Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,
             _ => false,
         });
+        if self.awaits_fault() {
+            return self.still_online(group);
+        }
         self.still_online(group)
             .or_else(|| self.inaction(failback?))
             .or_else(|| self.not_preferred(group, taken, wanted))
