@@ -1,6 +1,6 @@
 //! Tests that `shrink`, `diff` and sweeps use the cause that `why` finds in a misconfigured network.
 
-use crate::support::assert_contains_all;
+use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::{expect_code, output_of};
 use serde_json::Value;
@@ -83,14 +83,14 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         assert_eq!((&before["code"], &before["host"]), (&after["code"], &after["host"]), "{text}");
         assert!(text.contains("# Cause: ") && !text.contains("idle"), "{text}");
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
-        assert_contains_all(&body, kept);
+        assert_contains(&body, kept);
     }
 }
 
 #[test]
 fn diff_removes_a_step() {
     let (_folder, file) = temp_file("s.toml", &format!("{SITES}{HARMFUL_STEP}{HEALTHY}"));
-    assert_contains_all(&output_of(0, &["diff", arg(&file)]), &["without this step", "SQL<20>"]);
+    assert_contains(&output_of(0, &["diff", arg(&file)]), &["without this step", "SQL<20>"]);
 }
 
 #[test]
@@ -105,10 +105,10 @@ fn diff_compares_with_another_setting() {
         (&set.into(), &"pass".into())
     );
     assert_ne!(given["rows"], Value::Array(Vec::new()));
-    assert_contains_all(&diff(2, "host.spoke.wins.pul_interval=1h").stderr, &["pull_interval"]);
-    assert_contains_all(&diff(2, "seed=4").stderr, &["use --with"]);
+    assert_contains(&diff(2, "host.spoke.wins.pul_interval=1h").stderr, &["pull_interval"]);
+    assert_contains(&diff(2, "seed=4").stderr, &["use --with"]);
     // Without the option, the setting is the one that `why` blames.
-    assert_contains_all(&output_of(0, &["diff", arg(&file)]), &["with host.spoke.wins."]);
+    assert_contains(&output_of(0, &["diff", arg(&file)]), &["with host.spoke.wins."]);
 }
 
 #[test]
@@ -128,6 +128,6 @@ fn a_sweep_groups_failures_with_one_message_by_their_causes() {
     assert_eq!(groups.len(), 2, "{groups:#?}");
     assert_eq!(groups.iter().filter_map(|it| it["count"].as_u64()).sum::<u64>(), 12);
     let causes = groups.iter().map(|it| it["what"].as_str().expect("a signature"));
-    assert_contains_all(&read_file(out.join("failures.csv")), &Vec::from_iter(causes));
+    assert_contains(&read_file(out.join("failures.csv")), &Vec::from_iter(causes));
     assert!(groups.iter().all(|it| it["cause"].is_string()), "{groups:#?}");
 }
