@@ -7,8 +7,8 @@ use super::run_selection::seed_override;
 use clap::Args;
 use winstorm_base::figures::pluralize;
 use winstorm_report::{diff_json, diff_text, failure_command};
-use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
+use winstorm_scenario::{Plan, Plugins};
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -43,7 +43,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
             if let Some(set) = seed_override(&arguments.with_set) {
                 return Err(usage_error!("--with-set {set}: use --with to compare two seeds"));
             }
-            failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            let other =
+                failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            let title = failed.failure.title();
+            let has_it = |plan: &Plan| plan.expects.iter().any(|it| it.title() == title);
+            if has_it(&failed.plan) && !has_it(&other) {
+                return Err(usage_error!("--with-set removes the failed expectation `{title}`"));
+            }
             ComparisonRun::WithSettings(arguments.with_set.clone())
         }
         None => failed.diagnose(|diagnosis| diagnosis.nearest())?.map_err(

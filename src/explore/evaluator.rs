@@ -53,6 +53,8 @@ struct Expectation {
 pub(super) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
+    /// The expectations whose conditions change with host events.
+    watched: Vec<Arc<ExpectPlan>>,
     /// The number of goals whose time limit has not started yet. Each of these goals is waiting for
     /// a step that has been executed but has not yet taken full effect.
     awaiting: usize,
@@ -77,7 +79,12 @@ impl Evaluator {
             let edges = expectation.tracking.edges();
             observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
-        Evaluator { plan, expectations, awaiting: 0, observations }
+        let mut watched = plan.expects.clone();
+        watched.retain(|expect| {
+            use ConditionEvaluation::{Each, Event, Level};
+            matches!(expect.condition.evaluation, Each(_) | Event(..) | Level(_))
+        });
+        Evaluator { plan, expectations, watched, awaiting: 0, observations }
     }
 
     /// Returns when [`Evaluator::observe`] is next due.
@@ -121,6 +128,18 @@ impl Evaluator {
                 suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host)), lookup));
             }
         }
+    }
+
+    /// Returns `false` if [`Evaluator::on_event`] would ignore an event of this kind, as it does
+    /// most events.
+    #[inline]
+    pub(super) fn is_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
+        let concerns = |expect: &Arc<ExpectPlan>| match &expect.condition.evaluation {
+            ConditionEvaluation::Each(each) => (each.concerns)(what),
+            ConditionEvaluation::Level(level) => (level.concerns)(what),
+            _ => matches!(what, HostEventKind::Logged(_)),
+        };
+        self.watched.iter().any(concerns) || !self.watched.is_empty() && is_silent_change(what)
     }
 
     /// Updates the conditions that a host event affects.

@@ -48,8 +48,6 @@ impl Fingerprint {
     pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
         let violation = failure.violation.as_ref();
         let words = violation.map_or(&failure.detail, |violation| &violation.description);
-        let words = words.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
-        let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
         let at = violation.map_or(result.sim_time, |violation| violation.at.since(SimTime::ZERO));
         let at = at.as_secs_f64();
         let begun = result.faults.iter().filter(|fault| fault.from <= at);
@@ -60,7 +58,7 @@ impl Fingerprint {
         let invariant = violation.and_then(|it| it.invariant.clone());
         Fingerprint {
             violated: invariant.unwrap_or_else(|| failure.title()),
-            roles: hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect(),
+            roles: roles_in(words, plan),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }
     }
@@ -79,6 +77,13 @@ impl fmt::Display for Fingerprint {
         }
         Ok(())
     }
+}
+
+/// Returns the roles of the first hosts of `plan` that `text` names.
+pub(super) fn roles_in(text: &str, plan: &Plan) -> BTreeSet<String> {
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
+    let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
+    hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect()
 }
 
 /// Returns a host's name without the number or letter that distinguishes it from its peers.

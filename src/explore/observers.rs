@@ -97,7 +97,9 @@ impl RunObservers {
             self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)
             });
-            self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
+            if self.evaluator.is_concerned_by(&host_event.kind) {
+                self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
+            }
             self.investigate(world, |it, view| it.on_event(&host_event, view));
         }
         self.for_each_oracle(now, driver, world, |oracle, out| {
@@ -108,13 +110,15 @@ impl RunObservers {
     }
 
     /// Calls `act` with the investigation, if there is one, and a view of the current state.
-    #[inline]
+    #[inline(always)]
     pub(super) fn investigate(
         &mut self,
         world: &World,
         act: impl FnOnce(&mut Investigation, &View<'_>),
     ) {
-        if let Some(mut investigation) = self.investigation.take() {
+        if self.investigation.is_some()
+            && let Some(mut investigation) = self.investigation.take()
+        {
             self.with_evaluator(world, |_, view| act(&mut investigation, view));
             self.investigation = Some(investigation);
         }

@@ -21,6 +21,10 @@ use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
 /// They are the first seeds, so that the causes do not depend on how the sweep is divided.
 const IMPACT_SEEDS_EXPLAINED: u64 = 3;
 
+/// The number of events that a run may spend on investigating its failures beyond the first. Each
+/// failure takes one replay.
+const REPLAY_EVENTS: u64 = 400_000;
+
 /// The options that select and control the runs of a sweep.
 pub struct SweepOptions<'a> {
     /// The path of the scenario file, as the user gave it.
@@ -310,15 +314,19 @@ fn run_one(
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }
 
-/// Investigates each failure of a run, and returns the causes that were found.
+/// Investigates the failures of a run, as far as the budget allows, and returns the causes that were found.
 fn causes_of(
     plan: &Arc<Plan>,
     result: &RunResult,
     stopped: &(dyn Fn() -> bool + Sync),
 ) -> Result<Vec<FailureCause>, DiagnosisError> {
     let mut all = Vec::new();
-    for (expectation, failure) in (0..).zip(&result.expectations) {
-        let Some(diagnosis) = Diagnosis::new(plan, result, failure, stopped) else { continue };
+    let failures = (0..).zip(&result.expectations).filter_map(|(expectation, failure)| {
+        Some((expectation, Diagnosis::new(plan, result, failure, stopped)?))
+    });
+    for (expectation, diagnosis) in
+        failures.take(1 + (REPLAY_EVENTS / result.events.max(1)) as usize)
+    {
         let causes = diagnosis.causes()?.causes;
         let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
         let signature = each(|it| format!("{} at {}", it.code, role_of(&it.host))).join(", ");

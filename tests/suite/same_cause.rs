@@ -82,6 +82,10 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         assert!(before["code"].is_string(), "{hosts}");
         assert_eq!((&before["code"], &before["host"]), (&after["code"], &after["host"]), "{text}");
         assert!(text.contains("# Cause: ") && !text.contains("idle"), "{text}");
+        assert!(
+            text.contains("50 of 50"),
+            "a misconfiguration does not depend on the seed: {text}"
+        );
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_contains(&body, kept);
     }
@@ -106,6 +110,7 @@ fn diff_compares_with_another_setting() {
     );
     assert_ne!(given["rows"], Value::Array(Vec::new()));
     assert_contains(&diff(2, "host.spoke.wins.pul_interval=1h").stderr, &["pull_interval"]);
+    assert_contains(&diff(2, "expect=").stderr, &["removes the failed expectation"]);
     assert_contains(&diff(2, "seed=4").stderr, &["use --with"]);
     // Without the option, the setting is the one that `why` blames.
     assert_contains(&output_of(0, &["diff", arg(&file)]), &["with host.spoke.wins."]);

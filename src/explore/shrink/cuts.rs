@@ -182,10 +182,15 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
     match words[..] {
         [_] if !uses_number => names[0].clone(),
         _ if names.is_empty() || names == names_in(template) => template.to_string(),
-        [first, .., last] if names == names_in(&with(format!("{first}..{last}"))) => {
-            with(format!("{first}..{last}"))
+        _ => {
+            let is_next = |a: &&str, b: &&str| matches!((a.parse::<u64>(), b.parse::<u64>()), (Ok(a), Ok(b)) if a + 1 == b);
+            let runs = words.chunk_by(is_next).map(|run| match run {
+                [first, .., last] => format!("{first}..{last}"),
+                _ => run.concat(),
+            });
+            let short = with(Vec::from_iter(runs).join(","));
+            if names == names_in(&short) { short } else { with(words.join(",")) }
         }
-        _ => with(words.join(",")),
     }
 }
 
@@ -262,6 +267,7 @@ mod tests {
             |template, names, uses_number| template_of(template, &names_in(names), uses_number);
         assert_eq!(of("pc-{01..20}", "pc-{03,04,05}", false), "pc-{03..05}");
         assert_eq!(of("pc-{1..20}", "pc-{3,7}", false), "pc-{3,7}");
+        assert_eq!(of("pc-{1..20}", "pc-{1,2,3,7,9,10}", false), "pc-{1..3,7,9..10}");
         assert_eq!(of("pc-{1..20}", "pc-3", false), "pc-3");
         assert_eq!(of("pc-{1..20}", "pc-3", true), "pc-{3}");
         assert_eq!(of("{n,s}-{1..2}x", "{n,s}-2x", false), "{n-2,s-2}x");

@@ -17,6 +17,8 @@ use winstorm_scenario::{DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_swe
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "injected_bugs";
+/// The description of the control that applies the fix of `why`.
+const FIXED: &str = "with the change that `why` suggests for the original";
 /// The least extra time that a goal is given to test whether it was merely reached late. A goal
 /// with a long deadline gets three times that deadline instead.
 const MORE_TIME_MIN: SimDuration = SimDuration::from_hours(1);
@@ -58,7 +60,8 @@ pub(super) fn original(
     result: &RunResult,
     failure: &ExpectationResult,
 ) -> Result<Counterexample, Rejection> {
-    let mut scenario = load_with_overrides(trial.plugins, trial.file, &result.overrides)?;
+    let mut scenario =
+        load_with_overrides(trial.original.plugins(), trial.file, &result.overrides)?;
     let rewritten = Arc::new(trial.load(&mut scenario)?);
     let wanted = Counterexample {
         scenario,
@@ -107,15 +110,13 @@ fn suspects(
     let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
     let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
     choices.extend((sets.len() > 1).then_some(sets));
-    let options = |sets: &[String]| format!("--set {}", sets.join(" --set "));
     let without = choices.into_iter().map(move |left_out| {
         let rest = overrides.iter().filter(|set| !left_out.contains(set)).cloned();
-        (format!("without {}", options(&left_out)), Vec::from_iter(rest))
+        (format!("without --set {}", left_out.join(" --set ")), Vec::from_iter(rest))
     });
     // The search for a fix takes many runs, so it is made only if no other suspect is confirmed.
     let fixed = std::iter::once_with(fix).filter(|fix| !fix.is_empty());
-    let fixed =
-        fixed.map(move |fix| (format!("with {}", options(&fix)), [overrides, &fix].concat()));
+    let fixed = fixed.map(move |fix| (FIXED.to_string(), [overrides, &fix].concat()));
     let overridden = without.chain(fixed).filter_map(move |(change, rest)| {
         let mut marked = scenario.clone();
         marked.contrast(&load_with_overrides(plugins, file, &rest).ok()?);
@@ -142,7 +143,7 @@ pub(super) fn controls_of(
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
     for (what, scenario) in
-        suspects(trial.plugins, &it.scenario.clone(), trial.file, overrides, fix)
+        suspects(trial.original.plugins(), &it.scenario.clone(), trial.file, overrides, fix)
     {
         let (marked, control) =
             (Counterexample { scenario, ..it.clone() }, ControlRun::Corrected(what));

@@ -78,16 +78,17 @@ pub fn shrink(
     options: ShrinkOptions<'_>,
 ) -> Result<ShrunkScenario, ShrinkError> {
     let ShrinkOptions { threads, spent, log } = options;
-    let (plugins, file, notes) = (plan.plugins(), Path::new(&result.scenario), &plan.notes);
-    let (controls, findings, runs) = Default::default();
+    let (file, stop_at) = (Path::new(&result.scenario), TIDY_UNTIL);
+    let (controls, findings, witnesses, runs) = Default::default();
     let mut trial =
-        Trial { plugins, file, notes, controls, findings, spent, stop_at: TIDY_UNTIL, runs };
+        Trial { original: plan, file, controls, findings, witnesses, spent, stop_at, runs };
     let mut first = original(&trial, plan, result, failure)?;
     trial.findings = trial.investigate(&first)?;
     let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
     let fix = || diagnosis.and_then(|it| it.why().ok()).map_or(Vec::new(), |it| it.findings.fix);
     trial.controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
+    trial.choose_witnesses(&first)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
     }

@@ -16,11 +16,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_scenario::metrics::{ExpectationResult, Findings, Note, RunResult, Verdict};
-use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
+use winstorm_scenario::metrics::{ExpectationResult, Findings, RunResult, Verdict};
+use winstorm_scenario::{DrawnActions, Plan, Undo};
 
 /// The number of seeds tried when looking for a seed with which the scenario passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
+
+/// The number of seeds with which a failure is tested to be permanent; see [`Trial::witnesses`].
+const WITNESS_SEEDS: u64 = 4;
 
 /// A change to a failing scenario, such as removing its faults, that makes the scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,15 +66,16 @@ pub(super) enum Rejection {
 
 /// Runs candidate scenarios and evaluates them.
 pub(super) struct Trial<'a> {
-    pub plugins: &'a Plugins,
+    /// The plan of the original scenario. A smaller scenario is allowed to cause the same warnings.
+    pub original: &'a Plan,
     /// The path of the original scenario file.
     pub file: &'a Path,
-    /// The loader's notes on the original scenario. A smaller scenario is allowed to produce the
-    /// same notes.
-    pub notes: &'a [Note],
     pub controls: Vec<ControlRun>,
     /// What the investigators found in the original scenario.
     pub findings: Findings,
+    /// Further seeds with which every smaller scenario must have the original's cause and pass its
+    /// correction. They keep a permanent misconfiguration from turning into a race.
+    pub witnesses: Vec<u64>,
     /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
     /// The percentage of the shrinking budget after which trial runs are aborted.
@@ -102,7 +106,8 @@ impl Trial<'_> {
     ///
     /// Returns `Rejection::Invalid` if it cannot be repaired.
     pub(super) fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
-        load_repaired(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Invalid)
+        load_repaired(self.original.plugins(), scenario, self.file, &self.original.notes)
+            .map_err(Rejection::Invalid)
     }
 
     fn run(
@@ -195,7 +200,7 @@ impl Trial<'_> {
             return Ok(());
         }
         let findings = self.investigate(it)?;
-        if is_same_cause(&findings, &self.findings) {
+        if is_same_cause(&findings, &self.findings, self.original) {
             return Ok(());
         }
         let other = findings.causes.first().map_or("unknown", |cause| &cause.summary);
@@ -242,7 +247,35 @@ impl Trial<'_> {
             true => Ok(()),
             false => Err(Rejection::Trivial(control.describe())),
         })?;
-        self.check_cause(it)
+        self.check_cause(it)?;
+        self.witnesses.iter().try_for_each(|&seed| match self.is_witness(it, seed)? {
+            true => Ok(()),
+            false => Err(Rejection::TooFewSeeds),
+        })
+    }
+
+    /// Chooses [`Trial::witnesses`] if the original counterexample `it` has a known cause that
+    /// hardly depends on the seed.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Rejection::Stopped` if the budget runs out.
+    pub(super) fn choose_witnesses(&mut self, it: &Counterexample) -> Result<(), Rejection> {
+        let mut seeds = Vec::new();
+        for seed in (1..=WITNESS_SEEDS).filter(|_| !self.findings.causes.is_empty()) {
+            seeds.extend(self.is_witness(it, seed)?.then_some(seed));
+        }
+        if seeds.len() as u64 >= WITNESS_SEEDS - 1 {
+            self.witnesses = seeds;
+        }
+        Ok(())
+    }
+
+    fn is_witness(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
+        let correction = self.controls.iter().find(|it| matches!(it, ControlRun::Corrected(_)));
+        let reseeded = Counterexample { seed, ..it.clone() };
+        Ok(self.fails_with(it, seed)?
+            && correction.map_or(Ok(true), |control| self.passes(&reseeded, control))?)
     }
 
     /// Returns `true` if a known cause or a control shows whether a smaller scenario fails for the
