@@ -66,6 +66,7 @@ fn first_cause(file: &str) -> Value {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
 fn a_shrunk_scenario_has_the_cause_of_the_original() {
     for (steps, hosts, kept) in [
         (LOOKUP, SLOW_PULL, &["hub", "spoke", "12h"][..]),
