@@ -199,6 +199,21 @@ expect = [{others}
 }
 
 #[test]
+fn a_relay_agent_survives_the_crash_of_a_dhcp_server_on_its_host() {
+    passes(
+        "router.r.on = ['a', 'b']
+host.far = { on = 'b', dhcp_server.scopes = [{ subnet = 'a', range = '10.1.0.200..10.1.0.220' }] }
+host.pc = { on = 'a', boot = '20min', dhcp = true }
+fault = [{ at = '10min', service_crash = { on = 'both', service = 'DHCPServer' } }]
+expect = [{ reach = 'leased', registered.hosts = 'pc' }]
+[host.both]
+on = 'a'
+dhcp_relay = ['far']
+dhcp_server.scopes = [{ subnet = 'a', range = '10.1.0.100..10.1.0.199' }]",
+    );
+}
+
+#[test]
 fn crashed_servers_do_not_answer() {
     for service in ["WINS", "DNS"] {
         let client = match service {

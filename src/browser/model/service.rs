@@ -471,6 +471,7 @@ impl Service for BrowserService {
             if is_on { self.boot(cx) } else { self.on_host_down(StopKind::ShutDown, cx) }
         } else if let Some(&PrimaryController(is_primary)) = notice.downcast_ref() {
             self.role = DomainRole::controller(is_primary);
+            self.suspended.iter_mut().for_each(|settings| settings.was_promoted = is_primary);
             self.handle_input(BrowserInput::PrimaryController(is_primary), cx);
         } else if let Some(&VirtualNameChange { number, name, state }) = notice.downcast_ref()
             && name.suffix() == Suffix::SERVER

@@ -25,7 +25,7 @@ impl Failover {
         };
         let order = group.resources.clone();
         let declined = self.reason_not_to_start(group, cx.me);
-        let can_host = !matches!(declined, Some(Inaction::NotPossibleOwner(_)));
+        let can_host = self.can_host(group, cx.me);
         let may_start = self.stop.is_none() && can_host;
         let runnable = self.runnable_resources(group);
         if std::mem::replace(&mut self.group_mut(id).declined, declined) != declined

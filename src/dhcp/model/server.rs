@@ -277,7 +277,9 @@ impl ServerService {
     }
 
     fn end(&mut self, cx: &mut HostContext<'_>) {
-        if self.server.take().is_some() {
+        // A relay agent on the same host has the port, and keeps its subscription.
+        let host = cx.host();
+        if self.server.take().is_some() && !cx.shared::<RelayHosts>().0.contains(&host) {
             self.listen(Subscription::Unsubscribed, cx);
         }
         self.writes.clear();

@@ -52,6 +52,8 @@ pub struct Core {
     pub(super) static_only: Vec<String>,
     /// The requests that wait until the next commit makes version IDs available, oldest first.
     pub(super) postponed: VecDeque<NameRequest>,
+    /// Whether a release has been postponed since `postponed` was last empty.
+    pub(super) has_postponed_release: bool,
     versions: VersionCounter,
     /// The number of operations submitted to the database. This counter also numbers them.
     store_ops: u64,
@@ -154,6 +156,7 @@ impl Core {
             emits_undo: false,
             static_only: Vec::new(),
             postponed: VecDeque::new(),
+            has_postponed_release: false,
             versions: VersionCounter::default(),
             store_ops: 0,
         }

@@ -255,6 +255,11 @@ impl WinsServer {
             return;
         }
         let opcode = packet.flags.opcode();
+        // A release must neither overtake the registration that it undoes, nor be overtaken by the
+        // next one.
+        let core = &mut self.core;
+        core.has_postponed_release =
+            !core.postponed.is_empty() && (core.has_postponed_release || opcode == Opcode::Release);
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match (opcode, &packet.question) {
             (Opcode::Query, Some(question)) => self.query(packet, question, from, now, out),
@@ -264,11 +269,8 @@ impl WinsServer {
             }
             _ => match (NameRequest::from_packet(packet, from), queued) {
                 (None, _) => self.on_malformed_packet(from, out),
-                // A release must not overtake the registration that it undoes.
-                (Some(request), _)
-                    if opcode == Opcode::Release && !ctx.core.postponed.is_empty() =>
-                {
-                    ctx.postpone_request(&request);
+                (Some(request), _) if ctx.core.has_postponed_release => {
+                    ctx.postpone_request(&request)
                 }
                 (Some(request), Some(queued)) if opcode != Opcode::Release => {
                     ctx.handle_burst_request(request, queued);

@@ -138,7 +138,7 @@ pub(super) fn metric_table(
             has_interval |= s.interval.is_ok();
             if let Some(difference) = metric.difference(sweep, c).filter(|it| it.interval.is_ok()) {
                 let [median, interval] = metric.describe_difference(&difference);
-                rows.push(row_of(&["    minus the first".into(), median, interval]));
+                rows.push(row_of(&["    paired difference".into(), median, interval]));
             }
         }
     }
@@ -194,5 +194,5 @@ pub(super) fn intervals(
     }
     heading(out, &hanging(&title, 0, style.width), style);
     let rows = settings.iter().zip(&spreads).map(row).collect();
-    wrapped_table(out, &["setting", "median", "difference from the first"], rows, style);
+    wrapped_table(out, &["setting", "median", "paired difference from the first"], rows, style);
 }

@@ -200,7 +200,7 @@ fn comparison(
     let mut head =
         Vec::from_iter([&["setting"], verdicts, &titles].concat().into_iter().map(String::from));
     if has_rates {
-        head.insert(3, "95 % CI".into());
+        head.insert(3, "failure rate CI".into());
     }
     let rows = [head].into_iter().chain(shown.iter().map(row)).collect();
     numbered_table(out, rows, 1 + verdicts.len() + usize::from(has_rates), style);

@@ -41,6 +41,20 @@ fn registrations_wait_until_the_reserve_is_durable_but_queries_do_not() {
 }
 
 #[test]
+fn a_registration_does_not_overtake_a_waiting_release() {
+    let mut bench = Bench::new(nt40());
+    bench.register(1, "A", Unique);
+    bench.disk_works = false;
+    let waits = |n: &u32| bench.register(2, &format!("N{n}"), Unique) == Reply::Silence;
+    (0..100_000).find(waits).expect("the reserve of version IDs runs out");
+    bench.release(1, "A", false);
+    bench.register(1, "A", Unique);
+    bench.disk_works = true;
+    bench.durable();
+    assert_eq!(bench.get("A").map(|record| record.state), Some(RecordState::Active));
+}
+
+#[test]
 fn requests_that_wait_for_the_reserve_are_bounded() {
     let mut bench = Bench::stopped(nt40());
     bench.disk_works = false;
