@@ -105,10 +105,13 @@ pub mod plugin {
 
 /// The explanation of failures: the investigator of a plugin, its questions and its findings.
 pub mod diagnosis {
+    pub use winstorm_scenario::actions::{
+        FailedService, UnreplicatedValue, UnstartedService, VacantRole,
+    };
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
         FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
-        LeaseOption, MissingAddress, MissingName, UnexpectedEvent, Unreachable,
+        LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent, Unreachable,
     };
 }
 

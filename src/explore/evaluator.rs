@@ -103,10 +103,11 @@ impl Evaluator {
     /// Records a completed lookup.
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
-        for Expectation { plan, tracking, suspect_lookups, .. } in &mut self.expectations {
+        for Expectation { plan, mode, tracking, suspect_lookups, .. } in &mut self.expectations {
             let may_violate = match (tracking, &plan.condition.evaluation) {
                 (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
-                    count(tally, (host, at), ended.lookup.answer, intervals, counted)
+                    let is_goal = matches!(mode, Mode::Goal { .. });
+                    count(tally, (host, at), (ended.lookup.answer, is_goal), intervals, counted)
                 }
                 (Tracking::Signal(signal), ConditionEvaluation::Lookup(test)) => {
                     test(ended).into_iter().for_each(|good| signal.pulse(at, good));

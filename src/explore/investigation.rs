@@ -17,6 +17,8 @@ pub(super) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<u
 pub struct Investigation {
     investigators: Vec<Box<dyn Investigator>>,
     select: Option<LookupSelector>,
+    /// Whether every protocol is asked about a selected lookup, even after one has found a cause.
+    pub(super) asks_all: bool,
     /// The selected lookups that completed during the current event.
     pending: Vec<(usize, FailedLookup)>,
     /// The findings about the selected lookups.
@@ -47,7 +49,10 @@ impl Investigation {
     /// Investigates the lookups that have just completed.
     pub(super) fn settle(&mut self, now: SimTime, view: &View<'_>, faults: &[Occurrence]) {
         for (number, lookup) in std::mem::take(&mut self.pending) {
-            let findings = self.inquire(now, view, faults, |inquiry| _ = inquiry.ask(&lookup));
+            let findings = self.inquire(now, view, faults, |inquiry| match self.asks_all {
+                true => inquiry.ask_all(&lookup),
+                false => _ = inquiry.ask(&lookup),
+            });
             self.of_lookups.insert(number, findings);
         }
     }

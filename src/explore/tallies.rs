@@ -27,7 +27,8 @@ pub(super) struct CountedLookups {
     /// have succeeded in that situation, so these are excluded from `all`. The verdict reports
     /// their number separately.
     ghosts: u64,
-    /// The time at which the condition last changed between satisfied and not satisfied.
+    /// The time at which the condition last changed between satisfied and not satisfied. For an
+    /// unmet goal, the time of the last lookup that counted against it.
     pub(super) changed_at: Option<SimTime>,
 }
 
@@ -55,7 +56,7 @@ pub(super) fn windows_of(
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
-    answer: LookupResult,
+    (answer, is_goal): (LookupResult, bool),
     intervals: &[(SimTime, SimTime)],
     counted: &mut [CountedLookups],
 ) -> bool {
@@ -77,7 +78,9 @@ pub(super) fn count(
             counted.hits += u64::from(hit);
             counted.all += u64::from(counts);
             counted.ghosts += u64::from(ghost);
-            if counts && held != Some(counted.holds(tally)) {
+            let holds = counted.holds(tally);
+            let fails_again = is_goal && !holds && !(tally.holds)(hit.into(), 1);
+            if counts && (held != Some(holds) || fails_again) {
                 (counted.changed_at, has_changed) = (Some(at), true);
             }
         }

@@ -3,7 +3,7 @@
 use super::command::shell_line;
 use super::format::unique_in_order;
 use super::style::{Paint, Style, WIDTH_MIN, reasons};
-use winstorm_base::text::{hanging, one_line};
+use winstorm_base::text::hanging;
 use winstorm_scenario::is_replaced;
 use winstorm_scenario::metrics::{Explanation, Hop, RunResult};
 
@@ -18,11 +18,8 @@ pub(super) const NO_CAUSE: &str = "no root cause was found; the events above are
 pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style: Style) {
     let (causes, width) = (&why.findings.causes, style.width.max(WIDTH_MIN));
     for cause in causes {
-        // One line for each cause keeps all of them at the top.
-        let summary = match is_detailed && causes.len() > 1 {
-            true => one_line(&cause.summary),
-            false => hanging(&cause.summary, 2, width),
-        };
+        // A deeper indent shows where one of several causes ends.
+        let summary = hanging(&cause.summary, if causes.len() > 1 { 4 } else { 2 }, width);
         out.push_str(&format!("  {}\n", style.paint(Paint::Strong, &summary)));
     }
     if causes.is_empty() {

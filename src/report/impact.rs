@@ -137,6 +137,9 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
             format!("still resolved by {now}, but after a timeout")
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
+        ImpactKind::NotFound if needs[0].is_of_domain && needs[0].skips_dns() => {
+            format!("{was}; now {now}, because the client looks up a domain only through NetBIOS")
+        }
         ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now {now}"),
     }
 }
@@ -361,7 +364,8 @@ fn tables(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         let shown = &rows[..rows.len().min(limits.findings)];
         let earlier = shown.iter().filter(|it| it.0 == ImpactKind::FailedBefore);
         reported.extend(earlier.map(|(_, row)| row[1..3].concat()));
-        table(out, &HEAD, shown.iter().map(|(_, row)| row.to_vec()).collect(), style);
+        let cells = shown.iter().map(|(_, row)| row.to_vec());
+        table(out, &HEAD[..HEAD.len() - 1], cells.collect(), style);
         more(out, rows.len(), limits.findings, " in report.html and impact.csv");
     }
     if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
@@ -373,12 +377,14 @@ fn tables(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
     }
 }
 
-/// Appends a table, wrapping its widest columns until it fits.
+/// Appends a table, wrapping its widest columns until it fits. A cell beyond the columns of `head`
+/// is written below its row, across the full width.
 pub(super) fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>, style: Style) {
     if rows.is_empty() {
         return;
     }
     rows.insert(0, head.iter().map(ToString::to_string).collect());
+    let notes = Vec::from_iter(rows.iter_mut().map(|row| row.split_off(row.len().min(head.len()))));
     let words = |n: usize| rows.iter().flat_map(move |row| row[n].split(' '));
     let least = Vec::from_iter((0..head.len()).map(|n| words(n).map(columns).fold(0, usize::max)));
     let mut widths = column_widths(&rows);
@@ -395,6 +401,9 @@ pub(super) fn table(out: &mut String, head: &[&str], mut rows: Vec<Vec<String>>,
         for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
             let parts = Vec::from_iter(cells.iter().map(|cell| cell.get(line).map_or("", |it| it)));
             table_line(out, &format!("  {}", table_row(&layout, &parts)), index == 0, style);
+        }
+        for note in &notes[index] {
+            *out += &format!("    {}\n", hanging(note, 4, style.width));
         }
     }
 }

@@ -15,6 +15,9 @@ pub trait ToScenarioValue {
     fn to_scenario_value(&self, kind: &Kind) -> Option<String>;
 }
 
+/// The words with which the description of a default says that the profiles differ.
+pub(crate) const DEPENDS_ON_PROFILE: &str = "depends on the profile";
+
 /// Returns the default of one parameter as the end of the sentence "Default: ...".
 ///
 /// `profiles` lists the named profiles, starting with the default one. `place` selects the
@@ -50,7 +53,7 @@ fn group_by_value(values: Vec<(&str, String)>) -> String {
     let others = others.iter().map(|(value, names)| format!("{value} for {}", names.join(", ")));
     match Vec::from_iter(others).join("; ") {
         others if others.is_empty() => default.to_string(),
-        others => format!("{default}, but it depends on the profile: {others}"),
+        others => format!("{default}, but it {DEPENDS_ON_PROFILE}: {others}"),
     }
 }
 

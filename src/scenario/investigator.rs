@@ -98,6 +98,13 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.get_mut(known)
     }
 
+    /// Puts `question` to every investigator, even after one has found a cause.
+    pub fn ask_all(&mut self, question: &dyn Any) {
+        for investigator in self.investigators {
+            investigator.answer(question, self);
+        }
+    }
+
     /// Records a hop that works. `description` is a sentence with a subject and no final period.
     pub fn passed(&mut self, host: HostRef, description: String) {
         let hop = Hop { host: self.name(host).into(), description };
@@ -132,9 +139,13 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
-    /// where the scenario sets the key, or `otherwise` if it does not.
+    /// where the scenario sets the key, or `otherwise` if it does not. A default is traced to the
+    /// host's profile, and a registry value to its line.
     pub fn setting(&self, path: String, value: Option<String>, otherwise: Origin) -> BlamedSetting {
-        let origin = vec![self.view.plan.source.origin_of(&path).unwrap_or(otherwise)];
+        let origin = match self.view.plan.source.origin_of(&path) {
+            Some(origin) => vec![origin],
+            None => crate::origins::trace(&path, otherwise, &self.view),
+        };
         BlamedSetting { path, value, origin }
     }
 

@@ -59,6 +59,7 @@ pub mod metrics;
 mod normalize;
 mod occurrence;
 mod oracle;
+mod origins;
 mod overrides;
 mod pace;
 pub mod parameters;
@@ -132,7 +133,7 @@ pub use setup::{
     WorldBuilder,
 };
 pub use source::ScenarioSource;
-pub use source_paths::{is_replaced, path_of};
+pub use source_paths::{is_replaced, keys_of, path_of};
 pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,

@@ -94,6 +94,23 @@ impl Plan {
     ///
     /// Returns the errors that the overrides cause.
     pub fn with_overrides(&self, overrides: &[String]) -> Result<Plan, Diagnostics> {
+        self.reload(|old| !is_replaced(old, overrides), overrides)
+    }
+
+    /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the
+    /// previous value. Returns `None` if the scenario is invalid without `old`.
+    pub fn inverse_of(&self, old: &str) -> Option<String> {
+        let (path, before) = (old.split_once('=')?.0, self.reload(|it| it != old, &[]).ok()?);
+        let value = before.source.get(path).map(crate::document::write_value);
+        Some(format!("{path}={}", value.unwrap_or_default()))
+    }
+
+    /// Loads the scenario with the earlier overrides that `keeps` accepts, and then `overrides`.
+    fn reload(
+        &self,
+        keeps: impl Fn(&str) -> bool,
+        overrides: &[String],
+    ) -> Result<Plan, Diagnostics> {
         let ScenarioSource { texts, picks, files, .. } = &*self.source;
         let texts = &texts.sources;
         let unknown = || "the scenario did not read this file".to_string();
@@ -102,7 +119,7 @@ impl Plan {
             let found = texts.included.iter().find(|(path, _)| path == file).ok_or_else(unknown)?;
             Ok((file.into(), found.1.text.clone()))
         };
-        let kept = texts.overrides.iter().chain(picks).filter(|old| !is_replaced(old, overrides));
+        let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
         let overrides = Vec::from_iter(kept.chain(overrides).cloned());
         let (path, text) = (&texts.scenario.path, &texts.scenario.text);
         load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)

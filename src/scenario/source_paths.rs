@@ -1,6 +1,6 @@
 //! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
 
-use super::document::Item;
+use super::document::{Item, Span, Toml};
 use super::lower::enclosing_template;
 use super::paths::split_path;
 use super::source::ScenarioSource;
@@ -18,6 +18,16 @@ impl ScenarioSource {
     /// the key. An inherited key is removed from the template.
     pub fn removal_of(&self, path: &str) -> Option<String> {
         Some(path_of(&self.find(path)?.0) + "=")
+    }
+
+    /// Returns the key of the innermost `host` entry that covers the host `name`.
+    pub fn entry_of_host(&self, name: &str) -> Option<String> {
+        self.find(&path_of(&["host".into(), name.into()]))?.0.pop()
+    }
+
+    /// Returns the `path=value` overrides with which the scenario was loaded.
+    pub fn overrides(&self) -> &[String] {
+        &self.texts.sources.overrides
     }
 
     /// Returns the path and value of every key that holds neither a table nor a list of tables, in
@@ -59,12 +69,27 @@ impl ScenarioSource {
         Some((keys, item))
     }
 
-    /// Returns the place at which the scenario sets the key at `path`, or `None` if it does not.
+    /// Returns the place at which the scenario sets the key at `path`, or `None` if it does not. The
+    /// place is the command line if an option has changed any part of the value.
     pub fn origin_of(&self, path: &str) -> Option<Origin> {
-        let span = self.get(path)?.span;
-        Some(self.texts.sources.file(span.source).map_or(Origin::CommandLine, |file| {
-            Origin::File { file: file.path.clone(), line: self.texts.line_of(span) as u32 }
-        }))
+        let item = self.get(path)?;
+        Some(if self.is_overridden(item) { Origin::CommandLine } else { self.place_of(item.span) })
+    }
+
+    pub(crate) fn place_of(&self, span: Span) -> Origin {
+        self.texts.sources.file(span.source).map_or(Origin::CommandLine, |file| Origin::File {
+            file: file.path.clone(),
+            line: self.texts.line_of(span) as u32,
+        })
+    }
+
+    fn is_overridden(&self, item: &Item) -> bool {
+        self.texts.sources.file(item.span.source).is_none()
+            || match &item.value {
+                Toml::List(items) => items.iter().any(|it| self.is_overridden(it)),
+                Toml::Table(table) => table.entries.iter().any(|it| self.is_overridden(&it.node)),
+                _ => false,
+            }
     }
 }
 
@@ -85,7 +110,8 @@ pub fn path_of(keys: &[String]) -> String {
     Vec::from_iter(keys.iter().map(quoted)).join(".")
 }
 
-fn keys_of(path: &str) -> Vec<String> {
+/// Splits a path as `--set` accepts it into its keys.
+pub fn keys_of(path: &str) -> Vec<String> {
     split_path(0, path).into_iter().map(|(key, _)| key).collect()
 }
 

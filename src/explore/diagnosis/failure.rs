@@ -23,6 +23,10 @@ const QUICK_TRIAL_EVENTS: u64 = 400_000;
 const QUICK_EVENTS_MAX: u64 = 50_000;
 const QUICK_TRACED_SHARE: u64 = 40;
 
+/// How much later than the original failure a replay may fail and still count as having the same
+/// failure.
+const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
+
 /// A failed run under diagnosis.
 pub struct Diagnosis<'a> {
     pub(super) plan: &'a Arc<Plan>,
@@ -127,6 +131,11 @@ impl<'a> Diagnosis<'a> {
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
         let violation = self.outcome_in(other)?.violation.as_ref();
         violation.filter(|it| it.invariant == self.violation.invariant)
+    }
+
+    /// Returns whether the violation `other` occurs early enough to be the one being diagnosed.
+    pub(super) fn is_as_soon(&self, other: &Violation) -> bool {
+        other.at <= self.violation.at + SAME_WITHIN
     }
 
     /// Returns the result that the run `other` has for the expectation or invariant being

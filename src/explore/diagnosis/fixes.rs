@@ -2,20 +2,20 @@
 //!
 //! The candidates of the investigators come first, then the removal of each blamed setting. If a
 //! candidate uncovers another cause, that run is investigated in turn. As a last resort, the
-//! scenario's settings are removed one at a time.
+//! `--set` options are undone and the scenario's settings are removed, one at a time.
 
 use super::failure::{Diagnosis, DiagnosisError};
 use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::sort_by_key;
+use winstorm_base::{SortedSet, sort_by_key};
 use winstorm_scenario::document::{Item, Toml, write_value};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
-    BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, RunResult, Verdict,
+    BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, Origin, RunResult, Verdict,
 };
-use winstorm_scenario::{Plan, is_replaced, path_of};
+use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
 /// The maximum number of changed scenarios that are tried for one failure.
 const TRIALS_MAX: usize = 150;
@@ -49,6 +49,18 @@ const EXPERIMENT: [&str; 15] = [
 /// The keys that the search leaves alone wherever they occur. They define the hosts and their
 /// activity, or would give away a bug that the diagnosis must find by itself.
 const PROTECTED: [&str; 5] = ["on", "count", "writes", "kb", "injected_bugs"];
+/// The keys that make a host what it is, or that supply what an expectation tests. A run without
+/// one of them passes only because it tests something else, so no trial removes them.
+const FIXTURES: [&str; 7] = ["computer", "names", "domain", "role", "registry", "needs", "cpu"];
+
+/// A change that the search tries.
+struct Change {
+    overrides: Vec<String>,
+    /// The words that complete "the failure does not occur".
+    description: String,
+    /// The paths of the settings that the change concerns.
+    paths: Vec<String>,
+}
 
 /// A change that makes the failed expectation pass.
 struct Fix {
@@ -78,23 +90,31 @@ impl<'a> Trials<'a> {
         findings: &mut Findings,
         is_involved: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<String>, DiagnosisError> {
-        let causes = &mut findings.causes;
-        let (further, mut fix) = self.repair(causes, &[], 1)?;
-        causes.extend(further);
-        let mut remarks = Vec::new();
+        let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
         // An invariant must hold with any settings, so changing one only hides the violation.
-        if fix.is_none() && self.diagnosis.violation.invariant.is_none() {
-            let only_events = causes.iter().all(|cause| cause.kind == CauseKind::Event);
-            if only_events && !causes.is_empty() {
-                let independent = self.without_faults(causes)?;
-                causes.extend(independent);
-            }
-            if let Some((cause, found)) = self.search(causes, is_involved, &mut remarks)? {
-                causes.insert(if only_events { 0 } else { causes.len() }, cause);
-                fix = Some(found);
-            }
+        let may_search = diagnosis.violation.invariant.is_none();
+        // Undoing an option is better than patching a product version or renaming a host.
+        let is_intrinsic = |it: &BlamedSetting| {
+            matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine])
+                || has_any(&it.path, &FIXTURES)
+        };
+        let undoes_first =
+            may_search && causes.iter().flat_map(|it| &it.settings).any(is_intrinsic);
+        let mut fix = None;
+        if undoes_first {
+            fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?;
         }
-        sort_by_key(causes, |cause| cause.kind == CauseKind::Event);
+        if fix.is_none() {
+            let further;
+            (further, fix) = self.repair(causes, &[], 1)?;
+            causes.extend(further);
+        }
+        if fix.is_none() && may_search {
+            self.look_behind_faults(causes)?;
+            let mut changes = if undoes_first { Vec::new() } else { diagnosis.reversals() };
+            changes.extend(diagnosis.removals(causes, is_involved));
+            fix = self.search(changes, causes, &mut remarks)?;
+        }
         if let Some(Fix { overrides, effect }) = fix {
             (findings.fix, findings.fix_effect) = (overrides, effect);
         } else if self.untried > 0 {
@@ -106,7 +126,7 @@ impl<'a> Trials<'a> {
     }
 
     /// Tries the candidates of `causes` on top of the overrides `applied`. Returns the causes that
-    /// they uncover, and the first fix.
+    /// they uncover, and the first of the fixes with the fewest overrides.
     fn repair(
         &mut self,
         causes: &[Cause],
@@ -114,29 +134,43 @@ impl<'a> Trials<'a> {
         depth: usize,
     ) -> Result<(Vec<Cause>, Option<Fix>), DiagnosisError> {
         let (diagnosis, mut insufficient) = (self.diagnosis, Vec::new());
+        let mut best: Option<Fix> = None;
         for cause in causes {
             for candidate in candidates(cause, diagnosis.plan) {
                 let kept = applied.iter().filter(|old| !is_replaced(old, &candidate));
                 let overrides = Vec::from_iter(kept.chain(&candidate).cloned());
+                if best.as_ref().is_some_and(|it| it.overrides.len() <= overrides.len()) {
+                    continue;
+                }
                 let Some((plan, result)) = self.attempt(&overrides)? else { continue };
                 if let Some(effect) = diagnosis.effect_of(&plan, &result) {
-                    return Ok((Vec::new(), Some(Fix { overrides, effect })));
-                }
-                // Removing a setting is a blind guess, which often creates a cause of its own.
-                if depth < DEPTH_MAX && cause.candidates.contains(&candidate) {
+                    best = Some(Fix { overrides, effect });
+                } else if depth < DEPTH_MAX && cause.candidates.contains(&candidate) {
+                    // Removing a setting is a blind guess, which often creates a cause of its own.
                     insufficient.push((cause, candidate, overrides, plan, result));
                 }
             }
+        }
+        if best.is_some() {
+            return Ok((Vec::new(), best));
         }
         let is_same = |a: &Cause, b: &Cause| (a.code, &a.host) == (b.code, &b.host);
         let mut unconfirmed = Vec::new();
         for (cause, candidate, overrides, plan, result) in insufficient {
             let Some(next) = diagnosis.of_other_run(&plan, &result) else { continue };
             let mut next = if self.spend() { next.causes()?.causes } else { break };
+            let is_changed = |it: &BlamedSetting| {
+                let [old, new] = [diagnosis.plan, &plan].map(|plan| plan.source.get(&it.path));
+                old.map(write_value) != new.map(write_value)
+            };
             if next.iter().any(|other| is_same(other, cause)) {
                 continue;
             }
+            // A cause that blames the change itself does not exist in the original run.
+            next.retain(|other| !other.settings.iter().any(is_changed));
             let (further, fix) = self.repair(&next, &overrides, depth + 1)?;
+            let condition = format!("With {}", overrides.join(" and "));
+            next.iter_mut().for_each(|other| mark_as_hypothetical(other, &condition));
             next.extend(further);
             next.retain(|other| !causes.iter().any(|known| is_same(known, other)));
             if let Some(fix) = fix {
@@ -150,48 +184,63 @@ impl<'a> Trials<'a> {
                 });
             }
             next.retain(|other| causes.iter().all(|known| known.code != other.code));
-            if let Some(other) = next.into_iter().next().filter(|_| unconfirmed.is_empty()) {
-                let change = candidate.join(" and ");
-                let summary = format!("With {change}, another cause remains: {}", other.summary);
-                unconfirmed.push(Cause { summary, ..other });
+            if unconfirmed.is_empty() {
+                unconfirmed.extend(next.into_iter().next());
             }
         }
         Ok((unconfirmed, None))
     }
 
-    /// Returns the causes, other than `known`, for which the expectation fails without any faults.
-    fn without_faults(&mut self, known: &[Cause]) -> Result<Vec<Cause>, DiagnosisError> {
-        let diagnosis = self.diagnosis;
-        let skipped = Vec::from_iter(0..diagnosis.result.faults.len());
-        if skipped.is_empty() || self.left < 2 {
-            return Ok(Vec::new());
+    /// Adds the causes that a fault hides: those for which the expectation fails just as soon
+    /// without the faults that `causes` blame for stopping a host or a packet. All other faults
+    /// remain, because the expectation may presuppose them, as that of a failover does.
+    fn look_behind_faults(&mut self, causes: &mut Vec<Cause>) -> Result<(), DiagnosisError> {
+        let (diagnosis, faults) = (self.diagnosis, &self.diagnosis.result.faults);
+        let mut known = 0;
+        for _ in 1..DEPTH_MAX {
+            let is_obstacle =
+                |it: &&Cause| ["host.", "network."].iter().any(|p| it.code.starts_with(p));
+            let is_blamed = |&index: &usize| {
+                let words = format!("the fault `{}`", faults[index].name);
+                causes.iter().filter(is_obstacle).any(|it| it.summary.contains(&words))
+            };
+            let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
+            if skipped.len() == known || self.left < 2 {
+                break;
+            }
+            (known, self.left) = (skipped.len(), self.left - 2);
+            let labels = SortedSet::from_iter(skipped.iter().map(|&it| &faults[it].name));
+            let condition =
+                format!("Without {}", abbreviate_list(labels.iter().map(|it| format!("`{it}`"))));
+            let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
+            let result = diagnosis.rerun(options)?;
+            let other = diagnosis.of_other_run(diagnosis.plan, &result);
+            let Some(mut other) = other.filter(|it| diagnosis.is_as_soon(it.violation)) else {
+                break;
+            };
+            other.skipped = skipped;
+            for mut cause in other.causes()?.causes {
+                if causes.iter().all(|it| !it.summary.ends_with(&cause.summary)) {
+                    mark_as_hypothetical(&mut cause, &condition);
+                    causes.push(cause);
+                }
+            }
         }
-        self.left -= 2;
-        let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
-        let result = diagnosis.rerun(options)?;
-        let Some(mut other) = diagnosis.of_other_run(diagnosis.plan, &result) else {
-            return Ok(Vec::new());
-        };
-        other.skipped = skipped;
-        let mut causes = other.causes()?.causes;
-        causes.retain(|cause| known.iter().all(|it| it.code != cause.code));
-        Ok(causes)
+        Ok(())
     }
 
-    /// Removes or inverts one setting at a time, and returns the first change that helps.
+    /// Returns the first of `changes` that helps, and adds it to `causes` unless one of them already
+    /// blames the setting.
     fn search(
         &mut self,
-        known: &[Cause],
-        is_involved: &dyn Fn(&str) -> bool,
+        changes: Vec<Change>,
+        causes: &mut Vec<Cause>,
         remarks: &mut Vec<String>,
-    ) -> Result<Option<(Cause, Fix)>, DiagnosisError> {
+    ) -> Result<Option<Fix>, DiagnosisError> {
         let diagnosis = self.diagnosis;
         let source = &diagnosis.plan.source;
-        let mut settings = source.settings();
-        settings.retain(|(keys, item)| diagnosis.may_change(keys, item));
-        sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));
-        if settings.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
-            self.untried += settings.len();
+        if changes.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
+            self.untried += changes.len();
             return Ok(None);
         }
         // Any change can avert a race, so a setting is to blame only if the seed is not.
@@ -200,29 +249,36 @@ impl<'a> Trials<'a> {
             return Ok(None);
         }
         let mut tried = 0;
-        for (keys, item) in settings {
-            let (path, old) = (path_of(&keys), write_value(item));
-            let (overrides, change) = match item.value {
-                Toml::Switch(on) => {
-                    (vec![format!("{path}={}", !on)], format!("with {path} = {}", !on))
-                }
-                _ if old.len() > VALUE_MAX => (vec![format!("{path}=")], format!("without {path}")),
-                _ => (vec![format!("{path}=")], format!("without {path} = {old}")),
-            };
+        for Change { overrides, description, paths } in changes {
             let Some((plan, result)) = self.attempt(&overrides)? else { continue };
             tried += 1;
             let effect = diagnosis.effect_of(&plan, &result);
             let Some(effect) = effect.filter(|_| diagnosis.is_as_active(&result)) else { continue };
-            if self.with_other_seeds(&plan, |it| diagnosis.passes_in(it))? {
-                let host = if keys[0] == "host" { keys[1].clone() } else { String::new() };
-                let summary = format!("Found by trial: the failure does not occur {change}.");
-                let mut cause = Cause::new("trial.setting", CauseKind::Setting, host, summary);
-                let origin = Vec::from_iter(source.origin_of(&path));
-                cause.blame(BlamedSetting { path, value: Some(old), origin });
-                return Ok(Some((cause, Fix { overrides, effect })));
+            if !self.with_other_seeds(&plan, |it| diagnosis.passes_in(it))? {
+                continue;
             }
+            if !causes.iter().flat_map(|it| &it.settings).any(|it| paths.contains(&it.path)) {
+                let host = match &keys_of(&paths[0])[..] {
+                    [top, name, ..] if top == "host" => name.clone(),
+                    _ => String::new(),
+                };
+                let summary = format!("Found by trial: the failure does not occur {description}.");
+                let mut cause = Cause::new("trial.setting", CauseKind::Setting, host, summary);
+                cause.settings.extend(paths.into_iter().filter_map(|path| {
+                    let (value, origin) = (source.get(&path)?, source.origin_of(&path)?);
+                    Some(BlamedSetting {
+                        path,
+                        value: Some(write_value(value)),
+                        origin: vec![origin],
+                    })
+                }));
+                // A fault or step that is merely necessary is often just the occasion of a failure.
+                let diagnosed = causes.iter().take_while(|it| !it.code.starts_with("trial."));
+                causes.insert(diagnosed.count(), cause);
+            }
+            return Ok(Some(Fix { overrides, effect }));
         }
-        if tried > 0 && known.is_empty() {
+        if tried > 0 && causes.is_empty() {
             let count = pluralize(tried, "setting");
             remarks.push(format!("removed or inverted {count}, one at a time; none of them helps"));
         }
@@ -267,6 +323,23 @@ impl<'a> Trials<'a> {
     }
 }
 
+/// Marks `cause` as a finding of a run that differs from the user's run by `condition`.
+fn mark_as_hypothetical(cause: &mut Cause, condition: &str) {
+    cause.summary = format!("{condition}, another cause remains: {}", cause.summary);
+    cause.path.clear();
+}
+
+/// Returns whether one of the keys in `path`, other than the name of a host or object, is in `list`.
+fn has_any(path: &str, list: &[&str]) -> bool {
+    keys_of(path).iter().skip(2).any(|key| list.contains(&&**key))
+}
+
+/// Returns whether the setting at `path` belongs to the experiment rather than the network.
+fn is_experiment(path: &str) -> bool {
+    let top = &keys_of(path)[0];
+    EXPERIMENT.contains(&&**top) || PROTECTED.contains(&&**top) || has_any(path, &PROTECTED)
+}
+
 /// Returns the changes that might remove `cause`, best first.
 fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
     // The other hosts of a template probably need the same change.
@@ -278,8 +351,9 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
     let widened = cause.candidates.iter().map(|candidate| {
         Vec::from_iter(candidate.iter().map(|it| for_template(it).unwrap_or_else(|| it.clone())))
     });
-    let removals = cause.settings.iter().filter_map(|it| plan.source.removal_of(&it.path));
-    let removals = removals.filter(|it| !EXPERIMENT.contains(&it.split('.').next().unwrap_or(it)));
+    let paths = cause.settings.iter().map(|it| &it.path);
+    let removable = paths.filter(|path| !is_experiment(path) && !has_any(path, &FIXTURES));
+    let removals = removable.filter_map(|path| plan.source.removal_of(path));
     let mut all = Vec::new();
     for candidate in
         cause.candidates.iter().cloned().chain(widened).chain(removals.map(|it| vec![it]))
@@ -320,7 +394,7 @@ impl Diagnosis<'_> {
     }
 
     /// Returns whether the expectation under diagnosis passes in the run `other`.
-    fn passes_in(&self, other: &RunResult) -> bool {
+    pub(super) fn passes_in(&self, other: &RunResult) -> bool {
         // A built-in invariant has a result only if it is violated.
         let is_absent_pass = self.violation.invariant.is_some();
         self.outcome_in(other).map_or(is_absent_pass, |it| it.verdict == Verdict::Pass)
@@ -346,9 +420,52 @@ impl Diagnosis<'_> {
             })
     }
 
-    /// Returns whether the search may remove or invert the setting at `keys`.
-    fn may_change(&self, keys: &[String], item: &Item) -> bool {
-        if EXPERIMENT.contains(&&*keys[0]) || keys.iter().any(|key| PROTECTED.contains(&&**key)) {
+    /// Returns the changes that undo each `--set` option, latest first, and then all of them.
+    fn reversals(&self) -> Vec<Change> {
+        let options = self.plan.source.overrides().iter().filter_map(|old| {
+            let path = Some(old.split_once('=')?.0).filter(|path| !is_experiment(path))?;
+            Some((old, path, self.plan.inverse_of(old)?))
+        });
+        let options = Vec::from_iter(options);
+        let choices = options.chunks(1).rev().chain((options.len() > 1).then_some(&options[..]));
+        let change = |chosen: &[(&String, &str, String)]| {
+            let shown = chosen.iter().map(|&(old, path, _)| match old.len() - path.len() {
+                ..=VALUE_MAX => format!("--set {old}"),
+                _ => format!("--set {path}=..."),
+            });
+            Change {
+                overrides: chosen.iter().map(|it| it.2.clone()).collect(),
+                description: format!("without {}", abbreviate_list(shown)),
+                paths: chosen.iter().map(|it| it.1.into()).collect(),
+            }
+        };
+        choices.map(change).collect()
+    }
+
+    /// Returns the changes that each remove or invert one setting, starting with the settings of
+    /// the hosts and objects for which `is_involved` holds.
+    fn removals(&self, causes: &[Cause], is_involved: &dyn Fn(&str) -> bool) -> Vec<Change> {
+        let is_diagnosed = causes.iter().any(|it| !it.code.starts_with("trial."));
+        let mut settings = self.plan.source.settings();
+        settings.retain(|(keys, item)| self.may_change(keys, item, is_diagnosed));
+        sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));
+        let change = |(keys, item): (Vec<String>, &Item)| {
+            let (path, old) = (path_of(&keys), write_value(item));
+            let (value, description) = match item.value {
+                Toml::Switch(on) => ((!on).to_string(), format!("with {path} = {}", !on)),
+                _ if old.len() > VALUE_MAX => (String::new(), format!("without {path}")),
+                _ => (String::new(), format!("without {path} = {old}")),
+            };
+            Change { overrides: vec![format!("{path}={value}")], description, paths: vec![path] }
+        };
+        settings.into_iter().map(change).collect()
+    }
+
+    /// Returns whether the search may remove or invert the setting at `keys`. `is_diagnosed` tells
+    /// whether an investigator has found a cause.
+    fn may_change(&self, keys: &[String], item: &Item, is_diagnosed: bool) -> bool {
+        let path = path_of(keys);
+        if is_experiment(&path) || has_any(&path, &FIXTURES) {
             return false;
         }
         match (keys, &item.value) {
@@ -356,6 +473,12 @@ impl Diagnosis<'_> {
             ([_, _, _], Toml::Switch(true)) => keys[0] != "host",
             // A boot time is usually the occasion of a failure, like the time of a step.
             ([_, _, key], _) if key == "boot" => item.text() == Some("off"),
+            // Another product version or the loss of a whole list would only evade a known cause.
+            ([.., key], value)
+                if is_diagnosed && (key == "profile" || matches!(value, Toml::List(_))) =>
+            {
+                false
+            }
             // A list may name the subjects of the condition. Only lookups can be counted to show
             // that the subjects remain.
             (_, Toml::List(_)) => {

@@ -5,7 +5,7 @@ use crate::investigation::{Investigation, LookupSelector};
 use crate::run::{RunOptions, run};
 use crate::world_builder::BuildError;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::impact::{ImpactCause, NOTICED_NS};
 use winstorm_scenario::metrics::lookups::LookupResult::{self, Failed, Ghost, Right, Stale, Wrong};
@@ -102,6 +102,7 @@ pub fn explain_impact(
         row.map(|row| row.0).filter(|_| ended.lookup.answer != Right || is_slow(ended))
     };
     let mut investigation = Investigation::new(plan, Some(Box::new(select)));
+    investigation.asks_all = true;
     let options = RunOptions {
         seed: Some(result.seed),
         until: Some(SimTime::ZERO + result.sim_time),
@@ -113,7 +114,10 @@ pub fn explain_impact(
     for (index, mut findings) in investigation.of_lookups {
         tidy(&mut findings.causes, plan);
         let worst = impact.needs[index].worst.as_mut().expect("only harmed needs are selected");
-        worst.cause = findings.causes.into_iter().next().map(|cause| {
+        // An event is usually the planned change itself. The reader wants to know why no other
+        // method takes over.
+        let first = findings.causes.into_iter().min_by_key(|it| it.kind == CauseKind::Event);
+        worst.cause = first.map(|cause| {
             let Cause { code, host, summary, settings, .. } = cause;
             ImpactCause { code: code.into(), host, summary, settings }
         });
@@ -121,11 +125,10 @@ pub fn explain_impact(
     Ok(())
 }
 
-/// Removes repeated causes, decodes the names in the others, and moves settings and timers ahead
-/// of events, which are often no more than the occasion of a failure.
+/// Removes repeated causes and decodes the names in the others.
 fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
-    sort_by_key(causes, |cause| cause.kind == CauseKind::Event);
-    causes.dedup_by(|a, b| a.summary == b.summary);
+    let mut seen = SortedSet::new();
+    causes.retain(|cause| seen.insert(cause.summary.clone()));
     for Cause { summary, path, .. } in causes {
         let texts = path.iter_mut().map(|hop| &mut hop.description).chain([summary]);
         texts.for_each(|text| plan.code_page.decode_escapes(text));

@@ -34,10 +34,6 @@ const ROWS_BEFORE: usize = 3_000;
 /// The number of rows that the message diagram shows before and after each reason.
 const ROWS_AROUND: usize = 60;
 
-/// How much later than the original failure a replay may fail and still count as having the same
-/// failure.
-const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
-
 /// The weight given to a fault or step that is necessary for the failure, when possible causes are
 /// ranked.
 ///
@@ -263,7 +259,6 @@ impl Diagnosis<'_> {
             actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
         sort_by_key(&mut all, |(_, action, _)| !focus.is_touched_by(action, trace));
         let trials = self.trial_runs().min(TRIALS_MAX);
-        let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
         let is_alike = |other: &Violation| {
             without_numbers(&other.description) == without_numbers(&self.violation.description)
         };
@@ -271,7 +266,7 @@ impl Diagnosis<'_> {
             all.iter().any(|(_, action, _)| action.incident.kind == IncidentKind::Fault);
         let skipped = (0..self.result.faults.len()).collect();
         let faultless = RunOptions { skipped, ..RunOptions::default() };
-        let is_same = |other: &Violation| is_soon(other) && is_alike(other);
+        let is_same = |other: &Violation| self.is_as_soon(other) && is_alike(other);
         let fails_without_faults = has_faults
             && trials > 0
             && self.violation_in(&self.rerun(faultless)?).is_some_and(is_same);
@@ -298,7 +293,7 @@ impl Diagnosis<'_> {
                     let bonus = if is_fault { 3 } else { 1 };
                     (needed + bonus, format!("; without {this}, the failure does not occur"))
                 }
-                Some(Some(other)) if !is_soon(other) => {
+                Some(Some(other)) if !self.is_as_soon(other) => {
                     (needed, format!("; without {this}, the failure is delayed until {}", other.at))
                 }
                 Some(Some(other)) if !is_alike(other) => {
@@ -311,7 +306,12 @@ impl Diagnosis<'_> {
                 if self.plan.steps[step.index()].action.facts.of::<PerformsLookups>().next().is_some());
             let weight =
                 if is_lookup && self.violation.lookup.is_some() { UNRELATED } else { weight };
-            if !is_lookup && trial.is_some_and(|it| self.effect_of(self.plan, &it).is_some()) {
+            // Other expectations may rely on a fault. That makes it no less the cause of this one.
+            let passes = |it| match is_fault {
+                true => self.passes_in(it),
+                false => !is_lookup && self.effect_of(self.plan, it).is_some(),
+            };
+            if trial.as_ref().is_some_and(passes) {
                 sufficient.insert(index);
             }
             let description = self.describe_suspect(action, suspect) + &outcome;

@@ -152,6 +152,12 @@ impl NameNeed {
         worst.or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
+    /// Returns whether the worst lookup failed without a query to DNS.
+    pub fn skips_dns(&self) -> bool {
+        let skipped = winstorm_wire::name_calls::LookupOutcome::DnsNotAsked.description();
+        self.worst.as_ref().is_some_and(|worst| worst.way == skipped)
+    }
+
     /// Returns the investigated cause of the worst effect, if there is one.
     pub fn cause(&self) -> Option<&ImpactCause> {
         self.worst.as_ref()?.cause.as_ref()

@@ -34,9 +34,8 @@ impl Case<'_, '_> {
     /// Returns the path of a host's key. The path names the whole entry that defines the host, so
     /// that a fix applies to all hosts with the same fault.
     pub(super) fn host_path(&self, host: HostRef, key: &str) -> String {
-        let entry = format!("host.{}", quoted_key(&self.plan.group_of(host).template));
-        match self.plan.source.get(&entry) {
-            Some(_) => format!("{entry}.{key}"),
+        match self.plan.source.entry_of_host(self.name(host)) {
+            Some(entry) => format!("host.{}.{key}", quoted_key(&entry)),
             None => self.inquiry.key_of(host, key),
         }
     }

@@ -1,0 +1,76 @@
+//! Traces a setting that the scenario does not set to the host's profile or to a registry file.
+
+use crate::defaults::DEPENDS_ON_PROFILE;
+use crate::grammar::{Key, Kind, Vocabulary};
+use crate::language::SCENARIO;
+use crate::metrics::Origin;
+use crate::source_paths::{keys_of, path_of};
+use crate::{Plan, View};
+use winstorm_base::SortedSet;
+use winstorm_registry::Registry;
+
+/// Returns the origins of the value at `path`, which the scenario does not set. `known` is the
+/// immediate origin as far as the investigator knows it.
+pub(crate) fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
+    let keys = keys_of(path);
+    match (&keys[..], &known) {
+        ([top, entry, ..], Origin::Registry { value }) if top == "host" => {
+            let line = registry_line(entry, value, view);
+            [known].into_iter().chain(line).collect()
+        }
+        ([top, _, ..], Origin::Default) if top == "host" => {
+            profile(&keys, view.plan).unwrap_or_else(|| vec![known])
+        }
+        _ => vec![known],
+    }
+}
+
+/// Returns the host's profile and the place that selects it, if the default at `keys` depends on it.
+fn profile(keys: &[String], plan: &Plan) -> Option<Vec<Origin>> {
+    let path = path_of(&[&keys[..2], &["profile".into()]].concat());
+    let profile = plan.source.get(&path)?.text()?.into();
+    let vocabulary = plan.plugins().vocabulary();
+    let key = key_in(SCENARIO.find(vocabulary, &keys[0])?.kind, &keys[1..], vocabulary)?;
+    let place = plan.source.origin_of(&path)?;
+    key.help().contains(DEPENDS_ON_PROFILE).then(|| vec![Origin::Profile { profile }, place])
+}
+
+/// Returns the specification of the key at `keys` within a value of the type `kind`.
+fn key_in(kind: Kind, keys: &[String], vocabulary: &Vocabulary) -> Option<&'static Key> {
+    let (first, rest) = keys.split_first()?;
+    match kind {
+        Kind::Either(kinds) => kinds.iter().find_map(|&kind| key_in(kind, keys, vocabulary)),
+        Kind::Named(_, &inner) | Kind::List(&inner) => key_in(inner, rest, vocabulary),
+        Kind::Table(spec) => {
+            let key = spec.find(vocabulary, first)?;
+            if rest.is_empty() { Some(key) } else { key_in(key.kind, rest, vocabulary) }
+        }
+        _ => None,
+    }
+}
+
+/// Returns the line that gave the registry value `value` of a host of `entry` its current data.
+/// Returns `None` if no line did, or if several keys have such a value.
+fn registry_line(entry: &str, value: &str, view: &View<'_>) -> Option<Origin> {
+    let (plan, source) = (view.plan, &view.plan.source);
+    let is_member = |host: &_| source.entry_of_host(plan.name_of(*host)).as_deref() == Some(entry);
+    let host = plan.host(entry).or_else(|| plan.by_group().map(|it| it.0).find(is_member))?;
+    let (current, name) =
+        (view.world.host(host.id()).system()?.registry(), value.rsplit('\\').next()?);
+    // A later file overrides an earlier one.
+    plan.group_of(host).registry.iter().enumerate().rev().find_map(|(index, file)| {
+        let mut own = Registry::new();
+        own.apply(&file.contents);
+        let keys = file.contents.keys();
+        let keys = keys
+            .filter(|key| own.get(key, name).is_some_and(|it| current.get(key, name) == Some(it)));
+        let lines = SortedSet::from_iter(keys.filter_map(|key| file.contents.line_of(key, name)));
+        let line = *lines.first().filter(|_| lines.len() == 1)?;
+        if !file.path.is_empty() {
+            return Some(Origin::File { file: file.path.clone(), line });
+        }
+        let all = source.get(&path_of(&["host".into(), entry.into(), "registry".into()]))?;
+        let text = if all.text().is_some() { all } else { all.items().get(index)? };
+        Some(source.place_of(source.texts.line_within(text.span, line)))
+    })
+}
