@@ -15,8 +15,7 @@ use super::occurrence::Occurrence;
 use super::types::HostRef;
 use super::types::Port;
 use crate::amounts::clock;
-use crate::document::write_value;
-use crate::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
+use crate::metrics::{Cause, CauseKind, Findings, Hop};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
@@ -136,24 +135,6 @@ impl<'a> Inquiry<'a> {
     /// `wins.pull_interval`.
     pub fn key_of(&self, host: HostRef, key: &str) -> String {
         format!("host.{}.{key}", crate::document::quoted_key(self.name(host)))
-    }
-
-    /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
-    /// where the scenario sets the key, or `otherwise` if it does not. A default is traced to the
-    /// host's profile, and a registry value to its line.
-    pub fn setting(&self, path: String, value: Option<String>, otherwise: Origin) -> BlamedSetting {
-        let origin = match self.view.plan.source.origin_of(&path) {
-            Some(origin) => vec![origin],
-            None => crate::origins::trace(&path, otherwise, &self.view),
-        };
-        BlamedSetting { path, value, origin }
-    }
-
-    /// Describes the setting at `path` as the scenario writes it, or as a default without a value
-    /// if the scenario does not set it.
-    pub fn setting_in_file(&self, path: String) -> BlamedSetting {
-        let value = self.view.plan.source.get(&path).map(write_value);
-        self.setting(path, value, Origin::Default)
     }
 
     /// Ends the inquiry and returns what it found.

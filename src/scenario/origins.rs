@@ -1,17 +1,38 @@
-//! Traces a setting that the scenario does not set to the host's profile or to a registry file.
+//! Traces a blamed setting to the scenario, to the host's profile or to a registry file.
 
 use crate::defaults::DEPENDS_ON_PROFILE;
+use crate::document::write_value;
 use crate::grammar::{Key, Kind, Vocabulary};
 use crate::language::SCENARIO;
-use crate::metrics::Origin;
+use crate::metrics::{BlamedSetting, Origin};
 use crate::source_paths::{keys_of, path_of};
-use crate::{Plan, View};
+use crate::{Inquiry, Plan, View};
 use winstorm_base::SortedSet;
 use winstorm_registry::Registry;
 
+impl Inquiry<'_> {
+    /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
+    /// where the scenario sets the key, or `otherwise` if it does not. A default is traced to the
+    /// host's profile, and a registry value to its line.
+    pub fn setting(&self, path: String, value: Option<String>, otherwise: Origin) -> BlamedSetting {
+        let origin = match self.view.plan.source.origin_of(&path) {
+            Some(origin) => vec![origin],
+            None => trace(&path, otherwise, &self.view),
+        };
+        BlamedSetting { path, value, origin }
+    }
+
+    /// Describes the setting at `path` as the scenario writes it, or as a default without a value
+    /// if the scenario does not set it.
+    pub fn setting_in_file(&self, path: String) -> BlamedSetting {
+        let value = self.view.plan.source.get(&path).map(write_value);
+        self.setting(path, value, Origin::Default)
+    }
+}
+
 /// Returns the origins of the value at `path`, which the scenario does not set. `known` is the
 /// immediate origin as far as the investigator knows it.
-pub(crate) fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
+fn trace(path: &str, known: Origin, view: &View<'_>) -> Vec<Origin> {
     let keys = keys_of(path);
     match (&keys[..], &known) {
         ([top, entry, ..], Origin::Registry { value }) if top == "host" => {

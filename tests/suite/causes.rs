@@ -61,10 +61,14 @@ fn plan_with_stub(text: &str, overrides: &[&str]) -> Arc<Plan> {
 }
 
 fn findings(text: &str, overrides: &[&str]) -> Findings {
-    let plan = plan_with_stub(text, overrides);
-    let result = run_default(&plan);
-    let failure = result.first_failure().unwrap_or_else(|| panic!("{overrides:?} does not fail"));
-    Diagnosis::new(&plan, &result, failure, &|| false).unwrap().why().unwrap().findings
+    findings_of(&plan_with_stub(text, overrides))
+}
+
+fn findings_of(plan: &Arc<Plan>) -> Findings {
+    let result = run_default(plan);
+    let failure = result.first_failure();
+    let failure = failure.unwrap_or_else(|| panic!("{:?} does not fail", plan.source.overrides()));
+    Diagnosis::new(plan, &result, failure, &|| false).unwrap().why().unwrap().findings
 }
 
 fn codes(findings: &Findings) -> Vec<&str> {
@@ -161,7 +165,102 @@ fn two_independent_causes_are_both_named() {
         (vec!["host.off", "network.filter"], 0)
     );
     let behind_fault = findings(SITES, &["link.wan.loss=100%", filter]);
-    assert_eq!(codes(&behind_fault), ["network.loss", "network.filter"]);
+    assert_eq!(codes(&behind_fault), ["network.filter", "network.loss"]);
+    let faults = "fault=[{ label = 'down', at = '2min', crash = 'wins' }, \
+                  { at = '3min', block = { to = 'wins', ports = [137] } }]";
+    let two_faults = findings(SITES, &[faults]);
+    assert_eq!(codes(&two_faults), ["host.crashed", "network.filter"]);
+    assert!(two_faults.causes[1].summary.starts_with("Without `down`, another cause remains"));
+}
+
+/// Like [`findings`], with the investigators of the protocols only.
+fn diagnosed(text: &str, overrides: &[&str]) -> Findings {
+    findings_of(&try_load(text, overrides).unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+#[test]
+fn a_finding_of_a_trial_run_is_not_stated_as_a_fact() {
+    let both = diagnosed(SITES, &["host.pc.nbt.node_type=B", "host.files.nbt.servers=[]"]);
+    let later = &both.causes[1];
+    assert!(later.summary.starts_with("With host.pc.nbt.node_type=H, another"), "{both:#?}");
+    assert_eq!(later.path, []);
+
+    // Without the crash, the databases differ only much later, when `files` boots.
+    let crashed = diagnosed(
+        SITES,
+        &[
+            "duration=1h",
+            "host.wins.wins={ partners = ['other'], pull_interval = '10min' }",
+            "host.other={ on = 'b', wins = { partners = ['wins'], pull_interval = '10min' } }",
+            "host.files.boot=45min",
+            "step=",
+            "fault=[{ at = '30min', crash = 'wins' }]",
+            "expect=[{ always = 'agree', from = '31min', databases_agree = true }]",
+        ],
+    );
+    assert_eq!(codes(&crashed), ["host.crashed"]);
+}
+
+#[test]
+fn a_setting_is_traced_to_a_template_member_a_profile_a_registry_line_or_an_option() {
+    let setting = |text: &str, overrides: &[&str]| {
+        let found = diagnosed(text, overrides);
+        assert_eq!((found.causes.len(), found.fix.len()), (1, 1), "{found:#?}");
+        (found.causes[0].settings[0].to_string(), found.fix[0].clone())
+    };
+    let member = SITES.replace("host.pc =", "host.'pc-{1..3}' =").replace("\"pc\"", "\"pc-2\"")
+        + "host.pc-2.nbt.scope = 'LAB'";
+    let (scope, fix) = setting(&member, &[]);
+    assert_eq!(scope, "host.pc-2.nbt.scope = \"LAB\" (from case.toml:11)");
+    assert!(fix.starts_with("host.pc-2.nbt.scope="), "{fix}");
+
+    let registry = SITES.replace(
+        ", node_type = \"P\" } }",
+        " }, registry = '''REGEDIT4\n\n\
+        [HKEY_LOCAL_MACHINE\\SYSTEM\\CurrentControlSet\\Services\\NetBT\\Parameters]\n\
+        \"NodeType\"=dword:00000001\n''' }",
+    );
+    let (node_type, _) = setting(&registry, &[]);
+    assert!(node_type.ends_with("the registry value NodeType, from case.toml:10)"), "{node_type}");
+
+    let lmhosts = "nbt = { lmhosts = ['10.1.0.5 WINS', '10.1.0.6 OTHER'], servers";
+    let text = SITES.replacen("nbt = { servers", lmhosts, 1);
+    let (nested, _) = setting(&text, &["host.pc.nbt.lmhosts.2='10.1.0.99 FILES #PRE'"]);
+    assert!(nested.ends_with("(from the command line)"), "{nested}");
+
+    let text = include_str!("../../scenarios/kb/Q123771.toml");
+    let (profile, fix) = setting(text, &["host.pdc-new.profile=nt35"]);
+    assert!(profile.ends_with("of the profile nt35, from the command line)"), "{profile}");
+    assert!(fix.starts_with("host.pdc-new.profile="), "{fix}");
+}
+
+#[test]
+fn no_trial_removes_what_the_expectation_tests() {
+    let text = SERVICE.replace("true }", "true, needs = [{ key = 'Software', value = 'X' }] }");
+    let found = findings(&text, &[]);
+    assert_eq!((codes(&found), found.fix.len()), (vec!["service.needs-value"], 0));
+}
+
+#[test]
+fn a_necessary_fault_is_a_cause_although_another_expectation_relies_on_it() {
+    let text = include_str!("../../scenarios/kb/Q266204.toml");
+    let found = diagnosed(text, &["fault.firewall.block.to=['branch-old', 'branch-new']"]);
+    assert!(found.causes[0].summary.contains("the fault `firewall`"), "{found:#?}");
+}
+
+#[test]
+fn a_goal_is_investigated_at_its_last_failed_lookup() {
+    let found = diagnosed(
+        SITES,
+        &[
+            "host.files.boot=3min",
+            "fault=[{ at = '6min', crash = 'wins' }]",
+            "step=[{ at = '2min', lookup = { host = 'pc', name = 'files' } }, \
+                   { at = '7min', lookup = { host = 'pc', name = 'files' } }]",
+            "expect=[{ goal = 'x', within = '9min', lookup_success.at_least = '50%' }]",
+        ],
+    );
+    assert_eq!(found.causes[0].code, "host.crashed", "{found:#?}");
 }
 
 #[test]
@@ -191,9 +290,9 @@ fn a_fix_says_what_still_fails_and_breaks_nothing_else() {
 }
 
 #[test]
-fn a_setting_that_prevents_recovery_comes_before_the_fault() {
+fn a_setting_that_prevents_recovery_follows_the_diagnosed_fault() {
     let found = findings(SITES, &["host.pc.on=a", "fault=[{ at = '2min', crash = 'wins' }]"]);
-    assert_eq!(codes(&found), ["trial.setting", "host.crashed"]);
+    assert_eq!(codes(&found), ["host.crashed", "trial.setting"]);
     assert_eq!(found.fix, ["host.pc.nbt.node_type="]);
 }
 

@@ -52,13 +52,12 @@ fn each_case_has_its_cause_first() {
     for case in &all {
         let overrides = Vec::from_iter(case.set.iter().map(String::as_str));
         let Findings { causes, fix, .. } = findings(&base[&case.base], &overrides);
-        let is_right =
-            causes.iter().find(|it| !it.code.starts_with("trial.")).is_some_and(|cause| {
-                case.code.as_ref().is_none_or(|code| code == cause.code)
-                    && case.host.as_ref().is_none_or(|host| *host == cause.host)
-                    && cause.summary.contains(&case.says)
-                    && case.fix.as_ref().is_none_or(|part| fix.join(" ").contains(part))
-            });
+        let is_right = causes.first().is_some_and(|cause| {
+            case.code.as_ref().is_none_or(|code| code == cause.code)
+                && case.host.as_ref().is_none_or(|host| *host == cause.host)
+                && cause.summary.contains(&case.says)
+                && case.fix.as_ref().is_none_or(|part| fix.join(" ").contains(part))
+        });
         if !is_right {
             wrong.push(format!("{case:?}\nfound {causes:?}\nfix {fix:?}"));
         }

@@ -94,12 +94,14 @@ impl<'a> Trials<'a> {
         // An invariant must hold with any settings, so changing one only hides the violation.
         let may_search = diagnosis.violation.invariant.is_none();
         // Undoing an option is better than patching a product version or renaming a host.
-        let is_intrinsic = |it: &BlamedSetting| {
-            matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine])
-                || has_any(&it.path, &FIXTURES)
+        let is_intrinsic = |cause: &Cause| {
+            let mut changed = cause.candidates.iter().flatten().filter_map(|it| it.split_once('='));
+            changed.any(|(path, _)| has_any(path, &FIXTURES))
+                || cause.settings.iter().any(|it| {
+                    matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine])
+                })
         };
-        let undoes_first =
-            may_search && causes.iter().flat_map(|it| &it.settings).any(is_intrinsic);
+        let undoes_first = may_search && causes.iter().any(is_intrinsic);
         let mut fix = None;
         if undoes_first {
             fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?;
