@@ -128,7 +128,8 @@ fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
         ],
     );
     let moved = findings(SITES, &["host.wins.address=10.1.0.6"]);
-    assert_eq!(codes(&moved), ["network.no-such-host"]);
+    assert_eq!(codes(&moved), ["network.no-such-host", "trial.setting"]);
+    assert_eq!(moved.fix, ["host.wins.address=\"10.1.0.5\""]);
     let apart = ["link=", "host.pc.nbt.servers=", "host.pc.nbt.node_type=B"];
     let cause = &findings(SITES, &apart).causes[0];
     assert!(cause.summary.contains("no router or link joins b and a"), "{cause:?}");
@@ -205,7 +206,7 @@ fn a_finding_of_a_trial_run_is_not_stated_as_a_fact() {
 fn a_setting_is_traced_to_a_template_member_a_profile_a_registry_line_or_an_option() {
     let setting = |text: &str, overrides: &[&str]| {
         let found = diagnosed(text, overrides);
-        assert_eq!((found.causes.len(), found.fix.len()), (1, 1), "{found:#?}");
+        assert_eq!(found.fix.len(), 1, "{found:#?}");
         (found.causes[0].settings[0].to_string(), found.fix[0].clone())
     };
     let member = SITES.replace("host.pc =", "host.'pc-{1..3}' =").replace("\"pc\"", "\"pc-2\"")

@@ -93,10 +93,12 @@ impl<'a> Trials<'a> {
         let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
         // An invariant must hold with any settings, so changing one only hides the violation.
         let may_search = diagnosis.violation.invariant.is_none();
-        // Undoing an option is better than patching a product version or renaming a host.
+        // Undoing an option is better than patching a product version, or than giving a host that
+        // is not to blame another identity.
         let is_intrinsic = |cause: &Cause| {
+            let is_blamed = |path| cause.settings.iter().any(|it| it.path == path);
             let mut changed = cause.candidates.iter().flatten().filter_map(|it| it.split_once('='));
-            changed.any(|(path, _)| has_any(path, &FIXTURES))
+            changed.any(|(path, _)| has_any(path, &FIXTURES) && !is_blamed(path))
                 || cause.settings.iter().any(|it| {
                     matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine])
                 })
