@@ -91,33 +91,18 @@ impl<'a> Trials<'a> {
         is_involved: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<String>, DiagnosisError> {
         let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
+        let (further, mut fix) = self.repair(causes, &[], 1)?;
+        causes.extend(further);
         // An invariant must hold with any settings, so changing one only hides the violation.
-        let may_search = diagnosis.violation.invariant.is_none();
-        // Undoing an option is better than patching a product version, or than giving a host that
-        // is not to blame another identity.
-        let is_intrinsic = |cause: &Cause| {
-            let is_blamed = |path| cause.settings.iter().any(|it| it.path == path);
-            let mut changed = cause.candidates.iter().flatten().filter_map(|it| it.split_once('='));
-            changed.any(|(path, _)| has_any(path, &FIXTURES) && !is_blamed(path))
-                || cause.settings.iter().any(|it| {
-                    matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine])
-                })
-        };
-        let undoes_first = may_search && causes.iter().any(is_intrinsic);
-        let mut fix = None;
-        if undoes_first {
-            fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?;
-        }
-        if fix.is_none() {
-            let further;
-            (further, fix) = self.repair(causes, &[], 1)?;
-            causes.extend(further);
-        }
-        if fix.is_none() && may_search {
-            self.look_behind_faults(causes)?;
-            let mut changes = if undoes_first { Vec::new() } else { diagnosis.reversals() };
-            changes.extend(diagnosis.removals(causes, is_involved));
-            fix = self.search(changes, causes, &mut remarks)?;
+        if diagnosis.violation.invariant.is_none() {
+            if fix.is_none() {
+                self.look_behind_faults(causes)?;
+                let mut changes = diagnosis.reversals();
+                changes.extend(diagnosis.removals(causes, is_involved));
+                fix = self.search(changes, causes, &mut remarks)?;
+            } else if fix.as_ref().is_some_and(|fix| is_workaround(fix, causes)) {
+                fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?.or(fix);
+            }
         }
         if let Some(Fix { overrides, effect }) = fix {
             (findings.fix, findings.fix_effect) = (overrides, effect);
@@ -325,6 +310,15 @@ impl<'a> Trials<'a> {
         }
         has_budget
     }
+}
+
+/// Returns whether undoing an option would be better than `fix`: if a profile from the command line
+/// is to blame, or if `fix` changes the identity of a host that is not to blame.
+fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
+    let blamed = || causes.iter().flat_map(|cause| &cause.settings);
+    let mut changed = fix.overrides.iter().filter_map(|it| it.split_once('='));
+    blamed().any(|it| matches!(it.origin[..], [Origin::Profile { .. }, Origin::CommandLine]))
+        || changed.any(|(path, _)| has_any(path, &FIXTURES) && blamed().all(|it| it.path != path))
 }
 
 /// Marks `cause` as a finding of a run that differs from the user's run by `condition`.
