@@ -286,10 +286,12 @@ fn evaluate(
     driver.budgets.excuse(&mut expectations);
     let whole_run = format!(" from {} to {end}", SimTime::ZERO);
     for one in &mut expectations {
-        // A verdict names its period only if that is not the whole run.
-        one.detail = one.detail.replacen(&whole_run, "", 1);
         let violation = one.violation.as_mut().map(|it| &mut it.description);
-        violation.into_iter().chain([&mut one.detail]).for_each(remove_zero_milliseconds);
+        for text in violation.into_iter().chain([&mut one.detail]) {
+            // A verdict names its period only if that is not the whole run.
+            *text = text.replacen(&whole_run, "", 1);
+            remove_zero_milliseconds(text);
+        }
     }
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let mut faults = observers.timeline.spans(end, occurrences, hit);

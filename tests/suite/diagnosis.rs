@@ -143,17 +143,27 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
 }
 
 #[test]
-fn without_faults_the_nearest_run_is_another_seed() {
-    let late = ["diff", "--set", "host.wins.boot=1s..19min", "--seed"];
-    let text =
-        [&OFFICE.replace("wins = true", "wins = true, boot = \"1s..19min\""), FINDS].join("\n");
+fn without_a_fault_or_a_fix_the_nearest_run_is_another_seed() {
+    // Some seeds look up a name that no host owns. No setting can make that lookup succeed.
+    let typo =
+        r#"workload.typo.lookups = { hosts = "client", names = ["FILE#20"], every = "20min" }"#;
+    let text = [OFFICE, typo, FINDS].join("\n");
 
-    let diff = json(&[&late[..], &[&failing_seed(&text)]].concat(), &[FINDS]);
+    let diff = json(&["diff", "--seed", &failing_seed(&text)], &[typo, FINDS]);
     let other = diff["other"]["seed"].as_u64().expect("a seed");
     assert!(
         lab::run_seed(&text, other).first_failure().is_none() && diff["rows"][1].is_array(),
         "{diff}"
     );
+}
+
+#[test]
+fn why_does_not_repeat_a_verdict_that_covers_the_whole_run() {
+    let (file, limit) =
+        ("scenarios/cluster/crash-loses-last-change.toml", "expect.2.lost_changes.at_most=0");
+    let delay = "cluster.mars.checkpoint_save_delay=500ms";
+    let text = output_of(0, &["why", file, "--set", limit, "--set", delay]);
+    assert_eq!(text.matches("1 change lost").count(), 1, "{text}");
 }
 
 #[test]

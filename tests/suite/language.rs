@@ -196,6 +196,7 @@ fn explains_the_smallest_scenario() {
 
     WINS servers
       wins  10.0.0.10  office  NT 4.0 SP6, powered on at 00:00
+                               periodic timers start at a random phase
                                has no replication partners
                                H-node, workstation; WINS server: wins
 

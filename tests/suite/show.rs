@@ -99,7 +99,10 @@ fn a_node_type_has_its_origin_and_a_b_node_uses_no_server() {
 duration = '20min'
 subnet.a = '10.1.0.0/24'
 host.wins = { on = 'a', wins = true }
-host.dhcp = { on = 'a', dhcp_server = { wins = ['wins'], node_type = 'B', scopes = [{ subnet = 'a', range = '10.1.0.100..10.1.0.109' }] } }
+host.dhcp.on = 'a'
+host.dhcp.dhcp_server.wins = ['wins']
+host.dhcp.dhcp_server.node_type = 'B'
+host.dhcp.dhcp_server.scopes = [{ subnet = 'a', range = '10.1.0.100..10.1.0.109' }]
 host.leased = { on = 'a', boot = '2min', dhcp = true }
 host.keyed = { on = 'a', boot = '2min', dhcp = true, nbt.node_type = 'P' }
 host.w95 = { on = 'a', boot = '2min', dhcp = true, profile = 'w95', nbt.servers = ['wins'] }

@@ -11,7 +11,7 @@ use winstorm_report::{
 };
 use winstorm_scenario::metrics::sweep::{FinishedRun, Sweep};
 use winstorm_scenario::metrics::{
-    ExpectationKind, ExpectationResult, Metric, RunResult, Verdict, faults,
+    ExpectationKind, ExpectationResult, Metric, RunResult, Verdict, faults, lookups,
 };
 
 const METRIC: &str = "fault.cut.convergence_time";
@@ -215,4 +215,14 @@ vary.'host.wb.wins.pull_interval' = ['10min', '20min', '5h']";
     for name in ["report.html", "summary.json", CHART] {
         assert_contains(&read_file(again.join(name)), &[NEVER]);
     }
+}
+
+#[test]
+fn a_convergence_time_that_differs_comes_before_the_metrics_of_the_whole_run() {
+    let result = |c: usize, seed| {
+        let mut result = run(seed, 60 * (c as u64 + 1), false);
+        result.metrics.push(lookups::TIME.count(&[], 0.001 * (c + 1) as f64));
+        result
+    };
+    assert_contains(&text(&sweep(2, 8, result), false), &["[1] Convergence time (cut)"]);
 }

@@ -38,7 +38,8 @@ impl Diagnosis<'_> {
     /// Searches for a passing run that is as similar as possible to the failing run.
     ///
     /// The same seed is tried first, with one fault or step removed at a time, and then with the fix
-    /// that [`Diagnosis::why`] finds. Other seeds are tried last. If no run passes, the inner `Err` gives the number of runs tried.
+    /// that [`Diagnosis::why`] finds. Other seeds are tried last. If no run passes, the inner
+    /// `Err` gives the number of runs tried.
     ///
     /// # Errors
     ///

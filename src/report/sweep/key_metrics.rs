@@ -37,8 +37,8 @@ pub(super) fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let lowest = spreads.iter().map(|it| it.median.low).fold(f64::INFINITY, f64::min);
         let differs = spreads.iter().any(|it| lowest < 0.9 * it.median.high);
         let is_lacking = spreads.len() < settings().len();
-        // The metrics of the whole run include what its faults cost.
-        let of_fault = metric.key.starts_with("fault.");
+        // The metrics of the whole run include what its faults cost, but not their recovery times.
+        let of_fault = metric.key.starts_with("fault.") && !metric.is_time_until_event();
         (!is_unreached, !differs, !is_expected(metric), !is_lacking, of_fault)
     });
     if sweep.combinations.len() > 1 {

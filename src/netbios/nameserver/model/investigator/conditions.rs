@@ -190,9 +190,13 @@ impl<'a> Case<'a, '_> {
     /// Returns, for each of `servers` that differs from another, the oldest record that it has not
     /// received. The oldest record comes first.
     fn differences(&self, servers: &[HostRef]) -> Vec<(NameRecord, HostRef)> {
-        let visible = |it: &NameRecord| {
-            let addresses = it.addresses().filter(|_| it.kind != NameKind::Group);
-            (it.state != RecordState::Tombstone).then(|| (it.kind, SortedSet::from_iter(addresses)))
+        let is_visible = |it: &NameRecord| it.state != RecordState::Tombstone;
+        let covers = |a: &NameRecord, b: &NameRecord| b.addresses().all(|it| a.has_address(it));
+        let is_alike = |a: &NameRecord, b: Option<&NameRecord>| match b.filter(|b| is_visible(b)) {
+            Some(b) if is_visible(a) && a.kind == b.kind => {
+                a.kind == NameKind::Group || covers(a, b) && covers(b, a)
+            }
+            other => other.is_none() && !is_visible(a),
         };
         // If any two servers differ, one of them differs from the first.
         let pairs = servers.iter().skip(1).flat_map(|&it| [(servers[0], it), (it, servers[0])]);
@@ -205,7 +209,7 @@ impl<'a> Case<'a, '_> {
                     .is_some_and(|it| it.owner == record.owner && it.version > record.version);
                 record.state != RecordState::Released
                     && !is_older
-                    && visible(record) != stored.and_then(|it| visible(&it))
+                    && !is_alike(record, stored.as_deref())
             });
             // A version that `to` has already seen is less likely to be the one that should win.
             let ranked = missing.map(|it| {
