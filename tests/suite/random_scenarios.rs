@@ -17,6 +17,7 @@ const CONVERGENCE: &str = "fault.out.convergence_time";
 const SUCCESS: &str = "lookup.success";
 
 /// Returns the generators for one test: `default` of them, unless the environment asks for more.
+#[allow(clippy::disallowed_methods, reason = "the environment selects the number of scenarios")]
 fn generators(default: u64) -> impl Iterator<Item = Generator> {
     let count = std::env::var("WINSTORM_RANDOM_SCENARIOS").map(|it| it.parse().expect("a number"));
     (1..=count.unwrap_or(default)).map(Generator::new)
