@@ -221,8 +221,9 @@ vary.'host.wb.wins.pull_interval' = ['10min', '20min', '5h']";
 fn a_convergence_time_that_differs_comes_before_the_metrics_of_the_whole_run() {
     let result = |c: usize, seed| {
         let mut result = run(seed, 60 * (c as u64 + 1), false);
-        result.metrics.push(lookups::TIME.count(&[], 0.001 * (c + 1) as f64));
+        let time = faults::CONVERGENCE_TIME.count(&["cut"], 0.001 * (c + 1) as f64);
+        result.metrics.push(Metric { name: lookups::TIME.name.into(), ..time });
         result
     };
-    assert_contains(&text(&sweep(2, 8, result), false), &["[1] Convergence time (cut)"]);
+    assert_contains(&text(&sweep(2, 8, result), false), &["CI Convergence time (cut) Lookup time"]);
 }
