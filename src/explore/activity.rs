@@ -4,7 +4,7 @@
 use super::run_metrics::{SLOW_AFTER, window_of};
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, sorted_by_key};
-use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::metrics::{Activity, LaneTone, Tally, TimeLane};
 use winstorm_scenario::{HostRef, Plan};
 
@@ -36,9 +36,6 @@ impl LookupTallies {
     }
 
     pub(super) fn record(&mut self, lookup: &Lookup, grain: SimDuration) {
-        if !EVALUATED_RESULTS.contains(&lookup.answer) {
-            return;
-        }
         let (at, is_correct) = (lookup.ended, lookup.answer == LookupResult::Right);
         count(&mut self.activity.lookups, at, grain);
         if is_correct {

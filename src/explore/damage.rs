@@ -5,7 +5,7 @@
 //! recovers, or until other faults that are directly involved take it over. An episode that began
 //! without a suspect, such as a misconfiguration, is never charged to a fault.
 
-use super::suspects::{FaultView, Harm, Suspects};
+use super::suspects::{FaultView, Harm, Involvement, Suspects};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::slug;
@@ -37,6 +37,7 @@ struct Damage {
 struct Charge {
     harmed_lookups: u64,
     is_shared: bool,
+    is_inferred: bool,
 }
 
 /// The index of a fault occurrence, and the time from which an episode is charged to it.
@@ -83,6 +84,11 @@ impl Damages {
         }
     }
 
+    /// Records that another fault may have caused some of the damage of the occurrence `index`.
+    pub(super) fn mark_shared(&mut self, index: usize) {
+        self.charges[index].is_shared = true;
+    }
+
     /// Records a completed lookup, and the outage that the lookup ends, if any.
     pub(super) fn looked_up(
         &mut self,
@@ -114,8 +120,10 @@ impl Damages {
         let causes = match previous.filter(|it| it.harm == harm).map(|it| it.causes) {
             Some(causes) if causes.is_empty() => causes,
             previous => match (previous, self.suspects.of(lookup, harm, run)) {
-                (Some(causes), (_, false)) => causes,
-                (old, (new, _)) => {
+                (Some(causes), (_, how)) if how != Some((Involvement::Direct, true)) => causes,
+                (old, (new, how)) => {
+                    let is_inferred = matches!(how, Some((Involvement::Indirect, _)));
+                    new.iter().for_each(|&it| self.charges[it].is_inferred |= is_inferred);
                     self.hand_over(&old.unwrap_or_default(), &new, harm, lookup.started)
                 }
             },
@@ -193,6 +201,7 @@ impl Damages {
     pub(super) fn charge(&self, spans: &mut [FaultSpan]) {
         for (span, charge) in spans.iter_mut().zip(&self.charges) {
             (span.harmed_lookups, span.is_shared) = (charge.harmed_lookups, charge.is_shared);
+            span.is_inferred = charge.is_inferred;
         }
     }
 

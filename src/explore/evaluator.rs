@@ -1,6 +1,7 @@
 //! Evaluates expectations. Each condition is tracked during the run and gets its verdict at the
 //! end.
 
+use super::caveats::add_caveats;
 use super::faults::{intervals_of, times_of};
 use super::formatting::describe_lookup;
 use super::signal::{Mode, Signal, Truth, VerdictWithDetail};
@@ -47,6 +48,9 @@ struct Expectation {
     /// The time and description of lookups that may have violated the expectation, kept for the
     /// failure report. Only the earliest such lookups and the most recent one are kept.
     suspect_lookups: Vec<(SimTime, String, FailedLookup)>,
+    /// The number of lookups that are overdue at the end of the run, and would count against the
+    /// condition if they failed.
+    overdue: u64,
 }
 
 /// Tracks and evaluates the expectations of a run.
@@ -120,6 +124,18 @@ impl Evaluator {
                 let lookup = FailedLookup::from(ended);
                 suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host)), lookup));
             }
+        }
+    }
+
+    /// Records a lookup that is overdue at the end of the run, described as if it had just failed.
+    pub(super) fn lookup_overdue(&mut self, so_far: &CompletedLookup<'_>) {
+        let client = HostRef(so_far.lookup.client);
+        for one in &mut self.expectations {
+            one.overdue += u64::from(match &one.plan.condition.evaluation {
+                ConditionEvaluation::Tally(tally) => client.index_in(&tally.hosts).is_some(),
+                ConditionEvaluation::Lookup(test) => test(so_far) == Some(false),
+                _ => false,
+            });
         }
     }
 
@@ -229,6 +245,7 @@ impl Evaluator {
         &self,
         end: SimTime,
         metrics: &[Metric],
+        estimated_metrics: &[String],
         view: &View<'_>,
         on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
@@ -253,6 +270,11 @@ impl Evaluator {
                 let hosts = hosts_by_name(&self.plan, about);
                 evaluated = (Verdict::Inconclusive, format!("never powered on: {hosts}"));
             }
+            if evaluated.0 == Verdict::Pass && one.depends_on_overdue_lookups(end) {
+                let (detail, open) = (evaluated.1, pluralize(one.overdue, "slow lookup"));
+                let detail = format!("{detail}, but {open} had not finished when the run ended");
+                evaluated = (Verdict::Inconclusive, detail);
+            }
             let seen = one.tracking.lookups();
             if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
                 let few = match seen {
@@ -273,7 +295,9 @@ impl Evaluator {
             }
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
             let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
-            ExpectationResult { name, kind, verdict, detail, violation }
+            let mut result = ExpectationResult { name, kind, verdict, detail, violation };
+            add_caveats(&mut result, &condition.evaluation, &self.plan, estimated_metrics);
+            result
         };
         self.expectations.iter().map(result).collect()
     }
@@ -353,11 +377,36 @@ fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> E
     };
     let members =
         vec![None; if let ConditionEvaluation::Each(_) = how { plan.hosts.len() } else { 0 }];
-    let (good, awaits, suspect_lookups) = Default::default();
-    Expectation { plan: expect.clone(), mode, tracking, members, good, awaits, suspect_lookups }
+    let (good, awaits, suspect_lookups, overdue) = Default::default();
+    Expectation {
+        plan: expect.clone(),
+        mode,
+        tracking,
+        members,
+        good,
+        awaits,
+        suspect_lookups,
+        overdue,
+    }
 }
 
 impl Expectation {
+    /// Returns whether the lookups that are overdue at the `end` of the run can still violate the
+    /// expectation.
+    fn depends_on_overdue_lookups(&self, end: SimTime) -> bool {
+        let is_last = |interval: &(SimTime, SimTime)| (interval.0..=interval.1).contains(&end);
+        self.overdue > 0
+            && self.mode == Mode::Always
+            && match (&self.tracking, &self.plan.condition.evaluation) {
+                (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+                    let mut last = intervals.iter().zip(counted).filter(|it| is_last(it.0));
+                    last.any(|(_, counted)| !counted.holds_with_misses(tally, self.overdue))
+                }
+                (Tracking::Signal(signal), _) => signal.intervals.iter().any(is_last),
+                _ => false,
+            }
+    }
+
     /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
     /// interval and whether the condition holds in it.
     fn evaluate(

@@ -11,6 +11,7 @@
 
 mod ablation;
 mod activity;
+mod caveats;
 mod collectors;
 mod damage;
 mod diagnosis;

@@ -201,6 +201,12 @@ impl OracleSink for ObserverSink<'_> {
         self.investigation.iter_mut().for_each(|it| it.looked_up(ended));
     }
 
+    fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>) {
+        if self.metrics.record_unfinished(&so_far.lookup) {
+            self.evaluator.lookup_overdue(so_far);
+        }
+    }
+
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool) {
         let (at, occurrences) = (self.at, &self.driver.occurrences);
         let begun = occurrences.partition_point(|o| o.from <= at);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Series;
-use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{CompletedLookup, HostRef, Plan, ProbePlan, ProbeSource};
 use winstorm_sim::World;
 
@@ -45,7 +45,7 @@ impl Probes {
             match &probe.probe.source {
                 ProbeSource::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
                     state.right += u64::from(lookup.answer == LookupResult::Right);
-                    state.evaluated += u64::from(EVALUATED_RESULTS.contains(&lookup.answer));
+                    state.evaluated += 1;
                 }
                 ProbeSource::Lookup(host, wanted, _) if *host == client && wanted == name => {
                     let took = lookup.ended.since(lookup.started).as_secs_f64();

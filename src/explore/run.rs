@@ -266,6 +266,7 @@ fn evaluate(
     observers.timeline.add_notes(&mut collectors);
     let Readings {
         metrics,
+        estimated_metrics,
         labels,
         mut series,
         histograms,
@@ -280,8 +281,9 @@ fn evaluate(
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
     observers.probes.charts(&mut series);
     let on = std::mem::take(&mut observers.metrics.on);
-    let mut expectations = observers
-        .with_evaluator(world, |evaluator, view| evaluator.verdicts(end, &metrics, view, &on));
+    let mut expectations = observers.with_evaluator(world, |evaluator, view| {
+        evaluator.verdicts(end, &metrics, &estimated_metrics, view, &on)
+    });
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
     let whole_run = format!(" from {} to {end}", SimTime::ZERO);
@@ -307,6 +309,7 @@ fn evaluate(
             .iter()
             .sum(),
         expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
+        estimated_metrics,
         labels,
         series,
         histograms,

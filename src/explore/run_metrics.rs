@@ -1,5 +1,6 @@
 //! Computes the metrics and charts of a run from its host events, without access to the world.
 
+use super::caveats::has_estimated_workload;
 use super::collectors::Collectors;
 use super::damage::{Damages, labels};
 use super::impact::ImpactCollector;
@@ -7,10 +8,10 @@ use super::suspects::{FaultView, end_of};
 use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult, Lookups};
 use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::metrics::{
-    Collector, Heading, IncidentKind, Readings, catalogue, faults, impact, network,
+    Collector, Heading, IncidentKind, Metric, Readings, catalogue, faults, impact, network,
 };
 use winstorm_scenario::serving::{endpoint, is_serving};
 use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
@@ -29,6 +30,8 @@ pub(super) struct RunMetrics {
     pub(super) damage: Damages,
     /// The indices of the fault occurrences that may have disturbed replication.
     disturbing: Vec<usize>,
+    /// Those of `disturbing` that hit a server or the path between two servers.
+    obstructing: Vec<usize>,
     /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
@@ -52,6 +55,7 @@ impl RunMetrics {
             impact: ImpactCollector::new(&plan),
             damage: Damages::new(plan.clone(), occurrences),
             disturbing: Vec::new(),
+            obstructing: Vec::new(),
             on: vec![None; plan.hosts.len()],
             logged: SortedMap::new(),
             collectors: Collectors::new(collectors, has_spare_core),
@@ -99,6 +103,16 @@ impl RunMetrics {
         self.damage.looked_up(ended, outage, run);
     }
 
+    /// Records a lookup that is in progress at the end of the run, and returns whether it is
+    /// overdue. See [`Lookups::record_unfinished`].
+    pub(super) fn record_unfinished(&mut self, so_far: &Lookup) -> bool {
+        let is_overdue = self.lookups.record_unfinished(so_far);
+        if is_overdue {
+            self.losses.record_lookup(so_far, SLOW_AFTER);
+        }
+        is_overdue
+    }
+
     /// Finishes the metrics at the end of the run; anything still in progress counts up to `end`.
     /// `net` holds the network's traffic totals.
     pub(super) fn end(
@@ -126,6 +140,11 @@ impl RunMetrics {
             let misleading = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
             let stale = misleading.iter().map(|&answer| self.lookups.total(answer)).sum();
             out.under(Heading::NAMES).extend(self.losses.metrics(end, stale));
+        }
+        if has_estimated_workload(&self.plan) {
+            // So far, this heading has only the metrics of lookups.
+            let names = out.under(Heading::NAMES).iter().map(|it| it.name.clone());
+            out.estimated_metrics = names.collect();
         }
         self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
         for (&id, (count, samples)) in &self.logged {
@@ -157,37 +176,80 @@ impl RunMetrics {
             let ends = || servers.iter().map(|&server| endpoint(server, world));
             let separates = |a| ends().any(|b| a != b && it.lies_between(a, b, end, world));
             let fault = &plan.faults[it.fault.index()].what;
-            let disturbs = match it.packets_hit(run.actions, world) {
-                _ if fault.is_instantaneous && it.until.is_none() => false,
-                _ if fault.hosts.is_some() => !hit.is_empty(),
-                Some(packets) => packets.count > 0 || ends().any(separates),
-                None => true,
+            let (disturbs, obstructs) = match it.packets_hit(run.actions, world) {
+                _ if fault.is_instantaneous && it.until.is_none() => (false, false),
+                _ if fault.hosts.is_some() => (!hit.is_empty(), !hit.is_empty()),
+                Some(packets) => {
+                    let (has_hit, is_between) = (packets.count > 0, ends().any(separates));
+                    (has_hit || is_between, has_hit && (is_between || it.impairs_link(world)))
+                }
+                None => (true, true),
             };
             self.disturbing.extend(disturbs.then_some(it.index));
+            self.obstructing.extend(obstructs.then_some(it.index));
         }
     }
 
+    /// Returns `metric`, the time that recovery from `fault` took, unless most of that time was
+    /// spent waiting for another fault to end. The fault is marked as shared if another one
+    /// overlaps with it or with the recovery.
+    fn attribute_recovery(
+        &mut self,
+        metric: Metric,
+        fault: &Occurrence,
+        occurrences: &[Occurrence],
+        end: SimTime,
+    ) -> Option<Metric> {
+        let ends_at = |it| end_of(it, &self.plan).min(end).as_secs_f64();
+        let (from, until) = (fault.from.as_secs_f64(), ends_at(fault));
+        let recovered = until + metric.max;
+        let others = self.obstructing.iter().filter(|&&it| it != fault.index && metric.max > 0.0);
+        let others =
+            others.map(|&it| (occurrences[it].from.as_secs_f64(), ends_at(&occurrences[it])));
+        let mut overlapping =
+            others.filter(|other| other.0 < recovered && from < other.1).peekable();
+        let is_shared = overlapping.peek().is_some();
+        // A fault that outlasts the recovery did not prevent it. A millisecond absorbs rounding.
+        if overlapping.any(|other| {
+            other.1 <= recovered + 1e-3 && other.1 - other.0.max(until) > metric.max / 2.0
+        }) {
+            return None;
+        }
+        if is_shared {
+            self.damage.mark_shared(fault.index);
+        }
+        Some(metric)
+    }
+
     fn fault_metrics(
-        &self,
+        &mut self,
         end: SimTime,
         occurrences: &[Occurrence],
         sent: u64,
         collectors: &[Box<dyn Collector>],
         out: &mut Readings,
     ) {
-        let out = out.under(Heading::FAULTS);
+        let Readings { metrics, estimated_metrics, .. } = out;
+        let out = metrics.entry(Heading::FAULTS).or_default();
         let labels = labels(&self.plan, occurrences);
         for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
             if occurrence.from > end {
                 break; // The run ended before this occurrence.
             }
             let of = [labels[index].as_str()];
+            let first = out.len();
             self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
+            if has_estimated_workload(&self.plan) {
+                estimated_metrics.extend(out[first..].iter().map(|it| it.name.clone()));
+            }
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
             if self.disturbing.contains(&index) {
                 let period = (occurrence.from, occurrence.until.filter(|&until| until <= end));
-                out.extend(collectors.iter().filter_map(|one| one.after_fault(of[0], period, end)));
+                for metric in collectors.iter().filter_map(|it| it.after_fault(of[0], period, end))
+                {
+                    out.extend(self.attribute_recovery(metric, occurrence, occurrences, end));
+                }
             }
             if let Some(spent) = occurrence.packets_sent(sent).filter(|_| !is_over_at_once) {
                 out.push(faults::PACKETS_SENT.count(&of, spent as f64));

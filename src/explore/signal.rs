@@ -485,7 +485,9 @@ fn evaluate_pulses(
         Mode::Always => match p.first_bad {
             None if are_events => (Pass, logged()),
             None => (Pass, format!("{all} of {all} lookups passed")),
-            Some(at) => (Fail, format!("{} of {all} lookups failed, first at {at}", p.bad)),
+            Some(at) => {
+                (Fail, format!("{} of {all} lookups violated the condition, first at {at}", p.bad))
+            }
         },
         Mode::Never => match p.first_good {
             None => (Pass, format!("0 of {all} lookups matched")),

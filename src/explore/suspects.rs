@@ -51,7 +51,7 @@ impl Harm {
 
 /// How closely a fault is involved in a lookup.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Involvement {
+pub(super) enum Involvement {
     /// The fault hit something that the lookup may depend on, such as replication or a shared disk.
     Indirect,
     /// The fault hit the client, the name's owner, a server, or the path from the client to them.
@@ -104,14 +104,14 @@ impl Suspects {
         }
     }
 
-    /// Returns the indices of the occurrences that are most likely to have harmed `lookup`, and
-    /// whether those are directly involved and still active.
+    /// Returns the indices of the occurrences that are most likely to have harmed `lookup`. If there
+    /// are any, also returns their involvement and whether they are still active.
     pub(super) fn of(
         &mut self,
         lookup: &Lookup,
         harm: Harm,
         run: FaultView<'_>,
-    ) -> (Vec<usize>, bool) {
+    ) -> (Vec<usize>, Option<(Involvement, bool)>) {
         self.advance(lookup, run.occurrences);
         let answered = self.answered.get(lookup.client as usize).copied().unwrap_or(0);
         let rank = |suspect: &Suspect| {
@@ -125,7 +125,7 @@ impl Suspects {
         let ranked = Vec::from_iter(self.recent.iter().filter_map(rank));
         let best = ranked.iter().map(|it| it.0).max();
         let indices = ranked.iter().filter(|it| Some(it.0) == best).map(|it| it.1).collect();
-        (indices, best == Some((Involvement::Direct, SimTime::MAX)))
+        (indices, best.map(|(involvement, end)| (involvement, end == SimTime::MAX)))
     }
 
     /// Adds the occurrences that have begun, and drops those that ended long ago or have recurred.

@@ -23,10 +23,6 @@ pub(super) struct CountedLookups {
     hits: u64,
     /// The total number of lookups counted, including those in `hits`.
     pub(super) all: u64,
-    /// The number of lookups that returned the address of a host that was down. No lookup could
-    /// have succeeded in that situation, so these are excluded from `all`. The verdict reports
-    /// their number separately.
-    ghosts: u64,
     /// The time at which the condition last changed between satisfied and not satisfied.
     pub(super) changed_at: Option<SimTime>,
 }
@@ -34,7 +30,13 @@ pub(super) struct CountedLookups {
 impl CountedLookups {
     /// Returns whether the counts satisfy the condition.
     pub(super) fn holds(&self, tally: &Tally) -> bool {
-        (tally.holds)(self.hits, self.all)
+        self.holds_with_misses(tally, 0)
+    }
+
+    /// Returns whether the counts would satisfy the condition after `more` lookups without the
+    /// outcome being counted.
+    pub(super) fn holds_with_misses(&self, tally: &Tally, more: u64) -> bool {
+        (tally.holds)(self.hits, self.all + more)
     }
 }
 
@@ -60,9 +62,7 @@ pub(super) fn count(
     counted: &mut [CountedLookups],
 ) -> bool {
     let mut has_changed = false;
-    let (hit, counts) = (tally.counts)(answer);
-    let ghost = !counts && answer == LookupResult::Ghost;
-    if !(counts || ghost) || client.index_in(&tally.hosts).is_none() {
+    if client.index_in(&tally.hosts).is_none() {
         return false;
     }
     let end = intervals.partition_point(|&(from, _)| from <= at);
@@ -74,10 +74,9 @@ pub(super) fn count(
         }
         if at <= until {
             let held = (counted.all > 0).then(|| counted.holds(tally));
-            counted.hits += u64::from(hit);
-            counted.all += u64::from(counts);
-            counted.ghosts += u64::from(ghost);
-            if counts && held != Some(counted.holds(tally)) {
+            counted.hits += u64::from((tally.counts)(answer));
+            counted.all += 1;
+            if held != Some(counted.holds(tally)) {
                 (counted.changed_at, has_changed) = (Some(at), true);
             }
         }
@@ -100,12 +99,8 @@ pub(super) fn evaluate_tallies(
     end: SimTime,
 ) -> VerdictWithDetail {
     let seen: Vec<&CountedInterval> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
-    let ghosts = match all.iter().map(|(_, counted)| counted.ghosts).sum::<u64>() {
-        0 => String::new(),
-        n => format!("; excludes {n} that resolved to a host that was down"),
-    };
     if seen.is_empty() {
-        return (Verdict::Inconclusive, format!("{}{ghosts}", tally.none));
+        return (Verdict::Inconclusive, "no lookup finished in that period".into());
     }
     let text = |t: &CountedLookups| {
         let share = with_unit(t.hits as f64 * 100.0 / t.all as f64, "%");
@@ -129,7 +124,7 @@ pub(super) fn evaluate_tallies(
         (_, None, _) => {
             let (hits, all) =
                 seen.iter().fold((0, 0), |sum, (_, t)| (sum.0 + t.hits, sum.1 + t.all));
-            (Verdict::Pass, text(&CountedLookups { hits, all, ..Default::default() }) + &ghosts)
+            (Verdict::Pass, text(&CountedLookups { hits, all, ..Default::default() }))
         }
     }
 }

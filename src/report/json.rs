@@ -29,6 +29,8 @@ struct RunSummary<'a> {
     wall_s: Option<f64>,
     expectations: &'a [ExpectationResult],
     metrics: OrderedObject<&'a Metric>,
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    estimated_metrics: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -63,6 +65,9 @@ struct FaultJson<'a> {
     /// Whether another fault may have caused some of the damage. Present only if `true`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_shared: bool,
+    /// Whether the fault is charged only because of its timing. Present only if `true`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_inferred: bool,
 }
 
 /// A JSON object whose keys keep their order.
@@ -96,8 +101,8 @@ pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
 }
 
 fn fault(fault: &FaultSpan) -> FaultJson<'_> {
-    let FaultSpan { ref name, ref hit, from, until, packets, is_shared, .. } = *fault;
-    FaultJson { name, hit, from_s: from, until_s: until, packets, is_shared }
+    let FaultSpan { ref name, ref hit, from, until, packets, is_shared, is_inferred, .. } = *fault;
+    FaultJson { name, hit, from_s: from, until_s: until, packets, is_shared, is_inferred }
 }
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
@@ -112,6 +117,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         wall_s,
         expectations: &result.expectations,
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
+        estimated_metrics: &result.estimated_metrics,
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),

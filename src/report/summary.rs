@@ -230,7 +230,8 @@ fn expectations(out: &mut String, result: &RunResult, limits: Limits, style: Sty
         }
     }
     let marks = shown.iter().map(|e| mark(e.verdict).len()).max().unwrap_or(0);
-    let is_detailed = |e: &ExpectationResult| limits.verbose || e.verdict != Verdict::Pass;
+    let is_detailed =
+        |e: &ExpectationResult| limits.verbose || e.verdict != Verdict::Pass || e.has_caveat();
     let names = shown.iter().filter(|e| is_detailed(e)).map(|e| columns(&one_line(&e.title())));
     let names = names.filter(|&n| n <= NAME_COLUMN_MAX).max().unwrap_or(0);
     let indent = 2 + marks + 2;
@@ -356,8 +357,12 @@ pub(super) fn brief(m: &Metric) -> String {
     match maximum(m) {
         _ if m.n == 0 => "not measured".to_string(),
         max if is_single(m) => max,
-        max if max == value(m.min, &m.unit) => {
+        max if value(m.max, &m.unit) == value(m.min, &m.unit) => {
             format!("{max} ({} times)", super::format::grouped(m.n))
+        }
+        // Either value may be the unfinished one.
+        max if m.n == 2 && m.is_lower_bound => {
+            format!("at least {} and {max}", value(m.min, &m.unit))
         }
         max if m.n == 2 => format!("{} and {max}", value(m.min, &m.unit)),
         max => {

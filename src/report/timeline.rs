@@ -56,12 +56,19 @@ pub(super) fn describe_cost(
             Some(it) if *it == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
             _ => brief(metric),
         };
-        figures.push(format!("{}: {figure}", definition.map_or(&*metric.name, |it| it.title)));
+        let title = definition.map_or(&*metric.name, |it| it.title);
+        figures.push(format!(
+            "{title}{}: {figure}",
+            super::format::estimate_mark(result, &metric.name)
+        ));
     }
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));
     if fault.is_shared {
         figures.push("Shared with other faults".into());
+    }
+    if fault.is_inferred {
+        figures.push("Cause inferred from timing".into());
     }
     figures
 }

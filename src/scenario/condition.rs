@@ -99,9 +99,8 @@ pub struct Tally {
     /// The length of the windows to which the limit applies; `None` applies it to the whole
     /// interval.
     pub window: Option<SimDuration>,
-    /// Decides how a lookup with the given result is counted. Returns whether the lookup counts
-    /// against the limit, and whether it counts toward the total number of lookups.
-    pub counts: fn(LookupResult) -> (bool, bool),
+    /// Returns `true` if a lookup with the given result counts against the limit.
+    pub counts: fn(LookupResult) -> bool,
     /// Returns `true` if the limit is met. The first argument is the number of lookups whose
     /// outcome counts against the limit. The second is the total number of lookups counted.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,
@@ -110,8 +109,6 @@ pub struct Tally {
     pub is_final: bool,
     /// The predicate for the lookups that count against the limit, such as `succeeded`.
     pub outcome: &'static str,
-    /// The message reported if no lookup was counted.
-    pub none: &'static str,
 }
 
 /// A limit on one statistic of a metric.

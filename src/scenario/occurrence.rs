@@ -111,6 +111,11 @@ impl Occurrence {
         !self.rules.is_empty() || !self.broken.is_empty()
     }
 
+    /// Returns `true` if the occurrence adds a rule for the packets on a link.
+    pub fn impairs_link(&self, world: &World) -> bool {
+        self.rules.iter().any(|&rule| world.net.rule(rule).0.effect.link().is_some())
+    }
+
     /// Returns `true` if the occurrence acts on the packets between `a` and `b` at time `now`, or
     /// may have done so before it ended.
     pub fn lies_between(&self, a: Endpoint, b: Endpoint, now: SimTime, world: &World) -> bool {
@@ -185,7 +190,12 @@ impl Occurrence {
             .iter()
             .map(|&carrier| stopped(state.dropped_packets(carrier, self.index, world)));
         let both = rules.chain(parts).reduce(|a, b| PacketsHit { count: a.count + b.count, ..a });
-        both.or_else(|| Some(stopped(self.missed?.increase(self.missed_so_far(world)))))
+        // A host that was already off would have missed the packets anyway.
+        let missed = |span: CounterSpan| match self.no_effect_reason {
+            Some(_) => 0,
+            None => span.increase(self.missed_so_far(world)),
+        };
+        both.or_else(|| self.missed.map(missed).map(stopped))
     }
 }
 

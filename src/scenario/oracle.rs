@@ -127,6 +127,10 @@ pub trait OracleSink {
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     /// Reports a completed lookup.
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>);
+
+    /// Reports, from [`Oracle::end`], a lookup that is still in progress. `so_far` describes the
+    /// lookup as if it had just failed.
+    fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
     /// Reports that a client has detected a host failure. `is_gone` identifies the failed host by
     /// returning `true` for it.
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);

@@ -7,8 +7,9 @@
 //!
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
+use super::plan::Plan;
 use super::types::HostRef;
-use super::world_plan::{HostPlan, WorldPlan};
+use super::world_plan::HostPlan;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::net::Endpoint;
 use winstorm_sim::{HostEventKind, HostId, ProtocolEvent, World};
@@ -52,7 +53,7 @@ pub fn endpoint(host: HostRef, world: &World) -> Endpoint {
 
 /// Determines which of `servers` are unreachable, and emits [`Reachable`] for each change. Call
 /// this after a fault or step may have changed the network.
-pub fn update_reachability(servers: &[HostRef], plan: &WorldPlan, world: &mut World, now: SimTime) {
+pub fn update_reachability(servers: &[HostRef], plan: &Plan, world: &mut World, now: SimTime) {
     for &server in servers {
         let (id, is_cut_off) = (server.id(), is_cut_off(server, plan, world, now));
         if is_cut_off != is_unreachable(id, world) {
@@ -63,7 +64,17 @@ pub fn update_reachability(servers: &[HostRef], plan: &WorldPlan, world: &mut Wo
     }
 }
 
-fn is_cut_off(server: HostRef, plan: &WorldPlan, world: &World, now: SimTime) -> bool {
+/// Returns the port on which `server` serves its clients, if the host needs no other.
+fn only_port(server: HostRef, plan: &Plan) -> Option<u16> {
+    let mut services = plan.plugins().setups().filter(|it| it.process_name(plan, server).is_some());
+    let port = services.next()?.client_port()?;
+    let has_others = services.next().is_some()
+        || !plan.group_of(server).programs.is_empty()
+        || plan.installed.iter().any(|it| it.hosts.contains(&server));
+    (!has_others).then_some(port)
+}
+
+fn is_cut_off(server: HostRef, plan: &Plan, world: &World, now: SimTime) -> bool {
     let net = &world.net;
     // The adapters of a host that is off are down too, but they come up with the host.
     let is_unplugged = |adapter| world.host(server.id()).is_up() && !net.is_interface_up(adapter);
@@ -71,12 +82,13 @@ fn is_cut_off(server: HostRef, plan: &WorldPlan, world: &World, now: SimTime) ->
     if !is_primary_unplugged && !net.has_faults(now) {
         return false;
     }
+    let port = only_port(server, plan);
     let mut has_lost_a_client = false;
     for client in plan.host_refs().filter(|host| !is_server(&plan.hosts[host.index()])) {
         let there = endpoint(client, world);
         for (adapter, subnet, _) in world.adapters(server.id()) {
             let has_route = net.is_reachable(subnet, there.0);
-            if net.is_severed((subnet, ActorId(server.0)), there, now)
+            if net.is_severed_on(port, (subnet, ActorId(server.0)), there, now)
                 || has_route && is_unplugged(adapter)
             {
                 has_lost_a_client = true;

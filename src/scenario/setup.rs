@@ -137,6 +137,12 @@ pub trait Setup: Sync {
         0
     }
 
+    /// Returns the port on which clients reach the service that [`Setup::process_name`] names, if
+    /// there is only one.
+    fn client_port(&self) -> Option<u16> {
+        None
+    }
+
     /// Returns whether `host` can run one of the servers that [`Setup::name_server_count`] counts.
     fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
         false

@@ -20,6 +20,8 @@ pub struct WorkloadPlan {
     /// The scenario's explanation of why no expectation depends on this workload. `None` unless the
     /// workload is marked as background.
     pub background: Option<String>,
+    /// Whether the workload is a guess rather than an observation.
+    pub is_estimated: bool,
 }
 
 /// A recurring activity of client hosts.

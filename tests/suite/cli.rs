@@ -74,7 +74,7 @@ fn inconclusive_is_5_unless_something_failed() {
     // that sweep later.
     let (swept, drawn) = (folder.path().join("swept"), folder.path().join("drawn"));
     let sweep = ["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&swept)];
-    let named = "  inconclusive  it\n                no lookup that could have succeeded finished in that period\n";
+    let named = "  inconclusive  it\n                no lookup finished in that period\n";
     let printed = expect_code(5, &sweep).stdout;
     assert!(printed.starts_with("INCONCLUSIVE") && printed.contains(named), "{printed}");
     let chart = ["chart", arg(&swept), "--out", arg(&drawn)];

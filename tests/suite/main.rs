@@ -41,6 +41,7 @@ mod isolation;
 mod kb;
 mod keywords;
 mod language;
+mod lookup_rules;
 mod loopback;
 mod loopback_safety;
 mod loopback_support;

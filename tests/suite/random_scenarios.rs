@@ -96,6 +96,27 @@ fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute(
 }
 
 #[test]
+fn a_longer_outage_of_the_owner_of_a_name_does_not_improve_lookup_success() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(16) {
+        let (at, outage) = (random.between(SETTLED_S, 600), random.outage());
+        let owner = format!("{} = 'files'", random.pick(&["crash", "pause", "reboot"]));
+        let text = |lasts| {
+            random.network.clone()
+                + &fault("owner", at - 30, lasts, &owner)
+                + &fault("out", at + 60, Some(400), &outage)
+        };
+        let results = [Some(20), Some(600), None].map(|lasts| run(&text(lasts)));
+        let harms = results.each_ref().map(|it| harm(it, SUCCESS));
+        // The runs differ in the timing of single lookups.
+        let slack = 200.0 / harm(&results[0], "lookup.count");
+        assert!(harms.is_sorted_by(|a, b| a - slack <= *b), "{harms:?} in\n{}", text(None));
+        coverage.count("failures of the short outage", harms[0] > slack);
+    }
+    coverage.assert_at_least(4);
+}
+
+#[test]
 fn a_paused_server_counts_as_down() {
     let mut coverage = Coverage::default();
     for mut random in generators(24) {
@@ -136,6 +157,25 @@ fn a_fault_without_effect_costs_nothing() {
         }
     }
     coverage.assert_at_least(2);
+}
+
+#[test]
+fn a_crash_of_a_server_that_is_already_off_costs_nothing() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(12) {
+        let at = random.between(SETTLED_S, 600);
+        let text = random.network.clone()
+            + &fault("out", at, Some(600), "power_cut = 'wins-*'")
+            + &fault("harmless", at + 60, Some(400), "crash = 'wins-*'");
+        let result = run(&text);
+        let is_cost = |it: &&&Metric| it.max > 0.0 && !it.name.ends_with("packets_sent");
+        assert_eq!(result.fault_metrics()[1].iter().find(is_cost), None, "{text}");
+        let dropped = |index: usize| result.faults[index].packets.map_or(0, |it| it.count);
+        assert_eq!(dropped(1), 0, "{text}");
+        assert!(!result.faults[0].is_shared, "{text}");
+        coverage.count("packets", dropped(0) > 0);
+    }
+    coverage.assert_at_least(4);
 }
 
 #[test]

@@ -179,11 +179,7 @@ fn a_stale_answer_counts_as_stale_in_every_metric() {
     assert!(stale > 50.0, "{stale}");
     assert_eq!(stale, figure(&result, "fault.outage.stale_answers"));
     assert_eq!(stale, figure(&result, "loss.stale_answers"));
-    let detail = &result.expectations[0].detail;
-    assert!(
-        detail.ends_with(&format!("; excludes {stale} that resolved to a host that was down")),
-        "{detail}"
-    );
+    assert_eq!(stale, figure(&result, "lookup.host_down"));
 }
 
 #[test]

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::impact::{ImpactCause, NOTICED_NS};
-use winstorm_scenario::metrics::lookups::LookupResult::{self, Failed, Ghost, Right, Stale, Wrong};
+use winstorm_scenario::metrics::lookups::LookupResult::{
+    self, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
+};
 use winstorm_scenario::metrics::{
     Cause, CauseKind, ExpectationKind, Findings, RunResult, Violation,
 };
@@ -176,8 +178,8 @@ fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
                 (test(ended) == Some(false)).then_some(SimDuration::ZERO)
             }
             ConditionEvaluation::Tally(tally) if is_wanted => {
-                let (is_hit, counts) = (tally.counts)(ended.lookup.answer);
-                let is_bad = counts && !(tally.holds)(is_hit.into(), 1);
+                let is_hit = (tally.counts)(ended.lookup.answer);
+                let is_bad = !(tally.holds)(is_hit.into(), 1);
                 let is_counted = HostRef(ended.lookup.client).index_in(&tally.hosts).is_some();
                 (is_bad && is_counted).then_some(SimDuration::ZERO)
             }
@@ -219,9 +221,11 @@ fn severity_for(
         "lookup.wrong" => is(&[Wrong]),
         "lookup.host_down" => is(&[Ghost]),
         "loss.stale_answers" | "fault.LABEL.stale_answers" => is(&[Stale, Wrong, Ghost]),
-        "lookup.success" | "impact.cut_off" => is(&[Failed, Stale, Wrong]),
-        "lookup.within_1s"
-        | "name.still_unresolved"
+        "lookup.absent" => is(&[RightlyAbsent]),
+        "lookup.success" => !is(&[Right]),
+        "lookup.within_1s" => !is(&[Right]) || is_slow(ended),
+        "impact.cut_off" => is(&[Failed, Stale, Wrong]),
+        "name.still_unresolved"
         | "name.unresolved_time"
         | "loss.unresolved_time"
         | "fault.LABEL.unresolved_time"

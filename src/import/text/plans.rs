@@ -78,6 +78,10 @@ impl ImportedNetwork {
                 },
             );
             let origin = if observed.is_some() { "seen" } else { "guessed" };
+            if observed.is_none() {
+                page.line(format_args!("[workload.{origin}-{n}]"));
+                page.set("estimated", true);
+            }
             page.line(format_args!("[workload.{origin}-{n}.lookups]"));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
             page.list("names", demand.names.iter().map(|it| name_text(it, self.code_page)));

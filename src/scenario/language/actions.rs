@@ -14,10 +14,18 @@ const BACKGROUND: Key = key(
      --each-entry`. Default: an expectation must fail if the entry is removed.",
 );
 
+/// The `estimated` key of workloads.
+const ESTIMATED: Key = key(
+    "estimated",
+    Switch,
+    "Whether the workload is a guess. Metrics and expectations that depend on lookups then say so. \
+     Default: false.",
+);
+
 /// The keys of a `[workload.…]` entry.
 pub static WORKLOAD: Spec = Spec {
     choices: &[Choice::among("what the clients do", KeywordKind::Workload)],
-    ..spec("a workload", &[BACKGROUND])
+    ..spec("a workload", &[BACKGROUND, ESTIMATED])
 };
 
 /// The key of an entry that expands to several faults or steps.

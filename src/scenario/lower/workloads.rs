@@ -25,7 +25,13 @@ impl PlanBuilder<'_> {
             if let Some(what) = self.read_first_keyword(table, |p| p.keywords.workloads) {
                 let background = table.text("background").map(str::to_string);
                 let name = entry.key.clone();
-                self.plan.workloads.push(WorkloadPlan { name, workload: what, background });
+                let is_estimated = table.switch("estimated").unwrap_or(false);
+                self.plan.workloads.push(WorkloadPlan {
+                    name,
+                    workload: what,
+                    background,
+                    is_estimated,
+                });
             }
         }
     }

@@ -82,6 +82,8 @@ pub struct Caption {
 pub struct Readings {
     /// The metrics, grouped by display section.
     pub metrics: SortedMap<Heading, Vec<Metric>>,
+    /// See [`super::RunResult::estimated_metrics`].
+    pub estimated_metrics: Vec<String>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

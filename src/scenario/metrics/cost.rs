@@ -51,8 +51,8 @@ impl RunResult {
         until.unwrap_or(SimTime::ZERO + self.sim_time).since(from)
     }
 
-    /// Sets [`FaultSpan::is_shared`] for each measured fault whose interruptions or convergence
-    /// time another fault may have caused or prolonged.
+    /// Sets [`FaultSpan::is_shared`] for each measured fault whose interruptions another fault may
+    /// have caused or prolonged.
     pub fn mark_shared_costs(&mut self) {
         let is_shared = |(index, metrics): (usize, &Vec<&Metric>)| {
             let fault = &self.faults[index];
@@ -62,13 +62,11 @@ impl RunResult {
             };
             let mut periods =
                 self.interruptions.iter().flat_map(|it| it.caused_by(fault, &self.faults));
-            let convergence = value_of(&CONVERGENCE_TIME, metrics);
             !metrics.is_empty()
-                && (convergence > 0.0 && has_other(fault.from, fault.until + convergence)
-                    || periods.any(|period| {
-                        let from = period.0.as_secs_f64();
-                        has_other(from, from + self.length_of(&period).as_secs_f64())
-                    }))
+                && periods.any(|period| {
+                    let from = period.0.as_secs_f64();
+                    has_other(from, from + self.length_of(&period).as_secs_f64())
+                })
         };
         let shared = Vec::from_iter(self.fault_metrics().iter().enumerate().map(is_shared));
         self.faults.iter_mut().zip(shared).for_each(|(fault, is)| fault.is_shared |= is);

@@ -37,7 +37,8 @@ metrics! {
         "s", Less, disturbs_replication, Cost,
         "The time from the end of the fault until all WINS servers were running and their \
          databases agreed, or until the run ended. For a fault that never ends, the time for which \
-         it has prevented that agreement.";
+         it has prevented that agreement. Absent if most of the time was spent waiting for another \
+         fault to end.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
     FAMILY = "swarm.FAMILY.faults", "Injected {FAMILY} faults", "1", Neither, always,

@@ -10,12 +10,11 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 metrics! {
     SUCCESS = latest "lookup.success", "Lookups answered correctly",
         "%", More, has_lookups, Headline,
-        "The percentage of lookups that got a correct answer, however late, among all lookups \
-         that could have succeeded.";
+        "The percentage of all lookups that got a correct answer, however late. A lookup of a host \
+         that is down or paused has no correct answer.";
     PROMPT = latest "lookup.within_1s", "Lookups answered within 1 s",
         "%", More, has_lookups, Headline,
-        "The percentage of lookups that got a correct answer within 1 s, among all lookups that \
-         could have succeeded.";
+        "The percentage of all lookups that got a correct answer within 1 s.";
     COUNT = "lookup.count", "Lookups", "lookups", Neither, has_lookups, Headline,
         "The number of completed lookups, whatever their outcome.";
     FAILED = "lookup.failed", "Failed lookups", "lookups", Less, has_lookups, Cost,
@@ -28,8 +27,11 @@ metrics! {
         "The number of lookups that returned an address that no owner of the name ever had.";
     GHOST = "lookup.host_down", "Stale answers for a host that was down",
         "lookups", Less, has_lookups, Cost,
-        "The number of lookups in `lookup.stale` for which the name's owner was down or paused. \
-         These lookups could not have succeeded, so `lookup.success` excludes them.";
+        "The number of lookups in `lookup.stale` for which the name's owner was down or paused.";
+    ABSENT = "lookup.absent", "Unresolved lookups of a host that was down",
+        "lookups", Less, has_lookups, Cost,
+        "The number of lookups that got no response or a negative response while the name's owner \
+         was down or paused.";
     SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups, Cost,
         "The number of lookups that got a correct answer after more than 1 s.";
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
@@ -65,12 +67,12 @@ pub enum LookupResult {
     Failed,
     /// The lookup returned an address although the host that holds the name is down.
     Ghost,
-    /// The lookup returned no address, and the host that holds the name is down. This result is
-    /// correct but does not help the client.
+    /// The lookup returned no address, and the host that holds the name is down. The lookup did
+    /// not succeed, but name resolution need not be to blame.
     RightlyAbsent,
 }
 
-/// The possible outcomes of a lookup that could have succeeded.
+/// The possible outcomes of a lookup while the name's owner is running.
 pub const EVALUATED_RESULTS: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
@@ -172,6 +174,10 @@ pub struct Lookups {
     windows: Vec<Window>,
     totals: [u64; RESULT_KINDS],
     slow: u64,
+    /// The longest time that a correct answer took.
+    longest_success: SimDuration,
+    /// The number of lookups that were overdue when the run ended.
+    overdue: u64,
     time: Distribution,
     /// The ongoing outages, keyed by `(client, target)`.
     unresolved: SortedMap<(u32, u32), OpenOutage>,
@@ -209,6 +215,7 @@ impl Lookups {
                 return None;
             }
             LookupResult::Right => {
+                self.longest_success = self.longest_success.max(took);
                 let own = self.unresolved.remove(&pair);
                 let others = (lookup.client, 0)..=(lookup.client, u32::MAX);
                 for (_, open) in self.unresolved.range_mut(others) {
@@ -229,6 +236,19 @@ impl Lookups {
         };
         self.outages.record_duration(until.since(since));
         Some(Outage { since, until, is_over: true })
+    }
+
+    /// Records a lookup that is still in progress at the end of the run, and returns whether it is
+    /// *overdue*: slow, and slower than every correct answer of the run. Other unfinished lookups
+    /// are routine work, and are ignored.
+    pub fn record_unfinished(&mut self, lookup: &Lookup) -> bool {
+        let so_far = lookup.ended.since(lookup.started);
+        let is_overdue = so_far > self.slow_after.max(self.longest_success);
+        if is_overdue {
+            self.overdue += 1;
+            self.time.record_pending(so_far);
+        }
+        is_overdue
     }
 
     /// Closes the outages that are still open at the end of the run, and returns them.
@@ -263,10 +283,12 @@ impl Lookups {
     }
 
     /// Returns the number of correct answers, including slow ones, and the number of lookups that
-    /// could have succeeded.
+    /// completed or were overdue at the end.
+    ///
+    /// Lookups of a host that is down are not excluded. They might have failed for another reason
+    /// too, so a longer outage of that host would improve the ratio.
     pub fn success(&self) -> (u64, u64) {
-        let evaluated = EVALUATED_RESULTS.iter().map(|&answer| self.total(answer)).sum();
-        (self.total(LookupResult::Right), evaluated)
+        (self.total(LookupResult::Right), self.count() + self.overdue)
     }
 
     /// Appends the lookup metrics to `out`.
@@ -285,6 +307,7 @@ impl Lookups {
             out.push(STALE.count(&[], total(LookupResult::Stale) + total(LookupResult::Ghost)));
             out.push(WRONG.count(&[], total(LookupResult::Wrong)));
             out.push(GHOST.count(&[], total(LookupResult::Ghost)));
+            out.push(ABSENT.count(&[], total(LookupResult::RightlyAbsent)));
             out.push(SLOW.count(&[], self.slow as f64));
             out.push(STILL_UNRESOLVED.count(&[], self.unresolved.len() as f64));
         }
@@ -309,8 +332,7 @@ impl Lookups {
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
                 right += u64::from(w.answers[LookupResult::Right as usize] - late);
-                evaluated +=
-                    EVALUATED_RESULTS.map(|a| u64::from(w.answers[a as usize])).iter().sum::<u64>();
+                evaluated += w.answers.map(u64::from).iter().sum::<u64>();
             }
             if evaluated > 0 {
                 let end = (index as u64 + 1) * self.window.0;
@@ -382,6 +404,15 @@ mod tests {
         gone.record(&lookup(10, 80, LookupResult::Failed));
         let over = gone.record(&lookup(300, 301, LookupResult::RightlyAbsent));
         assert_eq!(over, Some(Outage { since: at(10), until: at(80), is_over: true }));
+    }
+
+    #[test]
+    fn an_unfinished_lookup_counts_once_it_is_slower_than_every_success() {
+        let mut l = lookups();
+        l.record(&lookup(0, 5, LookupResult::Right));
+        assert!(!l.record_unfinished(&lookup(96, 100, LookupResult::Failed)));
+        assert!(l.record_unfinished(&lookup(94, 100, LookupResult::Failed)));
+        assert_eq!((l.success(), l.time.is_lower_bound()), ((1, 2), true));
     }
 
     #[test]

@@ -10,8 +10,9 @@
 //! *Lost registrations.* A running host believes that its server name (suffix `<20>`) is
 //! registered, but no running name server has an active record of it with the host's address.
 //! While no server is running, a name that a server had granted keeps its status, and the surviving
-//! database is evaluated when a server runs again; any other name is lost. A name that reappears
-//! within `LOST_AFTER` is considered to have been in transit.
+//! database is evaluated when a server runs again; any other name is lost. A server whose disk was
+//! erased counts as running with an empty database. A name that reappears within
+//! `LOST_AFTER` is considered to have been in transit.
 
 use super::definition::metrics;
 use super::lookups::{Lookup, LookupResult};
@@ -32,8 +33,8 @@ metrics! {
     LOST_REGISTRATIONS = "loss.lost_registrations", "Lost registrations",
         "names", Less, has_server, Cost,
         "The number of server names of running hosts that were missing from every running WINS \
-         server for more than a minute. While no server is running, only the names that no server \
-         had accepted are missing.";
+         server for more than a minute. While no server is running and none has lost its disk, \
+         only the names that no server had accepted are missing.";
 }
 
 /// The time for which a name may be missing from all name servers before its registration counts as

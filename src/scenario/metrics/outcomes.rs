@@ -25,6 +25,17 @@ pub struct Note {
     pub rendered: String,
 }
 
+impl Note {
+    /// Returns `true` if the warning says that the simulation ignores a setting which a real
+    /// system obeys.
+    pub fn is_about_unsimulated_setting(&self) -> bool {
+        self.message.contains(" is not simulated: ")
+    }
+}
+
+/// The text that precedes each caveat in [`ExpectationResult::detail`].
+const CAVEAT: &str = "; caveat: ";
+
 /// The outcome of an expectation or of a whole run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -187,6 +198,10 @@ pub struct FaultSpan {
     /// Whether another fault may have caused some of the damage that is charged to this one.
     #[serde(skip)]
     pub is_shared: bool,
+    /// Whether the fault is charged with lookups only because of its timing, although it hit
+    /// neither the client, the name's owner, a server nor the path between them.
+    #[serde(skip)]
+    pub is_inferred: bool,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
     /// The number of failed, wrong or slow lookups that are attributed to this fault. Faults are
@@ -293,6 +308,16 @@ impl ExpectationResult {
                 lookup: None,
             }),
         }
+    }
+
+    /// Adds to the detail that the verdict depends on a guess, or on something that is not modeled.
+    pub fn add_caveat(&mut self, caveat: &str) {
+        self.detail.extend([CAVEAT, caveat]);
+    }
+
+    /// Returns `true` if the detail has a caveat, in which case reports show it even for a pass.
+    pub fn has_caveat(&self) -> bool {
+        self.detail.contains(CAVEAT)
     }
 
     /// Returns the title shown in reports. See [`ExpectationKind::title`].

@@ -90,7 +90,7 @@ pub type Tally = Vec<(f64, u32)>;
 pub struct Activity {
     /// The client requests that each server answered, as `(service, host name, requests)`.
     pub answers: Vec<(&'static str, String, Tally)>,
-    /// The lookups that could have succeeded.
+    /// All completed lookups.
     pub lookups: Tally,
     /// The lookups that returned a correct answer.
     pub correct: Tally,

@@ -32,7 +32,7 @@ pub struct RunResult {
     pub events: u64,
     /// The number of events dispatched by the end of each of a few hundred slices of the run.
     pub events_by_time: Vec<(SimTime, u64)>,
-    /// The number of lookups that could have succeeded.
+    /// The number of lookups of names whose owner was running.
     pub evaluated_lookups: u64,
     /// The calendar time at the start of the run, in seconds since 1970 (UTC); 0 if unspecified.
     pub epoch_unix_s: u64,
@@ -50,6 +50,8 @@ pub struct RunResult {
     pub metrics: Vec<Metric>,
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
+    /// The names of the metrics that depend on a workload that is marked as `estimated`.
+    pub estimated_metrics: Vec<String>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

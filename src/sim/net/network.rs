@@ -970,8 +970,23 @@ impl Network {
     /// Returns `true` if a fault stops all packets between `a` and `b` in at least one direction.
     /// The state of the hosts and their interfaces is ignored, and no counter is updated.
     pub fn is_severed(&self, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
-        self.outages.separate(a.0, b.0)
-            || self.rules.effects(now).any(|it| it.drops_everything() && it.applies_between(a, b))
+        self.is_severed_on(None, a, b, now)
+    }
+
+    /// Like [`Network::is_severed`], but considers only packets to `port`, if one is given.
+    pub fn is_severed_on(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        let total = || self.rules.effects(now).filter(|it| it.drops_everything(port));
+        if self.outages.separate(a.0, b.0) || total().any(|it| it.applies_between(a, b)) {
+            return true;
+        }
+        // A link that loses every packet separates the same subnets as a link that is down.
+        let mut lossy = total().filter_map(super::rules::RuleEffect::link).peekable();
+        a.0 != b.0 && lossy.peek().is_some() && {
+            let mut outages = self.outages.clone();
+            lossy.for_each(|link| outages.set(Carrier::Link(link), false));
+            outages.compute(&self.subnets, &self.routers, &self.links, &self.media);
+            outages.separate(a.0, b.0)
+        }
     }
 
     /// Adds a fault rule, which takes effect automatically during its time window.

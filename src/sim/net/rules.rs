@@ -341,11 +341,22 @@ impl RuleEffect {
         })
     }
 
-    /// Returns `true` if the rule drops every packet to which it applies, whatever its port.
-    pub(super) fn drops_everything(&self) -> bool {
+    /// Returns the link to which the rule is limited, if any.
+    pub fn link(&self) -> Option<LinkId> {
+        match *self {
+            RuleEffect::Impair { scope: RuleScope::Link(link), .. } => Some(link),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if the rule drops every packet to which it applies and that is sent to
+    /// `port`, or to any port if `port` is `None`.
+    pub(super) fn drops_everything(&self, port: Option<u16>) -> bool {
         match self {
             RuleEffect::Partition { .. } => true,
-            RuleEffect::Block(filter) => filter.ports.is_empty() && !filter.only_broadcasts,
+            RuleEffect::Block(PacketFilter { ports, only_broadcasts, .. }) => {
+                !only_broadcasts && (ports.is_empty() || port.is_some_and(|it| ports.contains(&it)))
+            }
             RuleEffect::Impair { impairment, .. } => {
                 matches!(impairment, Impairment::Loss(odds) if odds.numerator >= odds.denominator)
             }

@@ -281,6 +281,10 @@ impl Setup for NameSetup {
         plan.server_on(host).map(|_| wins::SERVICE)
     }
 
+    fn client_port(&self) -> Option<u16> {
+        Some(winstorm_wire::name_service::PORT)
+    }
+
     fn serves_names(&self, plan: &WorldPlan, host: HostRef) -> bool {
         plan.server_on(host).is_some()
     }

@@ -60,7 +60,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "lookup_success",
             Table(&LOOKUP_SUCCESS),
-            "At least a given percentage of lookups succeeds.",
+            "At least a given percentage of lookups succeeds. A lookup of a host that is down does not.",
         ),
         "Users consider the network to be working if nearly every lookup succeeds.",
         |builder, table| {
@@ -80,17 +80,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let tally = Tally {
                 hosts,
                 window,
-                // A lookup does not count if the name's owner is down, because it could not have
-                // succeeded.
-                counts: |answer| {
-                    let counts =
-                        !matches!(answer, LookupResult::Ghost | LookupResult::RightlyAbsent);
-                    (answer == LookupResult::Right, counts)
-                },
+                counts: |answer| answer == LookupResult::Right,
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
                 outcome: "succeeded",
-                none: "no lookup that could have succeeded finished in that period",
             };
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
         },
@@ -118,8 +111,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
         "The server still returns the address that a computer had last week.",
         |builder, table| {
-            let limited =
-                |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
+            let limited = |answer| matches!(answer, LookupResult::Stale | LookupResult::Ghost);
             answer_limit(builder, table, ["are stale", "returned a stale answer"], limited)
         },
     ),
@@ -131,7 +123,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "A user is directed to a computer that never had this name.",
         |builder, table| {
-            let limited = |answer| (answer == LookupResult::Wrong, true);
+            let limited = |answer| answer == LookupResult::Wrong;
             answer_limit(builder, table, ["are wrong", "returned a wrong answer"], limited)
         },
     ),
@@ -411,7 +403,7 @@ fn answer_limit(
     builder: &mut PlanBuilder<'_>,
     table: &Table,
     [are, outcome]: [&'static str; 2],
-    counts: fn(LookupResult) -> (bool, bool),
+    counts: fn(LookupResult) -> bool,
 ) -> Option<Condition> {
     let hosts = querying_hosts(builder, table);
     let at_most = match table.count("at_most") {
@@ -436,7 +428,6 @@ fn answer_limit(
             Amount::Share(share) => share.is_never(),
         },
         outcome,
-        none: "no lookup finished in that period",
     };
     Some(Condition::new(description, Vec::new(), ConditionEvaluation::Tally(tally)))
 }

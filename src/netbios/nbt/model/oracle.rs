@@ -15,9 +15,10 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::metrics::lookups::Lookup;
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, World};
+use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{NetbiosName, Suffix};
 
 pub(super) struct NbtOracle {
@@ -27,8 +28,10 @@ pub(super) struct NbtOracle {
     /// The names that no server has a record of, as of the most recent report.
     unknown: SortedSet<NetbiosName>,
     truth: NameGroundTruth,
-    /// The outstanding lookups, by host and request number.
-    asked: SortedMap<(HostRef, u32), LookupTarget>,
+    /// The servers that have lost their database and have not started since.
+    wiped: SortedSet<HostRef>,
+    /// The outstanding lookups and their start times, by host and request number.
+    asked: SortedMap<(HostRef, u32), (LookupTarget, SimTime)>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
@@ -38,6 +41,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         held: UniqueNameHolders::default(),
         unknown: SortedSet::new(),
         truth: NameGroundTruth::new(plan),
+        wiped: SortedSet::new(),
         asked: SortedMap::new(),
     }))
 }
@@ -66,7 +70,18 @@ impl Oracle for NbtOracle {
             {
                 self.update_known(name, world, out)
             }
-            (_, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)) => {
+            (_, Some(event @ (WinsProtocolEvent::Up | WinsProtocolEvent::Down))) => {
+                if matches!(event, WinsProtocolEvent::Up) {
+                    self.wiped.remove(&host);
+                }
+                self.update_all(self.held.names().collect(), world, out);
+            }
+            // The database of a clustered server is on a shared disk, which a wipe spares.
+            (kind, _)
+                if kind.protocol_event::<DiskWiped>().is_some()
+                    && self.servers.iter().any(|it| self.plan.server_hosts(it) == [host]) =>
+            {
+                self.wiped.insert(host);
                 self.update_all(self.held.names().collect(), world, out);
             }
             (HostEventKind::Paused(_), _) if self.plan.server_on(host).is_some() => {
@@ -78,10 +93,19 @@ impl Oracle for NbtOracle {
 
     fn end(
         &mut self,
-        _: SimTime,
+        ended: SimTime,
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
+        for (&(host, _), &(asked, started)) in &self.asked {
+            let (client, answer) = (world.host(host.id()), LookupResult::Failed);
+            if client.is_running() {
+                let (site, target) = (client.subnet().0, self.truth.number(&asked));
+                let lookup = Lookup { client: host.0, site, target, started, ended, answer };
+                let (name, method) = (asked.name, LookupOutcome::DnsNotAsked);
+                out.lookup_unfinished(&CompletedLookup { lookup, name, found: &[], method });
+            }
+        }
         for host in self.plan.host_refs() {
             if world.host(host.id()).nbt().and_then(unregistered_name).is_some() {
                 let ended = RegistrationWaitEnded { is_registered: false };
@@ -123,11 +147,11 @@ impl NbtOracle {
     ) {
         match *event {
             NbtProtocolEvent::LookupStarted(request, target) => {
-                _ = self.asked.insert((host, request), target)
+                _ = self.asked.insert((host, request), (target, at))
             }
             NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
                 // A lookup is forgotten when its host goes down.
-                let Some(asked) = self.asked.remove(&(host, request)) else { return };
+                let Some((asked, _)) = self.asked.remove(&(host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
@@ -188,7 +212,7 @@ impl NbtOracle {
                 self.servers.iter().filter_map(|one| running_wins_at(*one, &self.plan, world));
             let records = running.map(|wins| wins.core().names.get(name, &scope));
             let mut records = records.peekable();
-            if records.peek().is_none() {
+            if records.peek().is_none() && self.wiped.is_empty() {
                 let mut own =
                     world.host(holder.id()).nbt().into_iter().flat_map(|it| it.owned_names());
                 let is_granted =
