@@ -160,7 +160,10 @@ fn results_that_depend_on_estimated_lookups_say_so() {
 
 #[test]
 fn a_verdict_mentions_settings_that_are_not_simulated() {
-    let registry = r"registry.'SYSTEM\CurrentControlSet\Services\NetBT\Parameters'.Frobnicate = 1";
+    let registry = r#"registry = '''
+[HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\NetBT\Parameters]
+"Frobnicate"=dword:00000001
+'''"#;
     let base = SITES.replace("host.idle = { ", &format!("host.idle = {{ {registry}, "));
     let result = run(&(base + ALL_SUCCEED));
     assert_contains(&summary_of(&result, 200), &["caveat: 1 registry setting not simulated"]);

@@ -100,7 +100,7 @@ fn a_longer_outage_of_the_owner_of_a_name_does_not_improve_lookup_success() {
     let mut coverage = Coverage::default();
     for mut random in generators(16) {
         let (at, outage) = (random.between(SETTLED_S, 600), random.outage());
-        let owner = format!("{} = 'files'", random.pick(&["crash", "pause", "reboot"]));
+        let owner = format!("{} = 'files'", random.pick(&["crash", "pause", "power_cut"]));
         let text = |lasts| {
             random.network.clone()
                 + &fault("owner", at - 30, lasts, &owner)
