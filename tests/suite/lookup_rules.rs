@@ -161,6 +161,8 @@ fn results_that_depend_on_estimated_lookups_say_so() {
 #[test]
 fn a_verdict_mentions_settings_that_are_not_simulated() {
     let registry = r#"registry = '''
+REGEDIT4
+
 [HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\NetBT\Parameters]
 "Frobnicate"=dword:00000001
 '''"#;
