@@ -21,10 +21,16 @@ pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
              {HOW_TO_VARY}."
         ));
     } else {
+        // If other results vary, only a constant reaction to a fault suggests timers in lockstep.
+        let varies = |metric: &ComparedMetric| {
+            let mut spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(sweep, c));
+            spreads.any(|it| it.interval.is_ok())
+        };
+        let is_uniform = !shown.iter().any(varies);
         let names = abbreviate_list(
             shown
                 .iter()
-                .filter(|it| has_no_spread(sweep, it))
+                .filter(|it| has_no_spread(sweep, it) && (is_uniform || it.is_time_until_event()))
                 .map(|it| &it.name)
                 .map(|name| format!("\"{name}\"")),
         );
