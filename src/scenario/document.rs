@@ -205,6 +205,11 @@ pub fn quoted(text: &str) -> String {
     literal.map_or_else(|| basic_string(text), |literal| literal.to_toml_value())
 }
 
+/// Formats `items` as a TOML array of strings.
+pub fn quoted_list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| quoted(&it.to_string()))).join(", "))
+}
+
 /// Formats `text` as a TOML string in double quotes.
 fn basic_string(text: &str) -> String {
     TomlStringBuilder::new(text).as_basic().to_toml_value()

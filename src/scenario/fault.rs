@@ -82,6 +82,8 @@ pub struct Fault {
     pub hosts: Option<HostTarget>,
     /// Whether the fault is instantaneous unless the scenario gives it a duration.
     pub is_instantaneous: bool,
+    /// The name of the service that the fault crashes, if any.
+    pub crashed_service: Option<String>,
     /// The duration used if the scenario gives none. `None` means the rest of the run.
     pub default_duration: Option<SimDuration>,
     /// Begins an occurrence and returns the action that undoes it.
@@ -106,6 +108,7 @@ impl Fault {
             description,
             hosts: None,
             is_instantaneous: false,
+            crashed_service: None,
             default_duration: None,
             begin: Box::new(begin),
             no_effect_check: Box::new(|_, _| None),

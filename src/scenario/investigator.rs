@@ -164,6 +164,24 @@ pub struct UnexpectedEvent(pub u32);
 /// and has one.
 pub struct HostUnavailable(pub HostRef);
 
+/// The question why a built-in service was not running on a host at some time in a period. There is
+/// no cause unless a fault crashed the service.
+pub struct CrashedService {
+    /// The host of the service.
+    pub host: HostRef,
+    /// The Windows name of the service, as `service_crash` accepts it.
+    pub service: String,
+    /// The start and the end of the period.
+    pub period: (SimTime, SimTime),
+}
+
+impl CrashedService {
+    /// Creates the question about `service` on `host` in `period`.
+    pub fn new(host: HostRef, service: &str, period: (SimTime, SimTime)) -> CrashedService {
+        CrashedService { host, service: service.into(), period }
+    }
+}
+
 /// The question why a host that obtains its address from a server has not obtained one.
 pub struct MissingAddress(pub HostRef);
 

@@ -109,8 +109,8 @@ pub use host_view::{HostView, NameReader};
 pub use installed::{InstalledPlan, InstalledService};
 pub use invariant::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 pub use investigator::{
-    FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator, LeaseOption,
-    MissingAddress, MissingName, UnexpectedEvent, Unreachable,
+    CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, Investigator,
+    LeaseOption, MissingAddress, MissingName, UnexpectedEvent, Unreachable,
 };
 pub use later_windows::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
@@ -144,7 +144,9 @@ pub use keyword::{
     BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
     Reporting, keyword, table_keyword,
 };
-pub use oracle::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
+pub use oracle::{
+    Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_at, host_name_at,
+};
 pub use suspect::Suspect;
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;

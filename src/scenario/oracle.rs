@@ -135,6 +135,10 @@ pub trait OracleSink {
 /// Returns the name of the host that currently has `address`, or the address as text if no host has
 /// it.
 pub fn host_name_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> String {
-    let host = world.net.interface_at(address).map(|at| HostRef(world.net.interface(at).2.0));
-    host.map_or(address.to_string(), |host| plan.name_of(host).into())
+    host_at(address, world).map_or(address.to_string(), |host| plan.name_of(host).into())
+}
+
+/// Returns the host that has `address` now.
+pub fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
+    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
 }

@@ -99,7 +99,7 @@ fn a_fault_is_named_with_its_label_and_time() {
         ("loss = { on = 'wan', odds = '100%' }", "network.loss-fault", "are lost"),
         ("delay = { on = 'wan', by = '9s' }", "network.delay-fault", "are late"),
         ("crash = 'wins'", "host.crashed", "wins crashed at 00:02"),
-        ("power_cut = 'wins'", "host.power-cut", "has not run since"),
+        ("power_cut = 'wins'", "host.power-cut", "was still not running at"),
         ("pause = 'wins'", "host.paused", "wins was paused"),
         ("reboot = 'wins', lasts = '5min'", "host.shut-down", "wins was shut down"),
     ] {

@@ -17,7 +17,7 @@ use winstorm_sim::{
 };
 
 /// The name of the relay agent service in Windows NT 4.0.
-const SERVICE: &str = "RelayAgent";
+pub(super) const SERVICE: &str = "RelayAgent";
 
 /// Returns a service definition that installs a DHCP relay agent, which forwards client requests to
 /// `servers`.

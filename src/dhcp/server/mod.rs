@@ -160,6 +160,11 @@ impl DhcpServer {
         self.pools.iter().flat_map(Pool::leases)
     }
 
+    /// Returns the number of addresses that the scope of `address` holds for unaccepted offers.
+    pub(crate) fn offered_in(&self, address: Ipv4Addr) -> usize {
+        self.scope_of(address).map_or(0, |scope| self.pools[scope].offered())
+    }
+
     /// Returns the lease for `address`, even if it has expired.
     pub(crate) fn lease_at(&self, address: Ipv4Addr) -> Option<&StoredLease> {
         self.pools[self.scope_of(address)?].lease(address)

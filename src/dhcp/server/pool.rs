@@ -109,6 +109,11 @@ impl Pool {
         })
     }
 
+    /// Returns the number of addresses that are held for offers.
+    pub(super) fn offered(&self) -> usize {
+        self.offers.len()
+    }
+
     /// Returns the number of addresses that are leased or bad.
     pub(super) fn used(&self) -> u32 {
         self.ends.len() as u32

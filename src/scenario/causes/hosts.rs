@@ -4,8 +4,8 @@ use super::{network, services};
 use crate::amounts::{clock, drawn};
 use crate::metrics::{CauseKind, Origin};
 use crate::{
-    Boot, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan, Port,
-    UnexpectedEvent, Unreachable, View,
+    Boot, CrashedService, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan,
+    Port, UnexpectedEvent, Unreachable, View,
 };
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -77,6 +77,9 @@ impl Investigator for History {
             services::not_running(question, &self.stopped, inquiry);
         } else if let Some(question) = question.downcast_ref() {
             services::failed(question, &self.stopped, inquiry);
+        } else if let Some(question) = question.downcast_ref::<CrashedService>() {
+            let outage = self.outages.get(&question.host).filter(|it| it.how.is_some());
+            services::crashed(question, outage.map(|it| it.from), inquiry);
         } else if let Some(UnexpectedEvent(id)) = question.downcast_ref()
             && let Some(&(until, from, to)) = self.logged.get(id).filter(|it| it.0 == inquiry.at)
         {
@@ -162,7 +165,7 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     let end = match inquiry.view.world.host(host.id()).state() {
         _ if outage.until <= inquiry.at => format!("was not running until {}", clock(outage.until)),
         HostState::Booting => "is still booting".into(),
-        _ => "has not run since".into(),
+        _ => format!("was still not running at {}", clock(inquiry.at)),
     };
     let summary =
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));

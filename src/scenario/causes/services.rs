@@ -1,4 +1,4 @@
-//! Explains why a service that the scenario defines is not running.
+//! Explains why a service is not running: one that the scenario defines, or a crashed built-in one.
 
 use crate::actions::{
     FailedService, MissingValue, UnstartedService, ValueTest, WantedData, running_offender, runs,
@@ -6,7 +6,7 @@ use crate::actions::{
 use crate::amounts::{between, clock, odds, time};
 use crate::document::quoted_key;
 use crate::metrics::CauseKind;
-use crate::{HostRef, HostTarget, Inquiry, data_of};
+use crate::{CrashedService, HostRef, HostTarget, Inquiry, data_of};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::{ProgramState, same_program};
 
@@ -26,8 +26,49 @@ pub(super) fn not_running(
         && let Some(host) = running_offender(target, |host| runs(host, service), inquiry)
         && inquiry.ask(&UnstartedService { host, service: service.clone() }).is_none()
     {
-        explain(host, service, None, stopped, inquiry);
+        if inquiry
+            .view
+            .plan
+            .group_of(host)
+            .programs
+            .iter()
+            .any(|it| same_program(&it.name, service))
+        {
+            explain(host, service, None, stopped, inquiry);
+        } else {
+            inquiry.ask(&CrashedService::new(host, service, (inquiry.at, inquiry.at)));
+        }
     }
+}
+
+/// Answers [`CrashedService`]. `went_down` is the time at which the host last went down.
+pub(super) fn crashed(
+    &CrashedService { host, ref service, period: (since, until) }: &CrashedService,
+    went_down: Option<SimTime>,
+    inquiry: &mut Inquiry<'_>,
+) {
+    let (plan, world) = (inquiry.view.plan, inquiry.view.world);
+    let is_stopped = world.host(host.id()).process_state(service) == ProgramState::Stopped;
+    let found = inquiry.faults().rev().find_map(|it| {
+        let name = plan.faults[it.fault.index()].what.crashed_service.as_ref()?;
+        // A restart of the host or of the service ends a crash before its fault does.
+        let lasts = match it.until {
+            Some(end) if end <= inquiry.at => since < end,
+            _ => is_stopped && went_down.is_none_or(|at| at < it.from),
+        };
+        let fits = it.hosts.contains(&host) && same_program(name, service) && it.from <= until;
+        (fits && lasts).then_some((name, it))
+    });
+    let Some((name, fault)) = found else { return };
+    let restart = fault.until.map_or(String::new(), |at| format!(" until {}", clock(at)));
+    let summary = format!(
+        "The service {name} on {} crashed at {} because of the fault `{}`, which keeps it \
+         stopped{restart}.",
+        inquiry.name(host),
+        clock(fault.from),
+        fault.label
+    );
+    inquiry.stopped(host, CauseKind::Event, "service.crashed", summary);
 }
 
 /// Answers [`FailedService`].

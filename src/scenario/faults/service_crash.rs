@@ -32,7 +32,8 @@ pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
                 }
             }
         });
-        let fault = Fault { is_instantaneous: !is_built_in, ..fault };
+        let crashed_service = Some(same.clone());
+        let fault = Fault { is_instantaneous: !is_built_in, crashed_service, ..fault };
         Some(fault.with_no_effect_check(move |hosts, world| {
             let is_stopped = |host: &HostRef| {
                 world.host(host.id()).process_state(&same) == ProgramState::Stopped

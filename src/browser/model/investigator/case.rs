@@ -3,7 +3,7 @@
 use crate::fetch::FetchFailure;
 use crate::model::events::{BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
-use crate::model::service::{browser_status, browser_statuses, machine_of};
+use crate::model::service::{SERVICE, browser_status, browser_statuses, machine_of};
 use crate::{
     BrowseEntry, BrowseFailure, BrowserProfile, ElectionStep, ListKind, MaintainServerList,
 };
@@ -15,7 +15,8 @@ use winstorm_registry::services::browser::{
 };
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{
-    HostRef, HostUnavailable, Inquiry, Plan, Port, Suspect, Unreachable, known_key,
+    CrashedService, HostRef, HostUnavailable, Inquiry, MissingAddress, Plan, Port, Suspect,
+    Unreachable, known_key,
 };
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
@@ -41,8 +42,15 @@ pub(super) struct History {
     pub started: Option<SimTime>,
     /// The time at which the browser started, stopped or changed its role.
     pub role_since: SimTime,
-    /// The electorate of which the host is master, or was when it stopped.
-    pub mastered: Option<Electorate>,
+    /// The electorate of which the host was last master, and the time at which that ended. The time
+    /// is [`SimTime::MAX`] while the host is master.
+    pub mastered: Option<(Electorate, SimTime)>,
+    /// Whether the host's last stop was a clean shutdown.
+    pub was_shut_down: bool,
+    /// The time at which the host's list last gained each server that conditions look for.
+    pub gained: SortedMap<NetbiosName, SimTime>,
+    /// The number of servers in the result of the last browse request.
+    pub browsed_count: usize,
     /// The outcome of the host's last election.
     pub contest: Option<(SimTime, ElectionStep)>,
     /// The last attempt to contact the domain master, and whether one was found.
@@ -176,7 +184,7 @@ impl<'a, 'i> Case<'a, 'i> {
     pub(super) fn absent(&mut self, host: HostRef) -> Option<()> {
         let (name, reason) = (self.name(host), netbios_unavailable(host, self.world));
         if reason.is_none() && browser_statuses(host, self.world).next().is_some() {
-            return None;
+            return self.self_assigned(host);
         }
         if self.inquiry.ask(&HostUnavailable(host)).is_some() {
             return Some(());
@@ -194,6 +202,23 @@ impl<'a, 'i> Case<'a, 'i> {
                 self.report(host, CauseKind::Timer, "browser.not-started", summary, [suspect])
             }
         }
+    }
+
+    /// Reports why `host` has a self-assigned address, if that separates it from other browsers.
+    pub(super) fn self_assigned(&mut self, host: HostRef) -> Option<()> {
+        self.browsers().find(|it| it.host == host && it.status.electorate.is_link_local)?;
+        self.browsers().find(|it| !it.status.electorate.is_link_local)?;
+        let cause = self.inquiry.ask(&MissingAddress(host))?;
+        let name = self.plan.name_of(host);
+        cause.summary = format!("{name} has only a self-assigned address. {}", cause.summary);
+        Some(())
+    }
+
+    /// Reports that a fault has crashed the browser service of `host`, if that is so.
+    pub(super) fn crashed(&mut self, host: HostRef, context: &str) -> Option<()> {
+        let cause = self.inquiry.ask(&CrashedService::new(host, SERVICE, (self.now, self.now)))?;
+        cause.summary.insert_str(0, context);
+        Some(())
     }
 
     /// Asks why packets from `from` did not reach the browser `to` in a period. `context` is a

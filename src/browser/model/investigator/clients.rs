@@ -5,11 +5,16 @@ use crate::model::events::Electorate;
 use crate::model::plan::BrowserPlanExt;
 use crate::wire::datagram::PORT;
 use crate::{BrowseFailure, ListKind};
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{HostRef, Port};
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// The time that a browser's response may take to reach the client.
+const RESPONSE_TIME: SimDuration = SimDuration::from_secs(2);
+/// The number of entries that fill 64 KB if each has 26 bytes and a comment of 48 characters.
+const FULL_RESPONSE: usize = 65_535 / (26 + 49);
 
 impl<'a> Case<'a, '_> {
     /// Explains why the last browse request of `host` did not return a list with the servers
@@ -25,6 +30,9 @@ impl<'a> Case<'a, '_> {
         let Some(own) = self.browsers().find(|it| it.host == host) else {
             return (outcome.is_err() && succeeds).then(|| self.absent(host))?;
         };
+        if succeeds && self.self_assigned(host).is_some() {
+            return Some(());
+        }
         let group = history.foreign_domain.unwrap_or(own.status.electorate.group);
         let electorate = &Electorate { group, ..own.status.electorate.clone() };
         let hub = self.domain_master(electorate);
@@ -40,9 +48,14 @@ impl<'a> Case<'a, '_> {
         match (outcome, succeeds) {
             (Ok(shown), true) => {
                 let entry = (ListKind::Servers, *shows.iter().find(|name| !shown.contains(name))?);
+                let is_late = keepers.iter().any(|it| {
+                    let gained = self.history(it.host).gained.get(&entry.1);
+                    gained.is_some_and(|&gained| gained >= before(*at, RESPONSE_TIME).0)
+                });
                 match keepers.iter().find(|&&it| self.entry(it, entry).is_none()) {
                     Some(&browser) => self.missing(browser, entry),
                     None if keepers.is_empty() => self.no_master(electorate),
+                    None if !is_late => self.truncated(host, &keepers),
                     None => too_early(
                         self,
                         format!("{} reached the browsers that it asks", entry.1.text()),
@@ -69,6 +82,22 @@ impl<'a> Case<'a, '_> {
             }
             (Err(BrowseFailure::NoMaster), true) => self.unanswered(own, electorate, *at),
         }
+    }
+
+    /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that is
+    /// so.
+    fn truncated(&mut self, client: HostRef, keepers: &[Browser<'_>]) -> Option<()> {
+        let count = Some(self.history(client).browsed_count).filter(|&it| it >= FULL_RESPONSE)?;
+        let mut hosts = [client].into_iter().chain(keepers.iter().map(|it| it.host));
+        let host = hosts.find(|&it| !self.profile(it).long_lists)?;
+        let summary = format!(
+            "The browse list of {} ends after {count} servers, because {} cannot transfer more than \
+             64 KB (`long_lists` is false, Q152076).",
+            self.name(client),
+            self.name(host)
+        );
+        let suspect = self.key(host, "long_lists", false, true);
+        self.report(host, Setting, "browser.list-truncated", summary, [suspect])
     }
 
     /// Explains why no master of `electorate` answered the request of `client` that failed at `at`.

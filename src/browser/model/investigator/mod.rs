@@ -20,13 +20,14 @@ use crate::{BrowserRole, ElectionStep, ListKind};
 use case::{Case, History};
 use std::any::Any;
 use std::sync::Arc;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{
-    FailedMetric, HostRef, HostTarget, Inquiry, Investigator, MissingName, Plan, View,
+    FailedMetric, HostRef, HostTarget, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent,
+    View,
 };
-use winstorm_sim::HostEvent;
 use winstorm_sim::net::SubnetId;
+use winstorm_sim::{HostEvent, HostEventKind, StopKind};
 use winstorm_wire::{NetbiosName, Suffix};
 
 struct BrowserInvestigator {
@@ -52,22 +53,28 @@ impl Investigator for BrowserInvestigator {
                 let shown = |all: &Vec<NetbiosName>| {
                     all.iter().copied().filter(|name| self.looked_for.contains(name)).collect()
                 };
+                history.browsed_count = outcome.as_ref().map_or(0, Vec::len);
                 history.browsed = Some((at, outcome.as_ref().map(shown).map_err(|why| *why)));
             }
             (_, Some(&ForeignRequest(domain))) => history.foreign_domain = Some(domain),
             _ => {}
         }
+        if let HostEventKind::Down(how) = kind {
+            history.was_shut_down = how == StopKind::ShutDown;
+        }
         match event_of(&kind) {
             Some(EventKind::Status(status)) => {
                 history.role_since = at;
                 history.started = status.as_ref().and(history.started.or(Some(at)));
-                match status {
-                    Some(status) if status.is_master() => {
-                        history.mastered = Some(status.electorate.clone())
-                    }
-                    Some(_) => history.mastered = None,
-                    None => {}
+                if let Some(status) = status.as_ref().filter(|it| it.is_master()) {
+                    history.mastered = Some((status.electorate.clone(), SimTime::MAX));
+                } else if let Some((_, until)) = &mut history.mastered {
+                    *until = at.min(*until);
                 }
+            }
+            Some(EventKind::Listed(ListKind::Servers, changes)) => {
+                let gained = changes.iter().filter(|it| it.1 && self.looked_for.contains(&it.0));
+                history.gained.extend(gained.map(|it| (it.0, at)));
             }
             Some(EventKind::Contest(_, ElectionStep::Outranks(..))) | None => {}
             Some(&EventKind::Contest(_, step)) => history.contest = Some((at, step)),
@@ -101,6 +108,12 @@ impl Case<'_, '_> {
             let is_vacant =
                 name.suffix() == Suffix::LOCAL_MASTER && !browsers.any(|it| it.status.is_master());
             is_vacant.then(|| self.masters(filter, 1))?
+        } else if question.is::<UnexpectedEvent>() {
+            let (histories, now) = (self.histories, self.now);
+            histories.iter().find_map(|(&host, history)| {
+                let (&from, _) = history.fetches.iter().find(|(_, it)| it.0 == now)?;
+                self.failed_fetch(host, from)
+            })
         } else {
             let FailedMetric(name) = question.downcast_ref()?;
             self.inquiry.is_wanted.then(|| self.metric(name))?

@@ -1,7 +1,7 @@
 //! Explains the roles of browsers: why a subnet has no master or several, and why a host was or was
 //! not elected or promoted.
 
-use super::case::{Case, before};
+use super::case::{ATTEMPT, Case, before};
 use crate::model::descriptions::{describe_electorate, describe_role};
 use crate::model::events::Electorate;
 use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
@@ -66,10 +66,13 @@ impl Case<'_, '_> {
             format!("{} has no master browser", describe_electorate(self.plan, electorate));
         let members =
             Vec::from_iter(self.browsers().filter(|it| it.status.electorate == *electorate));
-        let former =
-            self.histories.iter().filter(|(_, it)| it.mastered.as_ref() == Some(electorate));
-        let former =
-            former.max_by_key(|(_, it)| it.role_since).map(|(&host, it)| (host, it.role_since));
+        let former = self.histories.iter().filter_map(|(&host, it)| {
+            Some((host, it.mastered.as_ref().filter(|it| it.0 == *electorate)?.1))
+        });
+        let is_back = |host| {
+            members.iter().any(|it| it.host == host && it.status.role != BrowserRole::NonBrowser)
+        };
+        let former = former.max_by_key(|it| it.1).filter(|it| !is_back(it.0));
         let candidates = members.iter().filter(|it| it.status.role != BrowserRole::NonBrowser);
         let Some(candidate) = candidates.clone().max_by_key(|it| it.status.role) else {
             // A host that could serve explains more than one that is only a client.
@@ -84,7 +87,9 @@ impl Case<'_, '_> {
             let found = member.and_then(|it| {
                 self.non_browser(it.host, &format!("{vacant}, and no host there can become one. "))
             });
-            return former.and_then(|(host, _)| self.absent(host)).or(found);
+            return former
+                .and_then(|(host, _)| self.absent(host).or_else(|| self.crashed(host, "")))
+                .or(found);
         };
         if candidates.clone().any(|it| self.name_refused(it.host).is_some()) {
             return Some(());
@@ -93,6 +98,9 @@ impl Case<'_, '_> {
             (candidate.host, self.name(candidate.host), self.profile(candidate.host));
         let Some((former, since)) = former else {
             let (tries, wait) = (profile.search_tries, profile.search_wait);
+            if self.now.since(self.history(host).role_since) > wait * u64::from(tries) + ATTEMPT {
+                return None;
+            }
             let summary = format!(
                 "{vacant} yet: {name} started at {}, and searches for a master {tries} times, \
                  {wait} apart (`search_wait`), before it holds an election.",
@@ -126,11 +134,20 @@ impl Case<'_, '_> {
                 (check, self.maintain_server_list(host, MaintainServerList::Yes))
             }
         };
+        if members.iter().any(|it| self.history(it.host).contest.is_some_and(|it| it.0 > since)) {
+            return None;
+        }
+        let is_quiet =
+            self.history(former).was_shut_down && !self.profile(former).elects_at_shutdown;
+        let quiet = is_quiet.then(|| self.key(former, "elects_at_shutdown", false, true));
+        let how = if is_quiet { " without forcing an election" } else { "" };
         let summary = format!(
-            "{vacant}: {} stopped at {since}, and no host has noticed, because {check}.",
+            "{vacant}: {} stopped at {since}{how}, and no host has noticed, because {check}.",
             self.name(former)
         );
-        self.report(host, Timer, "browser.master-not-missed", summary, [suspect])
+        self.crashed(former, "");
+        let suspects = quiet.into_iter().chain([suspect]);
+        self.report(host, Timer, "browser.master-not-missed", summary, suspects)
     }
 
     /// Reports that a host won its last election but was refused the master's name, if that is so.
@@ -153,7 +170,7 @@ impl Case<'_, '_> {
     /// Explains why a running host does not act as a browser. `context` precedes the reason.
     fn non_browser(&mut self, host: HostRef, context: &str) -> Option<()> {
         let name = self.name(host);
-        if self.no_server_service(host, context).is_some() {
+        if self.no_server_service(host, context).or_else(|| self.crashed(host, context)).is_some() {
             Some(())
         } else if self.profile(host).maintain_server_list == MaintainServerList::No {
             let summary =

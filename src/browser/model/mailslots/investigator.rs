@@ -59,7 +59,13 @@ impl DatagramInvestigator {
         let counts = |&(_, sender, to): &(SimTime, HostRef, NetbiosName)| {
             view.plan.identity(sender).is_ok_and(|it| check.counted.include(it.computer, to))
         };
-        let (due, later): (Vec<_>, Vec<_>) = sent.filter(counts).partition(|it| it.0 <= inquiry.at);
+        let (mut due, later): (Vec<_>, Vec<_>) =
+            sent.filter(counts).partition(|it| it.0 <= inquiry.at);
+        // If the receiver's own subnet sends enough datagrams, those are the ones that it expects.
+        let near = due.iter().filter(|it| is_near(it.1, receiver, &view)).count();
+        if check.within.at_least <= Some(near as u64) {
+            due.retain(|it| is_near(it.1, receiver, &view));
+        }
         let mut due = due.into_iter().rev();
         due.find_map(|(at, sender, to)| self.stopped(at, sender, to, receiver, inquiry)).or_else(
             || {
@@ -114,9 +120,7 @@ impl DatagramInvestigator {
         let held =
             names.find(|it| it.name == to && matches!(it.state, NameState::Registered { .. }));
         let scope = |host| plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default();
-        let subnet = world.host(sender.id()).subnet();
-        let is_near = world.host(receiver.id()).subnet() == subnet
-            || plan.hosts[receiver.index()].address_on(subnet).is_some();
+        let is_near = is_near(sender, receiver, &inquiry.view);
         let is_broadcast = held.is_none_or(|it| it.kind == NameUse::Group)
             && to.suffix() != Suffix::DOMAIN_CONTROLLERS;
         if held.is_none() && to != NetbiosName::ANY {
@@ -142,15 +146,31 @@ impl DatagramInvestigator {
             );
             inquiry.stopped(sender, Setting, "datagram.broadcast-only", summary);
         } else {
-            let (to, until) = (world.host(receiver.id()).address(), inquiry.at.min(at + SENDING));
-            inquiry.ask(&Unreachable {
-                from: sender,
-                to,
-                port: Port::Udp(PORT),
-                since: at,
-                until,
-            })?;
+            let (address, until) =
+                (world.host(receiver.id()).address(), inquiry.at.min(at + SENDING));
+            let port = Port::Udp(PORT);
+            if inquiry
+                .ask(&Unreachable { from: sender, to: address, port, since: at, until })
+                .is_none()
+            {
+                held.filter(|it| it.kind == NameUse::Group)?;
+                plan.nbt_of(sender).filter(|it| it.profile.sends_to_one_member)?;
+                let summary = format!(
+                    "{from} sends a datagram for the group {target} only to the first member that \
+                     it finds (`sends_to_one_member`, Q136458)."
+                );
+                let suspect =
+                    Suspect::new(inquiry.key_of(sender, "nbt.sends_to_one_member"), true, false);
+                inquiry.conclude(sender, Setting, "datagram.one-member-only", summary, [suspect]);
+            }
         }
         Some(())
     }
+}
+
+/// Returns whether `receiver` has an adapter on the subnet of `sender`.
+fn is_near(sender: HostRef, receiver: HostRef, view: &View<'_>) -> bool {
+    let subnet = view.world.host(sender.id()).subnet();
+    view.world.host(receiver.id()).subnet() == subnet
+        || view.plan.hosts[receiver.index()].address_on(subnet).is_some()
 }

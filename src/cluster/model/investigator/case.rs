@@ -10,7 +10,7 @@ use crate::model::{ClusterSite, ClusterWorld};
 use crate::{GroupConfig, GroupId, NodeId, ResourceConfig, ResourceId, ResourceState};
 use std::fmt::Display;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::{quoted, quoted_key};
+use winstorm_scenario::document::{quoted_key, quoted_list};
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{HostRef, Inquiry, Suspect, View};
 use winstorm_sim::{HostState, ProgramSpec, World, same_program};
@@ -129,7 +129,7 @@ impl<'a, 'i> Case<'a, 'i> {
 
     /// Formats nodes as a scenario value.
     pub(super) fn list(&self, nodes: impl IntoIterator<Item = NodeId>) -> String {
-        list(nodes.into_iter().map(|node| self.name(node)))
+        quoted_list(nodes.into_iter().map(|node| self.name(node)))
     }
 
     /// Returns `true` if the scenario sets the key of `suspect`.
@@ -202,9 +202,4 @@ impl<'a, 'i> Case<'a, 'i> {
         let key = format!("service.{}.{key}", quoted_key(&program.name));
         Suspect::new(self.inquiry.key_of(self.plan.host(node), &key), value, remedy)
     }
-}
-
-/// Formats strings as a scenario value.
-pub(super) fn list<'t>(items: impl IntoIterator<Item = &'t str>) -> String {
-    format!("[{}]", Vec::from_iter(items.into_iter().map(quoted)).join(", "))
 }

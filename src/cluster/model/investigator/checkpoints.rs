@@ -3,7 +3,7 @@
 //! A change arrives only if a checkpoint covers its key, the change is made on the node where the
 //! resource is online, the node saves it, and the next owner restores it.
 
-use super::case::{Case, list};
+use super::case::Case;
 use super::history::{NodeEvent, NodeEventKind};
 use crate::ClusterObservation::CheckpointSaved;
 use crate::model::ClusterProtocolEvent::Observed;
@@ -14,9 +14,10 @@ use crate::model::{CLUSTER_KEY, KeyEvent};
 use crate::{ClusterObservation, Database, NodeId, ResourceId, ResourceState};
 use winstorm_base::SimTime;
 use winstorm_registry::{KeyPath, Rights};
-use winstorm_scenario::Suspect;
 use winstorm_scenario::actions::UnreplicatedValue;
+use winstorm_scenario::document::quoted_list;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_scenario::{Suspect, nearest};
 
 /// The event that reports a failed write to the quorum resource.
 const WRITE_FAILED: u16 = 1080;
@@ -235,7 +236,7 @@ impl Case<'_, '_> {
             programs.find(|it| it.keeps_open.iter().any(|open| open.is_within(&key)))
         {
             let (name, open) =
-                (&program.name, list(program.keeps_open.iter().map(KeyPath::as_str)));
+                (&program.name, quoted_list(program.keeps_open.iter().map(KeyPath::as_str)));
             let (reason, suspect) = match program.leaks_handles {
                 true => (
                     "leaves the key open when it stops",
@@ -328,9 +329,19 @@ impl Case<'_, '_> {
         evidence.max().map(|(_, id)| id)
     }
 
-    /// Returns a suspect that adds `key` to the checkpoints of a resource.
+    /// Returns a suspect that adds `key` to the checkpoints of a resource. It replaces a similar key
+    /// that exists on no node, which is probably misspelled.
     fn with_checkpoint(&self, id: ResourceId, key: &KeyPath) -> Option<Suspect> {
         let keys = || self.plan.resource(id).checkpoints.iter().map(String::as_str);
-        self.resource_key(id, "checkpoints", list(keys()), list(keys().chain([key.as_str()])))
+        let exists = |key: &KeyPath| {
+            let mut systems =
+                self.plan.hosts.iter().filter_map(|it| self.world.host(it.id()).system());
+            systems.any(|it| it.registry().exists(key))
+        };
+        let all = self.checkpoints();
+        let absent = all.iter().filter(|it| it.0 == id && !exists(&it.2)).map(|it| it.2.as_str());
+        let misspelled = nearest(key.as_str(), absent);
+        let wanted = keys().filter(|&it| Some(it) != misspelled).chain([key.as_str()]);
+        self.resource_key(id, "checkpoints", quoted_list(keys()), quoted_list(wanted))
     }
 }

@@ -150,6 +150,21 @@ impl Case<'_, '_> {
             (_, Some(126)) => {
                 ("cluster.dll-missing", "the node cannot find its resource DLL (Q176522)".into())
             }
+            (ResourceKind::NetworkName { .. }, Some(5007)) => {
+                let needed = self.plan.dependency_closure(id);
+                let without = self.resources().find(|(id, it)| {
+                    needed.contains(id)
+                        && matches!(it.kind, ResourceKind::IpAddress { netbios: false, .. })
+                });
+                let reason = match without {
+                    Some((_, it)) => format!(
+                        "NetBIOS is disabled on {}, the address that it depends on (`EnableNetBIOS`, Q217057)",
+                        it.name
+                    ),
+                    None => "it depends on no IP address that is online with NetBIOS".into(),
+                };
+                ("cluster.name-without-address", reason)
+            }
             (_, Some(5007)) => (
                 "cluster.missing-dependency",
                 "a disk, address or name that it needs is not online".into(),

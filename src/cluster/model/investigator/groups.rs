@@ -136,8 +136,10 @@ impl Case<'_, '_> {
         });
         let (&longest, &spent) = longest?;
         let node = spent.node;
+        // The timing of the recovery is irrelevant if the owner does not start the group at all.
+        let is_declined = matches!(longest, Phase::Declined(_));
         for (&phase, &spent) in &phases {
-            if phase != longest && !spent.time.is_zero() {
+            if phase != longest && !spent.time.is_zero() && !is_declined {
                 self.passed(spent.node, self.describe_phase(phase, spent));
             }
         }

@@ -22,14 +22,14 @@ use super::questions::{ClusterCheck, Subject};
 use super::resources::program_of;
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use case::Case;
-use history::History;
+use history::{History, NodeEventKind};
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService, VacantRole};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, Investigator, MissingName, Plan,
-    View,
+    UnexpectedEvent, View,
 };
 use winstorm_sim::{HostEvent, same_program};
 
@@ -76,6 +76,8 @@ impl Case<'_, '_> {
         } else if let Some(VacantRole(role)) = question.downcast_ref() {
             let (group, _) = groups.find(|(id, _)| role.ends_with(&self.group_name(*id)))?;
             self.group_offline(group, None)
+        } else if let Some(&UnexpectedEvent(id)) = question.downcast_ref() {
+            self.logged(id.try_into().ok()?)
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
             let rules = [rule::ONE_OWNER, rule::ONE_HOLDER, rule::ONE_WRITER];
             rules.contains(&name.as_str()).then(|| self.split_brain())?
@@ -128,6 +130,18 @@ impl Case<'_, '_> {
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
             | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
         }
+    }
+
+    /// Explains the event `id`, which a node has just logged, by the failure that accompanies it.
+    fn logged(&mut self, id: u16) -> Option<()> {
+        let (history, now) = (self.history, self.now);
+        let entry =
+            history.events().rfind(|it| it.at == now && it.kind == NodeEventKind::Logged(id))?;
+        history.on(entry.node).filter(|it| it.at == now).find_map(|it| match it {
+            _ if it.is_failed_restore() => self.failed_restore(it),
+            _ if it.ends_service() => self.departure(it),
+            _ => self.failure(it),
+        })
     }
 
     fn resource_offline(&mut self, id: ResourceId) -> Option<()> {

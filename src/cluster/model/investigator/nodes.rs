@@ -6,11 +6,14 @@ use crate::model::ClusterProtocolEvent::{Down, Up};
 use crate::model::ClusteredHost;
 use crate::model::events::ENDED_WITH_ERROR;
 use crate::model::oracle::describe_halt;
+use crate::model::service::SERVICE;
 use crate::{ClusterObservation, HaltReason, NetworkRole, NodeId, PORT, QuorumKind};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostUnavailable, Port, Unreachable, amounts, unavailable_reason};
+use winstorm_scenario::{
+    CrashedService, HostUnavailable, Port, Unreachable, amounts, unavailable_reason,
+};
 
 /// The events that report a damaged or missing quorum log or cluster database.
 const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, 1057, 1148];
@@ -132,6 +135,11 @@ impl Case<'_, '_> {
             (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
             (NodeEventKind::Paused, _) => "is paused",
             (_, Some(how)) => how.description(),
+            (_, None)
+                if self.inquiry.ask(&CrashedService::new(host, SERVICE, (at, at))).is_some() =>
+            {
+                return Some(());
+            }
             (_, None) if self.is_on(node) => {
                 let summary = format!("A step stopped the cluster service on {name} at {at}.");
                 return self.event(node, "cluster.service-stopped", summary);

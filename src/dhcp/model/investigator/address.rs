@@ -1,18 +1,22 @@
 //! Follows a client's request through a relay agent to a scope, and explains where it stopped.
 
-use super::case::{Case, Conflict, Refused, Scope, Wait, user_of};
+use super::case::{Case, Conflict, Refused, Scope, Wait};
 use crate::model::addressing::host_of;
 use crate::model::checks::{RelayFact, facts};
 use crate::model::client::lease_of;
+use crate::model::relay;
 use crate::model::server::server_of;
 use crate::{LossReason, Refusal, SERVER_PORT, ScopeSubnet};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_registry::services::dhcp::SERVICE;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_key};
+use winstorm_scenario::document::{quoted, quoted_key, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
-use winstorm_scenario::{HostRef, HostUnavailable, Port, Unreachable, host_name_at};
+use winstorm_scenario::{
+    CrashedService, HostRef, HostUnavailable, Port, Unreachable, host_at, host_name_at,
+};
 use winstorm_sim::net::SubnetId;
 
 /// A period that includes all transmissions of a client's attempt to find a server.
@@ -262,12 +266,16 @@ impl Case<'_, '_> {
             |from, to| Unreachable { from, to, port: Port::Udp(SERVER_PORT), since, until };
         let (unicast, broadcast) = (packets(from, to), packets(client, Ipv4Addr::BROADCAST));
         let (is_waiting, unavailable) = (wait.until == SimTime::MAX, HostUnavailable(server));
-        let questions: [&dyn std::any::Any; 3] = [&unicast, &broadcast, &unavailable];
+        let crashes = [(server, SERVICE), (from, relay::SERVICE)];
+        let [service, agent] =
+            crashes.map(|(host, name)| CrashedService::new(host, name, (since, until)));
+        let questions: [&dyn std::any::Any; 5] =
+            [&unicast, &broadcast, &service, &agent, &unavailable];
         let lease = has_expired.then(|| self.lease_time(scope));
         let fix = lease
             .as_ref()
             .map(|it| vec![format!("{}={}", it.path, (self.plan.duration * 2).to_exact_string())]);
-        for question in &questions[..2 + usize::from(is_waiting)] {
+        for question in &questions[..4 + usize::from(is_waiting)] {
             if let Some(cause) = self.inquiry.ask(*question) {
                 cause.summary = format!("{context} {}", cause.summary);
                 cause.settings.extend(lease);
@@ -308,9 +316,13 @@ impl Case<'_, '_> {
         }
         let excluded = config.exclusions.iter().map(|it| it.len() as usize).sum();
         let leased = format!("leased to {}", abbreviate_list(&users));
+        let offers = server_of(host).map_or(0, |it| it.offered_in(subnet.address));
+        let hold = self.config(server).profile.offer_hold;
+        let offered = format!("held for {hold} by offers that no client has accepted");
         let uses = [
             (users.len(), leased.as_str()),
             (absent, "still held for hosts that are off or have left"),
+            (offers, offered.as_str()),
             (excluded, "excluded"),
             (config.reservations.len(), "reserved"),
             (bad, "found to be in use by other hosts"),
@@ -330,12 +342,25 @@ impl Case<'_, '_> {
             .subnet_of(subnet.address)
             .and_then(|it| self.free_range(it, config.range.last));
         let [range, exclude] = ["range", "exclude"].map(|key| self.path(server, &scope.key(key)));
+        // Shorten the largest exclusion by one address for each client that is waiting.
+        let waiting =
+            self.history.waiting.values().filter(|it| {
+                subnet.contains(self.plan.subnets[it.subnet.index()].prefix.network())
+            });
+        let needed = waiting.count().max(1) as u32;
+        let largest = config.exclusions.iter().max_by_key(|it| it.len());
+        let narrowed = config.exclusions.iter().filter_map(|it| {
+            let cut = if Some(it) == largest { needed } else { 0 };
+            (it.len() > cut)
+                .then(|| format!("{}..{}", it.first, Ipv4Addr::from(u32::from(it.last) - cut)))
+        });
         let fixes = [
-            (excluded > 0).then(|| format!("{exclude}=[]")),
+            (excluded > 0).then(|| format!("{exclude}={}", quoted_list(narrowed))),
             free.map(|(_, last)| format!("{range}={}..{last}", config.range.first)),
+            (excluded > 0).then(|| format!("{exclude}=[]")),
         ];
-        let mut settings = vec![self.setting(range)];
-        settings.extend((excluded > 0).then(|| self.setting(exclude)));
+        let mut settings = vec![self.inquiry.setting_in_file(range)];
+        settings.extend((excluded > 0).then(|| self.inquiry.setting_in_file(exclude)));
         settings.extend((absent > 0).then(|| self.lease_time(scope)));
         let cause =
             self.inquiry.stopped(server, CauseKind::Setting, "dhcp.scope-exhausted", summary);
@@ -456,7 +481,7 @@ impl Case<'_, '_> {
             }
             (Refusal::Taken, ..) => {
                 let user =
-                    user_of(address, self.world).map_or("another client", |it| self.name(it));
+                    host_at(address, self.world).map_or("another client", |it| self.name(it));
                 (
                     "dhcp.refused-address-taken",
                     format!("the address is leased to or reserved for {user}"),

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::document::{quoted_key, write_value};
 use winstorm_scenario::metrics::{BlamedSetting, CauseKind, Origin};
-use winstorm_scenario::{HostRef, Inquiry, Plan};
+use winstorm_scenario::{HostRef, Inquiry, Plan, host_at};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -103,7 +103,7 @@ impl History {
                 self.refusals.extend(host_of(client.as_bytes()).map(refused));
             }
             Some(&ServerEvent::InUse { address, .. }) => {
-                let user = user_of(address, world);
+                let user = host_at(address, world);
                 let lessor = user.and_then(|it| lease_of(world.host(it.id()))).map(|it| it.server);
                 self.conflicts.insert(address, Conflict { server: host, address, user, lessor });
             }
@@ -116,11 +116,6 @@ impl History {
         let both = self.longest_wait.take().into_iter().chain(ended);
         self.longest_wait = both.max_by_key(|wait| wait.until.since(wait.since));
     }
-}
-
-/// Returns the host that has `address` now.
-pub(super) fn user_of(address: Ipv4Addr, world: &World) -> Option<HostRef> {
-    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
 }
 
 pub(super) struct Case<'i, 'a> {
@@ -208,11 +203,6 @@ impl<'a> Case<'_, 'a> {
         }
     }
 
-    pub(super) fn setting(&self, path: String) -> BlamedSetting {
-        let value = self.plan.source.get(&path).map(write_value);
-        self.inquiry.setting(path, value, Origin::Default)
-    }
-
     /// Returns the setting that determines the duration of the leases of `scope`.
     pub(super) fn lease_time(&self, scope: Scope<'_>) -> BlamedSetting {
         let own = self.path(scope.server, &scope.key("lease"));
@@ -239,7 +229,7 @@ impl<'a> Case<'_, 'a> {
         wanted: Option<String>,
     ) {
         let fix = wanted.map(|value| vec![format!("{path}={value}")]);
-        let setting = self.setting(path);
+        let setting = self.inquiry.setting_in_file(path);
         self.inquiry
             .stopped(host, CauseKind::Setting, code, summary)
             .blame(setting)

@@ -1,6 +1,6 @@
 //! Traces an option in a client's lease to the setting of the server or the step that it came from.
 
-use super::case::{Case, Scope, user_of};
+use super::case::{Case, Scope};
 use crate::model::checks::OptionChange;
 use crate::model::client::lease_of;
 use crate::{Lease, OptionCode, Options, SERVER_PORT};
@@ -8,7 +8,9 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{HostRef, LeaseOption, MissingAddress, Port, Unreachable, host_name_at};
+use winstorm_scenario::{
+    HostRef, LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at,
+};
 use winstorm_wire::name_service::NodeType;
 
 /// The options that a scenario can set: the code, the key and the meaning.
@@ -31,7 +33,7 @@ impl Case<'_, '_> {
             return;
         };
         let scopes = self.scopes(lease.address);
-        let lessor = user_of(lease.server, self.world);
+        let lessor = host_at(lease.server, self.world);
         let is_lessor = |it: &&Scope<'_>| {
             let cluster = self.plan.failover_set_of(it.server);
             Some(it.server) == lessor
@@ -117,7 +119,15 @@ impl Case<'_, '_> {
                 format!("The lease of {who} from {whom} sets {what} to {value}."),
             ),
         };
-        let mut setting = self.setting(if is_set(&in_scope) { in_scope } else { in_server });
+        // An option that other scopes set for themselves is missing from this scope.
+        let mut siblings = self.config(server).scopes.iter();
+        let is_per_scope =
+            !is_set(&in_server) && siblings.any(|it| it.options.get(option.into()).is_some());
+        let mut setting = self.inquiry.setting_in_file(if is_set(&in_scope) || is_per_scope {
+            in_scope
+        } else {
+            in_server
+        });
         if held.is_some() {
             setting.origin.insert(0, Origin::Lease { server: whom.into(), option });
         }
@@ -202,7 +212,7 @@ impl Case<'_, '_> {
             }
             OptionCode::NetBiosNodeType => keyword_of(options.node_type?).into(),
             OptionCode::DomainName => String::from_utf8_lossy(&options.domain).into(),
-            OptionCode::NetBiosScope => options.scope.text().to_uppercase(),
+            OptionCode::NetBiosScope => String::from_utf8_lossy(options.scope.as_bytes()).into(),
             _ => options.netbios_off.then_some("off")?.into(),
         };
         Some(text).filter(|it| !it.is_empty())
@@ -220,8 +230,9 @@ impl Case<'_, '_> {
             OptionCode::NetBiosNodeType => {
                 keyword_of(NodeType::from_number(options.byte(code)?.into())?).into()
             }
-            OptionCode::DomainName => String::from_utf8_lossy(options.text(code)?).into(),
-            OptionCode::NetBiosScope => String::from_utf8_lossy(options.text(code)?).to_uppercase(),
+            OptionCode::DomainName | OptionCode::NetBiosScope => {
+                String::from_utf8_lossy(options.text(code)?).into()
+            }
             _ => options.switches_netbios_off().then_some("off")?.into(),
         })
     }

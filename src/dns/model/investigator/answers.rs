@@ -1,6 +1,6 @@
 //! Explains lookups that returned a wrong or outdated answer, or the right one too slowly.
 
-use super::case::{Blame, Case, array, zone_key};
+use super::case::{Blame, Case, zone_key};
 use super::history::Query;
 use super::lookup::Lookup;
 use super::path::{End, Trail};
@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::quoted;
+use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_wire::name_calls::LookupOutcome;
@@ -84,7 +84,7 @@ impl Case<'_, '_> {
                 let line = |(it, &address): (&DnsName, &Ipv4Addr)| {
                     format!("{} {it}", right.filter(|_| Some(it) == label).unwrap_or(address))
                 };
-                let lines = array(lookup.resolver.config.hosts_file.iter().map(line));
+                let lines = quoted_list(lookup.resolver.config.hosts_file.iter().map(line));
                 let instead = right.filter(|it| !failed.found.contains(it));
                 let instead = instead.map_or(String::new(), |it| format!(" instead of {it}"));
                 let summary = format!(
@@ -156,7 +156,8 @@ impl Case<'_, '_> {
                     self.name(client),
                     query.name
                 );
-                let search = array(own.parent().into_iter().chain(lookup.resolver.suffixes()));
+                let search =
+                    quoted_list(own.parent().into_iter().chain(lookup.resolver.suffixes()));
                 self.blame(
                     client,
                     "dns.suffix-order",

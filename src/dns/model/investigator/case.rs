@@ -12,7 +12,7 @@ use crate::{DnsName, DnsServer, ZoneData};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_scenario::document::{quoted, quoted_key, write_value};
+use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{HostRef, Inquiry, LeaseOption, Plan, host_name_at};
 use winstorm_sim::World;
@@ -67,11 +67,6 @@ impl Blame {
     }
 }
 
-/// Formats values as a TOML array of strings.
-pub(super) fn array(items: impl IntoIterator<Item = impl ToString>) -> String {
-    format!("[{}]", Vec::from_iter(items.into_iter().map(|it| quoted(&it.to_string()))).join(", "))
-}
-
 /// Returns the key of the zone with this index, followed by `key`.
 pub(super) fn zone_key(index: usize, key: &str) -> String {
     format!("dns_server.zones.{}.{key}", index + 1)
@@ -88,9 +83,7 @@ impl<'a> Case<'_, 'a> {
 
     /// Returns the host that has `address` now, or else by the scenario.
     pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostRef> {
-        let net = &self.world.net;
-        let now = net.interface_at(address).map(|it| HostRef(net.interface(it).2.0));
-        now.or_else(|| {
+        winstorm_scenario::host_at(address, self.world).or_else(|| {
             self.plan.host_refs().find(|it| self.plan.hosts[it.index()].has_address(address))
         })
     }
@@ -149,7 +142,7 @@ impl<'a> Case<'_, 'a> {
     pub(super) fn server_for(&self, name: &DnsName) -> Option<String> {
         let has_zone = || self.servers().into_iter().find(|&it| self.zone_of(it, name).is_some());
         let server = self.find_record(name).map(|(server, _)| server).or_else(has_zone)?;
-        Some(array([self.name(server)]))
+        Some(quoted_list([self.name(server)]))
     }
 
     pub(super) fn netbios_name(&self, name: &DnsName) -> Option<NetbiosName> {

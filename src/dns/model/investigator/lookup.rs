@@ -1,7 +1,7 @@
 //! Follows a lookup through the client's resolver, and decides which of its methods should have
 //! found the name.
 
-use super::case::{Blame, Case, DOMAIN, SERVERS, array};
+use super::case::{Blame, Case, DOMAIN, SERVERS};
 use super::history::{Attempt, Query};
 use super::path::{End, Trail};
 use crate::client::ResolverState;
@@ -12,7 +12,7 @@ use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::questions::UnresolvedName;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::document::quoted;
+use winstorm_scenario::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{FailedLookup, HostRef, HostUnavailable, MissingAddress, MissingName};
@@ -102,7 +102,7 @@ impl Case<'_, '_> {
         );
         let wanted = name
             .parent()
-            .map(|it| format!("{{ servers = {}, domain = \"{it}\" }}", array([holder])));
+            .map(|it| format!("{{ servers = {}, domain = \"{it}\" }}", quoted_list([holder])));
         self.blame(client, "dns.no-resolver", summary, Blame::key("dns").wanted(wanted));
     }
 
@@ -168,7 +168,8 @@ impl Case<'_, '_> {
                 "{} does not use NetBIOS for this lookup, because its resolution order omits it.",
                 self.name(client)
             );
-            let blame = Blame::key(lookup.order_key()).wanted(array(["hosts", "dns", "netbios"]));
+            let blame =
+                Blame::key(lookup.order_key()).wanted(quoted_list(["hosts", "dns", "netbios"]));
             self.blame(client, "dns.netbios-not-queried", summary, blame);
         }
         if !is_dns_first && (is_in_dns || has_servers && uses_dns) {
@@ -293,23 +294,23 @@ impl Case<'_, '_> {
                 CallerKind::Smb => (
                     "for file sharing",
                     Blame::key(lookup.order_key())
-                        .by_default(&array(["netbios"]))
-                        .wanted(array(["hosts", "dns", "netbios"])),
+                        .by_default(&quoted_list(["netbios"]))
+                        .wanted(quoted_list(["hosts", "dns", "netbios"])),
                 ),
                 _ => (
                     "for socket programs",
-                    Blame::key("dns.order").wanted(array(["hosts", "dns", "netbios"])),
+                    Blame::key("dns.order").wanted(quoted_list(["hosts", "dns", "netbios"])),
                 ),
             };
             ("dns.not-queried", format!("({version}) does not use DNS {what}"), blame)
         } else if resolver.servers().is_empty() {
-            let blame = Blame::key(SERVERS).wanted(server.map(|it| array([self.name(it)])));
+            let blame = Blame::key(SERVERS).wanted(server.map(|it| quoted_list([self.name(it)])));
             ("dns.no-server", "has no DNS server".into(), blame)
         } else if lookup.attempt.queries.is_empty() || suffixes.is_empty() {
             let blame = Blame::key(DOMAIN).wanted(domain.map(|it| quoted(it.as_str())));
             ("dns.no-suffix", "has no DNS suffix to append to a single-label name".into(), blame)
         } else {
-            let search = array(suffixes.iter().chain(&domain));
+            let search = quoted_list(suffixes.iter().chain(&domain));
             let tried = abbreviate_list(&suffixes);
             let is_parent = resolver
                 .config

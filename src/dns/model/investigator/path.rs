@@ -1,8 +1,8 @@
 //! Follows a query from the client's server through aliases and forwarders to the zone that answers
 //! it, and explains servers that do not respond.
 
-use super::case::{Blame, Case, SERVERS, array, zone_key};
-use crate::model::server::DnsService;
+use super::case::{Blame, Case, SERVERS, zone_key};
+use crate::model::server::{DnsService, SERVICE};
 use crate::server::Source;
 use crate::{DnsName, DnsServerEvent, DnsStatus, PORT};
 use std::net::Ipv4Addr;
@@ -10,7 +10,8 @@ use winstorm_base::SimTime;
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::model::questions::MissingRecord;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
-use winstorm_scenario::{HostRef, Port, Unreachable};
+use winstorm_scenario::document::quoted_list;
+use winstorm_scenario::{CrashedService, HostRef, Port, Unreachable};
 use winstorm_sim::Service;
 use winstorm_wire::name_service;
 
@@ -139,6 +140,7 @@ impl Case<'_, '_> {
         };
         let context = format!("{who} got no response from its DNS server {server}.");
         if self.ask_after(&context, &Unreachable { from, to, port: Port::Udp(PORT), since, until })
+            || self.ask_after(&context, &CrashedService::new(host, SERVICE, (since, until)))
         {
             return true;
         }
@@ -251,7 +253,7 @@ impl Case<'_, '_> {
             );
             let zones = self.server(server).config.zones.iter();
             let suffixes = zones.map(|zone| &zone.name);
-            let search = self.set(client, "dns.search", &array(suffixes));
+            let search = self.set(client, "dns.search", &quoted_list(suffixes));
             return self.blame(
                 server,
                 "dns.no-zone",
@@ -308,7 +310,7 @@ impl Case<'_, '_> {
         let (whom, record) = (self.names_at(&lookup.servers), self.add_record(server, name));
         let Some(&wins) = running.or(hosts.first()) else {
             let summary = format!("{context} It asks {whom}, which is not a WINS server.");
-            let wanted = array(self.plan.wins_servers().map(|it| self.name(it)));
+            let wanted = quoted_list(self.plan.wins_servers().map(|it| self.name(it)));
             let blame = Blame::key(zone_key(index, "wins")).wanted(wanted).or(record);
             return self.blame(server, "dns.not-a-wins-server", summary, blame);
         };

@@ -1,7 +1,7 @@
 //! Explains why a zone lacks a record or has a wrong one: static records, dynamic updates, and
 //! their replication between the servers of a zone.
 
-use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, array, zone_key};
+use super::case::{Blame, Case, DOMAIN, Owner, SERVERS, zone_key};
 use super::path::Trail;
 use crate::model::resolver_config::profile_of;
 use crate::server::Authority;
@@ -11,7 +11,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::document::{quoted, quoted_key, write_value};
+use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{HostRef, Port, Unreachable};
 
@@ -22,7 +22,7 @@ const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
 fn record_value(data: &ZoneData) -> String {
     match data {
         ZoneData::Alias(to) => quoted(to.as_str()),
-        ZoneData::Addresses(all) | ZoneData::Registered(all, _) => array(all),
+        ZoneData::Addresses(all) | ZoneData::Registered(all, _) => quoted_list(all),
     }
 }
 
@@ -281,7 +281,7 @@ impl Case<'_, '_> {
     ) {
         let (host, who) = (owner.host, self.name(owner.host));
         let version = self.plan.group_of(host).profile;
-        let (record, servers) = (self.add_record(server, name), array([self.name(server)]));
+        let (record, servers) = (self.add_record(server, name), quoted_list([self.name(server)]));
         let domain = name.parent().map(|it| quoted(it.as_str()));
         let resolver = self.resolver(host);
         let is_capable = profile_of(version, None).register;

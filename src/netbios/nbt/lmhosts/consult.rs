@@ -25,6 +25,13 @@ impl NbtClient {
         self.lmhosts()?.preloaded(name, &self.config.profile, &was_read)
     }
 
+    /// Returns whether the `#PRE` lines would give an entry for `name` if every included file could
+    /// be read.
+    pub(crate) fn can_preload(&self, name: NetbiosName) -> bool {
+        let profile = &self.config.profile;
+        self.lmhosts().is_some_and(|it| it.preloaded(name, profile, &|_| Some(true)).is_some())
+    }
+
     /// Continues preloading the `#PRE` lines of included LMHOSTS files. Contacts the next file
     /// server that is not yet in `tried`, which lists the servers contacted so far and whether each
     /// answered.

@@ -24,6 +24,7 @@ use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
+use winstorm_scenario::host_at;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, HostRef, Plan};
 use winstorm_sim::World;
@@ -328,11 +329,6 @@ fn is_best_address(
 fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
     let own = |host: HostRef| world.adapters(host.id()).any(|(.., own)| own == used);
     host_at(used, world).is_some_and(|host| Some(host) == host_at(address, world) && !own(host))
-}
-
-/// Returns the host that currently has `address`.
-pub(crate) fn host_at(address: Ipv4Addr, world: &World) -> Option<HostRef> {
-    Some(HostRef(world.net.interface(world.net.interface_at(address)?).2.0))
 }
 
 /// Returns whether `host` is running and holds the looked-up name.

@@ -383,16 +383,6 @@ impl Replication {
         ctx.observe(Observation::PullFailed { partner, retries, suspended_until });
     }
 
-    /// Returns the time of the next periodic pull from `partner` that will not be skipped.
-    pub(crate) fn next_pull_from(&self, partner: Ipv4Addr) -> Option<SimTime> {
-        let index = self.partner_index(partner)?;
-        let state = &self.states[index];
-        Some(
-            state.next_pull?
-                + self.period(index).unwrap_or_default() * u64::from(state.intervals_to_skip),
-        )
-    }
-
     fn period(&self, index: usize) -> Option<SimDuration> {
         self.partners[index].pull.as_ref()?.period()
     }

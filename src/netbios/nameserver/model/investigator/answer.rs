@@ -54,6 +54,7 @@ impl<'a> Case<'a, '_> {
         });
         if matches!(method, LookupOutcome::Lmhosts | LookupOutcome::Cache)
             && self.in_lmhosts(attempt, Some(address))
+            && !holders.iter().any(|it| it.nbt.has_address(address))
         {
             let summary = format!(
                 "The LMHOSTS file of {who} maps {name} to {}{is}.",
@@ -74,8 +75,8 @@ impl<'a> Case<'a, '_> {
         {
             let other = self.name(owner.host);
             let summary = format!(
-                "{other} is multihomed and registers {name} with {address}, which {who} cannot \
-                 reach."
+                "{other} is multihomed, and {who} uses its address {address} for {name}, which \
+                 it cannot reach."
             );
             return self.report(reason(owner.host, Setting, "nbt.unreachable-adapter", summary));
         }
@@ -243,14 +244,18 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         if method == LookupOutcome::Lmhosts {
-            let mut lines = nbt.config().lmhosts.iter().flat_map(|file| file.mappings());
-            let why = match lines.any(|it| it.name.base() == name.base() && it.keywords.preload) {
-                true => format!(
-                    "is beyond the limit of {} #PRE lines or in a file that was not available at \
-                     boot",
-                    profile.preloads_max
-                ),
-                false => "lacks #PRE".into(),
+            let mut lines =
+                Vec::from_iter(nbt.config().lmhosts.iter().flat_map(|it| it.mappings()));
+            lines.retain(|it| it.keywords.preload);
+            let why = if nbt.can_preload(name) {
+                "is in an #INCLUDE file that could not be read when the #PRE lines were loaded"
+                    .into()
+            } else if !lines.iter().any(|it| it.name.base() == name.base()) {
+                "lacks #PRE".into()
+            } else if lines.len() > profile.preloads_max as usize {
+                format!("is beyond the limit of {} #PRE lines", profile.preloads_max)
+            } else {
+                return false;
             };
             let summary = format!(
                 "The LMHOSTS entry for {name} on {who} {why}, so {who} reads it only after the \
@@ -263,13 +268,7 @@ impl<'a> Case<'a, '_> {
             let summary = format!(
                 "{who} is an M-node, so it broadcasts for {wait} before it asks WINS for {name}."
             );
-            let setting = self.nbt_setting(client, "node_type", Some(&"\"M\""));
-            return match self.has_lease(client) && !nbt.config().keeps_node_type {
-                true => self.blame_node_type_option(client, "nbt.m-node", summary, setting),
-                false => {
-                    self.report(reason(client, Setting, "nbt.m-node", summary).fix(setting, ["H"]))
-                }
-            };
+            return self.wrong_node_type((client, NodeType::M), "nbt.m-node", summary, None);
         }
         let Some(&address) = self.servers_of(attempt).first() else { return false };
         let consequence = format!("{who} had to repeat its query for {name}.");

@@ -2,7 +2,7 @@
 
 use super::history::{History, ServerHistory};
 use crate::nameserver::model::NetbiosNameService;
-use crate::nbt::model::ground_truth::{connects, host_at};
+use crate::nbt::model::ground_truth::connects;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::current::{current_host, wins_at};
 use crate::wins::model::plan::WinsPlanExt;
@@ -12,11 +12,12 @@ use std::fmt::Display;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
 use winstorm_scenario::{
-    HostRef, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port, StepPlan,
-    Unreachable, amounts,
+    CrashedService, HostRef, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port,
+    StepPlan, Unreachable, amounts, host_at,
 };
 use winstorm_sim::{HostState, World};
 use winstorm_wire::name_service::PORT;
@@ -201,8 +202,7 @@ impl<'a, 'i> Case<'a, 'i> {
         let Some(service) = self.world.host(host.id()).service::<NetbiosNameService>() else {
             return Vec::new();
         };
-        let extra = service.extra_addresses.iter().filter_map(|extra| extra.host.netbt());
-        let names = service.netbt().into_iter().chain(extra).flat_map(|nbt| {
+        let names = service.netbt_clients().flat_map(|nbt| {
             nbt.owned_names().map(move |it| Holder {
                 host,
                 nbt,
@@ -273,7 +273,9 @@ impl<'a, 'i> Case<'a, 'i> {
             let name = NetbiosName::new_in(&own, Suffix::SERVER, self.plan.code_page);
             return name.is_ok_and(|name| self.ask(&MissingName(name), &format!("{text}.")))
                 || self.report(cause(Event, "wins.cluster-offline", text));
-        } else if self.host_down(node, consequence) {
+        } else if self.host_down(node, consequence)
+            || self.ask(&CrashedService::new(node, SERVICE, (self.at, self.at)), consequence)
+        {
             return true;
         }
         let delay = self.plan.wins_of(server).map(|it| it.starts_after).unwrap_or_default();
@@ -299,7 +301,7 @@ impl<'a, 'i> Case<'a, 'i> {
             Some(at) => {
                 let logged = past.and_then(|past| past.logged).filter(|entry| entry.0 == at);
                 let why = logged.map_or(String::new(), |entry| format!(" ({})", entry.1));
-                let text = format!("{service} has not run since {}{why}", clock(at));
+                let text = format!("{service} stopped at {}{why}", clock(at));
                 cause(Event, "wins.service-failed", text)
             }
             None => cause(Event, "wins.service-failed", format!("{service} could not start")),
@@ -330,7 +332,12 @@ impl<'a, 'i> Case<'a, 'i> {
             let setting = self.wins_setting(server, "pause_until_replicated", Some(&true));
             let cause = reason(server, Setting, "wins.paused-until-replicated", summary);
             return self.report(cause.fix(setting, [false]));
-        } else if self.ask(&self.unreachable(host, address, since), consequence) {
+        } else if self.ask(&self.unreachable(host, address, since), consequence)
+            || self.ask(
+                &CrashedService::new(self.node(server), SERVICE, (since, self.at)),
+                consequence,
+            )
+        {
             return true;
         } else if !connects(host, address, self.at, self.world) {
             let summary = format!("{who} cannot reach {own}. {consequence}").trim_end().into();

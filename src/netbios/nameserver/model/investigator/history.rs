@@ -49,6 +49,8 @@ pub(super) struct ServerHistory {
     pub burst: SortedSet<NetbiosName>,
     /// The names whose owner did not answer a challenge.
     pub undefended: SortedMap<NetbiosName, SimTime>,
+    /// The names whose latest replica could not be stored.
+    pub unstored: SortedMap<NetbiosName, SimTime>,
     /// The addresses whose pull requests were refused.
     pub refused: SortedMap<Ipv4Addr, SimTime>,
     /// The partners from which the latest pull failed.
@@ -157,6 +159,7 @@ impl History {
             Observation::State { name, after: Some(RecordState::Active), .. } => {
                 past.removals.remove(&name);
                 past.burst.remove(&name);
+                past.unstored.remove(&name);
             }
             Observation::State { name, before: Some(RecordState::Active), after, .. } => {
                 past.removals.insert(name, Removal { at, state: after, is_requested: false });
@@ -176,6 +179,9 @@ impl History {
             }
             Observation::Logged(WinsEvent::PullRefused, about) => {
                 past.refused.extend(about.peer.map(|peer| (peer, at)));
+            }
+            Observation::Logged(WinsEvent::GroupReplicaFailed | WinsEvent::BadReplica, about) => {
+                past.unstored.extend(about.name.map(|name| (name, at)));
             }
             Observation::PullFailed { partner, retries, suspended_until } => {
                 past.failures.insert(partner, PullFailure { at, retries, suspended_until });

@@ -1,7 +1,7 @@
 //! The first part of a name's path: the host that should hold the name, and its registration.
 
 use super::case::{Case, Holder, clock, reason};
-use super::settings::{OPTION_VENDOR, array};
+use super::settings::OPTION_VENDOR;
 use crate::nameserver::model::NetbiosNameService;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::plan::NbtPlanExt;
@@ -10,6 +10,7 @@ use crate::nbt::model::targets::nearest_held_name;
 use crate::nbt::{NameState, NameUse, Registrar};
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedSet, keyword_of};
+use winstorm_scenario::document::quoted_list;
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{HostRef, LeaseOption, MissingName, Unreachable};
@@ -113,7 +114,7 @@ impl Case<'_, '_> {
             let all = suffixes.iter().copied().chain([name.suffix()]);
             cause("its `suffixes` omit that suffix").fix(
                 self.nbt_setting(host, "suffixes", None),
-                [array(all.map(|suffix| format!("{:02X}", suffix.0)))],
+                [quoted_list(all.map(|suffix| format!("{:02X}", suffix.0)))],
             )
         } else if name.suffix() == Suffix::SERVER {
             cause("its role is `no-sharing`").fix(self.nbt_setting(host, "role", None), ["server"])
@@ -259,6 +260,10 @@ impl Case<'_, '_> {
             format!("{} and {} both hold {name}", self.name(first.host), self.name(second.host));
         let registrar = |holder: Holder<'_>| match holder.state {
             NameState::Registered { by: Registrar::Wins(address) } => self.server_at(address),
+            // The server may have granted the name while its response is still on the way.
+            NameState::Registering if holder.nbt.resolves_as(&name) != NodeType::B => {
+                self.server_at(holder.nbt.current_server()?)
+            }
             _ => None,
         };
         let (code, why) = match [first, second].map(registrar) {
@@ -268,13 +273,7 @@ impl Case<'_, '_> {
                     format!("they registered it with {a} and {b}, which had not replicated it");
                 ("nbt.duplicate-across-servers", why)
             }
-            [Some(server), Some(_)] => {
-                let undefended = self.past(server).and_then(|past| past.undefended.get(&name));
-                let Some(&at) = undefended else { return false };
-                let (own, at) = (self.plan.server_name(server), clock(at));
-                let why = format!("the first owner did not answer the challenge by {own} at {at}");
-                ("nbt.duplicate-undefended", why)
-            }
+            [Some(server), Some(_)] => return self.undefended(server, [first, second], &both),
             _ if self.shares_subnet(first.host, second.host)
                 && [first, second].iter().all(|it| it.nbt.node_type() == NodeType::B) =>
             {
@@ -294,6 +293,39 @@ impl Case<'_, '_> {
         let settings =
             Vec::from_iter([second, first].into_iter().filter_map(|it| self.name_setting(it)));
         self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)))
+    }
+
+    /// Reports why one of `holders` did not defend its name when `server` challenged it, if that is
+    /// so. `both` is a clause that states the duplicate.
+    fn undefended(&mut self, server: HostRef, holders: [Holder<'_>; 2], both: &str) -> bool {
+        let Holder { name, nbt, .. } = holders[0];
+        let challenged = self.past(server).and_then(|past| past.undefended.get(&name));
+        let record = self.record(server, name, &nbt.config().scope);
+        let loser = record.and_then(|record| {
+            holders.into_iter().find(|it| !record.has_address(it.nbt.address()))
+        });
+        let (Some(&until), Some(loser), Some(wins)) = (challenged, loser, self.wins(server)) else {
+            return false;
+        };
+        let (who, own) = (self.name(loser.host), self.plan.server_name(server));
+        let summary = format!(
+            "{both}: the challenge by {own} ended at {} before {who} had answered",
+            clock(until)
+        );
+        let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
+        let question = Unreachable {
+            until,
+            ..self.unreachable(self.node(server), loser.nbt.address(), since)
+        };
+        let (tries, every) =
+            (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
+        let setting = self.wins_setting(server, "challenge_interval", Some(&every));
+        let timer = format!("{summary} ({tries} tries; `challenge_interval` is {every}).");
+        self.ask(&question, &format!("{summary}."))
+            || self.report(
+                reason(server, Timer, "nbt.duplicate-undefended", timer)
+                    .fix(setting, ["2s", "10s"]),
+            )
     }
 
     /// Returns whether a broadcast by one host can reach the other.

@@ -1,7 +1,6 @@
 //! The last part of a name's path: the sources that a client consults, and why none has the name.
 
 use super::case::{Case, Holder, clock, reason};
-use super::settings::array;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::model::ground_truth::connects;
 use crate::nbt::model::plan::NbtPlanExt;
@@ -11,7 +10,7 @@ use crate::wins::NameRecord;
 use crate::wins::model::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::document::Item;
+use winstorm_scenario::document::{Item, quoted_list};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{FailedLookup, HostRef};
@@ -46,6 +45,15 @@ impl<'a> Case<'a, '_> {
         let &FailedLookup { client, name, started, result, ref found, method } = lookup;
         let is_direct = self.plan.part_of_group::<ResolverHook>(client).is_none();
         if !is_direct && !matches!(method, Wins | Broadcast | Lmhosts) {
+            return false;
+        }
+        // Where names are resolved without WINS, a missing resolver is the first thing to examine.
+        let has_resolver = |host| self.plan.part_of_group::<ResolverHook>(host).is_some();
+        if found.is_empty()
+            && self.inquiry.is_wanted
+            && self.plan.wins_servers().next().is_none()
+            && self.plan.host_refs().any(has_resolver)
+        {
             return false;
         }
         let Some(attempt) = self.attempt(client, name, Some(started)) else {
@@ -266,7 +274,7 @@ impl<'a> Case<'a, '_> {
             let lines = self.plan.source.get(&setting.path).filter(|it| it.text().is_none());
             let lines =
                 lines.map_or(&[][..], Item::items).iter().filter_map(Item::text).map(String::from);
-            let lines = array(lines.chain([format!("{} {entry}", holder.nbt.address())]));
+            let lines = quoted_list(lines.chain([format!("{} {entry}", holder.nbt.address())]));
             let kind = if is_list { "#DOM entry" } else { "entry" };
             let summary = format!(
                 "{who} has no WINS server and no LMHOSTS {kind} for {name}, so {consequence}."
@@ -352,7 +360,8 @@ impl<'a> Case<'a, '_> {
                     "{who} has no secondary WINS server, although {} has {name}.",
                     self.plan.server_name(spare)
                 );
-                self.wrong_servers(client, "nbt.no-secondary", summary, Some(spare));
+                let both = self.server_at(servers[0]).into_iter().chain([spare]);
+                self.wrong_servers(client, "nbt.no-secondary", summary, both);
             }
             return true;
         } else if suspended < since && resumes > since {

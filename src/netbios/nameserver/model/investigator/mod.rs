@@ -31,7 +31,7 @@ use history::History;
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_scenario::{
-    FailedLookup, FailedMetric, Inquiry, Investigator, MissingName, Plan, View,
+    FailedLookup, FailedMetric, Inquiry, Investigator, MissingName, Plan, UnexpectedEvent, View,
 };
 use winstorm_sim::HostEvent;
 
@@ -57,6 +57,8 @@ impl Investigator for History {
             case.missing_name(name);
         } else if let Some(FailedMetric(metric)) = question.downcast_ref() {
             case.failed_metric(metric);
+        } else if question.is::<UnexpectedEvent>() {
+            case.refused_pull();
         } else if let Some(condition) = question.downcast_ref() {
             case.failed_condition(condition);
         }

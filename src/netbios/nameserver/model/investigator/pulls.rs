@@ -58,10 +58,11 @@ impl Case<'_, '_> {
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
         let address = self.plan.server_address(from);
         let replication = self.wins(to).map(|it| it.replication());
-        let next = until.or(replication.and_then(|it| it.next_pull_from(address)));
+        let mut statuses = replication.into_iter().flat_map(|it| it.partner_statuses());
+        let status = statuses.find(|it| it.partner.address == address && until.is_none());
+        let next = until.or(status.and_then(|it| it.next_pull));
         let every = self.pull_interval(from, to);
-        let mut pulls = replication.into_iter().flat_map(|it| it.last_pulls());
-        let succeeded = pulls.find(|it| it.0 == address && until.is_none()).map(|it| it.1);
+        let succeeded = status.and_then(|it| it.last_success);
         let failure = failure.filter(|it| succeeded.is_none_or(|at| at < it.at));
         if let Some(PullFailure { at, retries, suspended_until }) = failure {
             let question = self.pull_question(wait, at);
@@ -120,7 +121,7 @@ impl Case<'_, '_> {
             });
         };
         let started = self.past(to).map_or(SimTime::ZERO, |past| past.started);
-        let is_busy = until.is_none() && replication.is_some_and(|it| it.pulls_waiting() > 0);
+        let is_busy = status.is_some_and(|it| it.is_pulling);
         let due = next.map_or(String::new(), |next| format!(" until {}", clock(next)));
         if is_busy {
             let summary = format!(

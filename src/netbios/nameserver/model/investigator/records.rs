@@ -56,7 +56,12 @@ impl Case<'_, '_> {
         }
         // A record that this server has released may still be active on its partners.
         let was_removed = self.past(server).is_some_and(|past| past.removals.contains_key(&name));
-        let elsewhere = self.plan.wins_servers().find_map(|it| self.active_record(it, name, scope));
+        // A step can store a record that has no members, and therefore answers no query.
+        let is_empty = |it: &NameRecord| it.is_active() && it.addresses().next().is_none();
+        let elsewhere = self.plan.wins_servers().filter(|&it| it != server).find_map(|it| {
+            self.active_record(it, name, scope)
+                .or_else(|| self.record(it, name, scope).filter(is_empty))
+        });
         let is_own = |it: &NameRecord| it.owner.0 == self.plan.server_address(server);
         if let Some(record) = elsewhere.filter(|it| !was_removed || !is_own(it)) {
             self.not_replicated(&record, server)
@@ -317,7 +322,9 @@ impl Case<'_, '_> {
                 let summary = format!(
                     "{who} is running and keeps {name} registered with the address {address}."
                 );
-                self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
+                // This does not explain why a server has a replica that it should not have.
+                self.server_at(record.owner.0) == Some(server)
+                    && self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
             }
             (None, None) => self.lingering(server, record),
         }
@@ -403,7 +410,15 @@ impl Case<'_, '_> {
             let cause = reason(server, Timer, "wins.scavenging-not-due", summary);
             return self.report(cause.fix(setting, ["10min", "1min"]));
         }
-        let until = clock(self.at + SimDuration(record.stamp.0 - wall.0));
+        let remaining = SimDuration(record.stamp.0 - wall.0);
+        if remaining > interval {
+            let summary = format!(
+                "{subject} has a time stamp that is {remaining} in the future, although `{key}` is \
+                 {interval}, so scavenging leaves it unchanged."
+            );
+            return self.report(reason(server, Event, "wins.time-stamp-too-late", summary));
+        }
+        let until = clock(self.at + remaining);
         let summary = format!("{subject} {state} until {until} (`{key}` is {interval}).");
         let setting = self.wins_setting(server, key, Some(&interval));
         let cause = reason(server, Timer, code, summary).fix(setting, ["40min"]);

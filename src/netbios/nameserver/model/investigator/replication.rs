@@ -2,7 +2,6 @@
 
 use super::case::{Case, clock, reason};
 use super::history::Wait;
-use super::settings::array;
 use crate::wins::model::plan::{WinsPlanExt, partners_of};
 use crate::wins::replication::apply::in_scope;
 use crate::wins::{
@@ -12,7 +11,7 @@ use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimTime, SortedSet, keyword_of};
 use winstorm_scenario::HostRef;
-use winstorm_scenario::document::Item;
+use winstorm_scenario::document::{Item, quoted_list};
 use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_wire::NetbiosName;
@@ -131,7 +130,22 @@ impl<'a> Case<'a, '_> {
         let path = self.wins_path(server, key);
         let listed = self.plan.source.get(&path).map_or(&[][..], Item::items).iter();
         let listed = listed.filter_map(|it| it.or_key("host")?.text()).map(String::from);
-        format!("{path}={}", array(listed.chain([self.plan.server_name(other)])))
+        format!("{path}={}", quoted_list(listed.chain([self.plan.server_name(other)])))
+    }
+
+    /// Reports the partner lists if they have just caused a server to refuse a pull.
+    pub(super) fn refused_pull(&mut self) -> bool {
+        let history = self.history;
+        history.servers.iter().any(|(&from, past)| {
+            let peer = past
+                .refused
+                .iter()
+                .find(|it| *it.1 == self.at)
+                .and_then(|it| self.server_at(*it.0));
+            let peer =
+                peer.filter(|&to| self.partner(to, from).is_some_and(|it| it.pull.is_some()));
+            peer.is_some_and(|to| self.not_partners(from, to, "Every record"))
+        })
     }
 
     /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
@@ -296,7 +310,16 @@ impl<'a> Case<'a, '_> {
         } else {
             core.names.maximum(record.owner)
         };
-        if known < version {
+        let past = self.past(to);
+        if let Some(&at) = past.and_then(|it| it.unstored.get(&name)) {
+            let summary = format!(
+                "{} pulled {name} from {} at {}, but rejected the replica as invalid.",
+                self.plan.server_name(to),
+                self.plan.server_name(from),
+                clock(at)
+            );
+            return self.report(reason(to, Event, "wins.replica-invalid", summary));
+        } else if known < version {
             return false;
         }
         let (own, owner) = (self.plan.server_name(to), self.server_label(record.owner.0));
@@ -336,9 +359,13 @@ impl<'a> Case<'a, '_> {
                 (Event, "wins.replica-conflict", summary)
             }
             None => {
+                let removal = past.and_then(|it| it.removals.get(&name));
+                let lost = removal.map_or(String::new(), |it| {
+                    format!(" Its record ceased to be active at {}.", clock(it.at))
+                });
                 let summary = format!(
                     "{own} lacks version {version} of {owner} ({name}), but already knows versions \
-                     up to {known} and pulls only higher ones."
+                     up to {known} and pulls only higher ones.{lost}"
                 );
                 (Event, "wins.version-skipped", summary)
             }

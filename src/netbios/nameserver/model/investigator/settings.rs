@@ -2,7 +2,9 @@
 //! it from using a server.
 
 use super::case::{Case, clock, reason};
-use crate::nameserver::model::NetbiosNameService;
+use crate::nameserver::model::inspection::NodeTypeOrigin;
+use crate::nameserver::model::operations::NetbiosHostExt;
+use crate::nameserver::model::{LeaseOptions, NetbiosNameService};
 use crate::nameserver::netbt_keys::key_of;
 use crate::nbt::NbtClient;
 use crate::nbt::model::keywords::in_scope;
@@ -10,9 +12,10 @@ use crate::nbt::model::plan::NbtPlanExt;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::registry::registry_value_of;
 use std::fmt::Display;
-use winstorm_base::SimTime;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimTime, keyword_of};
 use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
-use winstorm_scenario::document::{quoted, quoted_key, write_value};
+use winstorm_scenario::document::{quoted, quoted_key, quoted_list, write_value};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};
 use winstorm_scenario::{HostRef, LeaseOption, known_key};
@@ -25,20 +28,15 @@ const OPTION_SERVERS: u8 = 44;
 const OPTION_NODE_TYPE: u8 = 46;
 const OPTION_SCOPE: u8 = 47;
 
-/// Formats names as an array in scenario syntax.
-pub(super) fn array(names: impl IntoIterator<Item = String>) -> String {
-    format!("[{}]", Vec::from_iter(names.into_iter().map(|it| quoted(&it))).join(", "))
-}
-
 impl Case<'_, '_> {
-    /// Returns the path of a host's key. The path names the whole entry that defines the host, so
-    /// that a fix applies to all hosts with the same fault.
+    /// Returns the path of a host's key. Unless the host has a value of its own, the path names the
+    /// whole entry that defines the host, so that a fix applies to all hosts with the same fault.
     pub(super) fn host_path(&self, host: HostRef, key: &str) -> String {
         let entry = format!("host.{}", quoted_key(&self.plan.group_of(host).template));
-        match self.plan.source.get(&entry) {
-            Some(_) => format!("{entry}.{key}"),
-            None => self.inquiry.key_of(host, key),
-        }
+        let (shared, own) = (format!("{entry}.{key}"), self.inquiry.key_of(host, key));
+        let value = |path: &str| self.plan.source.get(path).map(write_value);
+        let has_own = value(&own).is_some_and(|it| Some(it) != value(&shared));
+        if has_own || self.plan.source.get(&entry).is_none() { own } else { shared }
     }
 
     /// Returns the path of a key of a standalone or clustered server.
@@ -98,10 +96,9 @@ impl Case<'_, '_> {
         self.setting(self.wins_path(server, key), value, registry)
     }
 
-    /// Returns whether `host` has a DHCP lease.
-    pub(super) fn has_lease(&self, host: HostRef) -> bool {
-        let service = self.world.host(host.id()).service::<NetbiosNameService>();
-        service.is_some_and(|service| service.lease.is_some())
+    /// Returns the NetBIOS options that `host` has taken from its DHCP lease, if any.
+    fn lease(&self, host: HostRef) -> Option<&LeaseOptions> {
+        self.world.host(host.id()).service::<NetbiosNameService>()?.lease.as_deref()
     }
 
     /// Reports a cause for which an option of a lease is to blame. `own` is the host's setting that
@@ -125,38 +122,60 @@ impl Case<'_, '_> {
         self.report(on_host.into_iter().fold(cause, |cause, it| cause.suggest([it])))
     }
 
-    /// Reports a cause for which the node type in the lease of `host` is to blame.
-    pub(super) fn blame_node_type_option(
+    /// Returns whether the node type of `host` comes from its lease.
+    fn has_leased_node_type(&self, host: HostRef) -> bool {
+        let host = self.world.host(host.id());
+        let registry = host.system().map(|it| it.registry());
+        let origin =
+            host.service().and_then(|it: &NetbiosNameService| it.node_type_origin(registry));
+        origin == Some(NodeTypeOrigin::Lease)
+    }
+
+    /// Reports that `host` should be an H-node instead of having `node_type`. `also` is a further
+    /// override that the fix needs.
+    pub(super) fn wrong_node_type(
         &mut self,
-        host: HostRef,
+        (host, node_type): (HostRef, NodeType),
         code: &'static str,
-        summary: String,
-        own: BlamedSetting,
+        mut summary: String,
+        also: Option<String>,
     ) -> bool {
-        let question = LeaseOption { host, option: OPTION_NODE_TYPE, wanted: vec![quoted("H")] };
-        self.blame_lease(question, code, summary, own)
+        let setting = self.nbt_setting(host, "node_type", Some(&quoted(keyword_of(node_type))));
+        if self.has_leased_node_type(host) {
+            let question =
+                LeaseOption { host, option: OPTION_NODE_TYPE, wanted: vec![quoted("H")] };
+            return self.blame_lease(question, code, summary, setting);
+        }
+        let leased = self.lease(host).and_then(|it| it.node_type).filter(|&it| it != node_type);
+        if let Some(leased) = leased.map(keyword_of) {
+            summary =
+                format!("{summary} Its static node type overrides the {leased} in its lease.");
+        }
+        let fix = also.into_iter().chain([format!("{}=H", setting.path)]);
+        self.report(reason(host, Setting, code, summary).suggest(fix).blame(setting))
     }
 
     /// Returns a value for `nbt.servers` that lists `first` and then the other servers, up to two
     /// in all.
-    pub(super) fn server_list(&self, first: Option<HostRef>) -> Option<String> {
-        let others = self.plan.wins_servers().filter(|&server| Some(server) != first);
+    pub(super) fn server_list(&self, first: impl IntoIterator<Item = HostRef>) -> Option<String> {
+        let first = Vec::from_iter(first);
+        let others = self.plan.wins_servers().filter(|server| !first.contains(server));
         let label = |server| match self.plan.wins_cluster(server) {
             Some(_) => self.plan.server_address(server).to_string(),
             None => self.name(server).to_string(),
         };
-        let names = Vec::from_iter(first.into_iter().chain(others).take(2).map(label));
-        (!names.is_empty()).then(|| array(names))
+        let names = Vec::from_iter(first.iter().copied().chain(others).take(2).map(label));
+        (!names.is_empty()).then(|| quoted_list(names))
     }
 
-    /// Reports that the server list of `host` is to blame. `wanted` is the server that it should
-    /// use.
+    /// Reports that the server list of `host` is to blame. `wanted` are the servers that it
+    /// should use.
     pub(super) fn wrong_servers(
         &mut self,
         host: HostRef,
         code: &'static str,
         summary: String,
-        wanted: Option<HostRef>,
+        wanted: impl IntoIterator<Item = HostRef>,
     ) -> bool {
         let switched = self.history.switches.get(&host);
         if let Some(step) = switched.and_then(|&at| self.step_by(host, at)) {
@@ -164,12 +183,30 @@ impl Case<'_, '_> {
             return self.report(reason(host, Event, code, summary));
         }
         let (setting, list) = (self.nbt_setting(host, "servers", None), self.server_list(wanted));
-        if self.has_lease(host) && !self.plan.uses_wins(host) {
-            let question =
-                LeaseOption { host, option: OPTION_SERVERS, wanted: Vec::from_iter(list) };
-            return self.blame_lease(question, code, summary, setting);
-        }
-        self.report(reason(host, Setting, code, summary).fix(setting, list))
+        let Some(nbt) = self.plan.nbt_of(host) else { return false };
+        let is_static = self.plan.uses_wins(host) || nbt.declines_leased_servers;
+        let uses_dhcp = self.plan.hosts[host.index()].address.is_unspecified();
+        let cause = |note: &str| reason(host, Setting, code, format!("{summary}{note}"));
+        let cause = match self.lease(host).map(|it| &it.name_servers) {
+            Some(_) if !is_static => {
+                let question =
+                    LeaseOption { host, option: OPTION_SERVERS, wanted: Vec::from_iter(list) };
+                return self.blame_lease(question, code, summary, setting);
+            }
+            Some(leased) if !leased.is_empty() && leased[..] != nbt.server_addresses[..] => {
+                let leased = abbreviate_list(leased.iter().map(|&it| self.server_label(it)));
+                cause(&format!(
+                    " Its static server list overrides the one in its lease ({leased})."
+                ))
+                .suggest([format!("{}=", setting.path)])
+            }
+            None if uses_dhcp && !is_static && !nbt.profile.follows_dhcp => {
+                cause(" It ignores the WINS servers of a DHCP lease (`follows_dhcp` is false).")
+                    .blame(self.nbt_setting(host, "follows_dhcp", Some(&false)))
+            }
+            _ => cause(""),
+        };
+        self.report(cause.fix(setting, list))
     }
 
     /// Reports why the client `nbt` of `host` does not use WINS, if that is so. `consequence`
@@ -184,19 +221,17 @@ impl Case<'_, '_> {
         let (who, config) = (self.name(host), nbt.config());
         let has_servers = nbt.current_server().is_some();
         let is_b_node = nbt.node_type() == NodeType::B;
-        let is_leased = self.has_lease(host) && !config.keeps_node_type;
-        let setting = self.nbt_setting(host, "node_type", Some(&"\"B\""));
         let is_explicit = config.keeps_node_type && self.plan.wins_servers().next().is_some();
-        if is_b_node && has_servers && is_leased {
-            let summary = format!("{who} is a B-node by option 46 of its lease, so {consequence}.");
-            self.blame_node_type_option(host, "nbt.b-node-by-lease", summary, setting)
-        } else if is_b_node && (has_servers || is_explicit) {
-            let summary = format!("{who} is a B-node, so {consequence}.");
+        if is_b_node && (has_servers || is_explicit) {
+            let (code, by) = match self.has_leased_node_type(host) {
+                true => ("nbt.b-node-by-lease", " by option 46 of its lease"),
+                false => ("nbt.b-node", ""),
+            };
+            let summary = format!("{who} is a B-node{by}, so {consequence}.");
             let list = self.server_list(wanted).filter(|_| !has_servers);
             let servers =
                 list.map(|list| format!("{}={list}", self.host_path(host, "nbt.servers")));
-            let fix = servers.into_iter().chain([format!("{}=H", setting.path)]);
-            self.report(reason(host, Setting, "nbt.b-node", summary).suggest(fix).blame(setting))
+            self.wrong_node_type((host, NodeType::B), code, summary, servers)
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
             self.wrong_servers(host, "nbt.no-wins-server", summary, wanted)
@@ -227,26 +262,31 @@ impl Case<'_, '_> {
         let asker =
             client.map_or("the name is needed".into(), |it| format!("{} asks", self.name(it)));
         let (who, held, asked) = (self.name(holder), phrase(has), phrase(wanted));
-        let summary = format!("{who} has {name}{held}, but {asker}{asked}.");
+        let server =
+            self.plan.wins_servers().find(|&it| self.active_record(it, name, has).is_some());
+        let summary = match server.map(|it| self.plan.server_name(it)) {
+            Some(own) => format!("{own} has {name}{held} (from {who}), but {asker}{asked}."),
+            None => format!("{who} has {name}{held}, but {asker}{asked}."),
+        };
+        // The side to blame has the rarer scope or, in a tie, is the one that has a scope at all.
+        let clients = self.plan.host_refs().filter(|&it| self.plan.server_on(it).is_none());
+        let scopes = Vec::from_iter(
+            clients.filter_map(|it| Some(&self.world.host(it.id()).nbt()?.config().scope)),
+        );
+        let rank = |own: &ScopeId| (scopes.iter().filter(|it| **it == own).count(), own.is_none());
+        let (host, own, other) = match client {
+            Some(client) if rank(wanted) <= rank(has) => (client, wanted, has),
+            _ => (holder, has, wanted),
+        };
         let value =
             |scope: &ScopeId| quoted(&if scope.is_none() { "*".into() } else { scope.text() });
-        // The hosts that have a scope, each with its scope and the one that would match.
-        let sides = client.map(|it| (it, wanted, has)).into_iter().chain([(holder, has, wanted)]);
-        let mut cause =
-            reason(client.unwrap_or(holder), Setting, "nbt.other-scope", summary.clone());
-        for (host, own, other) in sides {
-            let setting = self.nbt_setting(host, "scope", Some(&value(own)));
-            let is_own = self.plan.nbt_of(host).is_some_and(|nbt| nbt.scope.is_some());
-            if self.has_lease(host) && !is_own && !own.is_none() {
-                let question =
-                    LeaseOption { host, option: OPTION_SCOPE, wanted: vec![value(other)] };
-                return self.blame_lease(question, "nbt.other-scope", summary, setting);
-            }
-            cause = match own.is_none() {
-                true => cause.suggest([format!("{}={}", setting.path, value(other))]),
-                false => cause.fix(setting, [value(other)]),
-            };
+        let setting = self.nbt_setting(host, "scope", (!own.is_none()).then_some(&value(own)));
+        let is_static = self.plan.nbt_of(host).is_some_and(|nbt| nbt.scope.is_some());
+        if self.lease(host).is_some() && !is_static {
+            let question = LeaseOption { host, option: OPTION_SCOPE, wanted: vec![value(other)] };
+            return self.blame_lease(question, "nbt.other-scope", summary, setting);
         }
-        self.report(cause)
+        let values = other.is_none().then(String::new).into_iter().chain([value(other)]);
+        self.report(reason(host, Setting, "nbt.other-scope", summary).fix(setting, values))
     }
 }
