@@ -39,6 +39,7 @@ mod injected_bugs;
 mod invariants;
 mod isolation;
 mod kb;
+mod kb_causes;
 mod keywords;
 mod language;
 mod loopback;

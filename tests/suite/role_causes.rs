@@ -88,6 +88,24 @@ fn a_browser_setting_from_the_registry_is_traced_to_its_value() {
 }
 
 #[test]
+fn a_misspelled_checkpoint_is_replaced() {
+    let table = table();
+    let case = table.case.iter().find(|it| it.cause[2].ends_with("Shopp")).expect("the case");
+    let found = findings(&(table.base["cluster"].clone() + &case.more), &[&case.set[0]]);
+    assert!(found.fix.concat().ends_with(r"checkpoints=['Software\Shop']"), "{:?}", found.fix);
+}
+
+#[test]
+fn the_path_of_a_group_that_is_never_started_has_no_timing() {
+    let text = table().base["cluster"].clone()
+        + r#"fault = [{ at = "5min", crash = "a" }]
+             expect = [{ goal = "g", group_online = "app", after = "7min", within = "1min" }]"#;
+    let found = findings(&text, &[r#"cluster.c.group.app.resource.shop.possible_owners=["a"]"#]);
+    let path = Vec::from_iter(found.causes[0].path.iter().map(|it| it.description.as_str()));
+    assert_eq!(path, ["b owns group app"]);
+}
+
+#[test]
 fn a_decision_not_to_act_is_a_line_of_the_trace() {
     let text = table().base["cluster"].clone() + r#"fault = [{ at = "5min", crash = "a" }]"#;
     let (_folder, file) = temp_file("cluster.toml", &text);
