@@ -157,8 +157,9 @@ pub struct FailedMetric(pub String);
 /// The question why the invariant with this name was violated.
 pub struct FailedInvariant(pub String);
 
-/// The question why the event with this ID has just been logged, although it must not be.
-pub struct UnexpectedEvent(pub u32);
+/// The question why the event with this ID has just been logged on one of these hosts, although it
+/// must not be.
+pub struct UnexpectedEvent(pub u32, pub Vec<HostRef>);
 
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.

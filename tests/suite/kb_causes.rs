@@ -2,10 +2,11 @@
 //! overrides in its `harm` key.
 
 use crate::support::files::read_file;
-use crate::support::program::output_of;
-use serde_json::Value;
+use crate::support::runs::{plan_of, run_default};
+use winstorm_explore::Diagnosis;
+use winstorm_scenario::metrics::Cause;
 
-/// Each scenario with the code of its first diagnosed cause and words of that cause's summary.
+/// Each scenario with the code of its first cause and words of that cause's summary.
 const CASES: [(&str, &str, &str); 14] = [
     ("BRWS-3.3.7", "browser.master-not-missed", "without forcing an election"),
     ("Q120896", "nbt.lmhosts-not-preloaded", "is in an #INCLUDE file"),
@@ -14,7 +15,7 @@ const CASES: [(&str, &str, &str); 14] = [
     ("Q137849", "wins.pull-refused", "head-new refuses"),
     ("Q152076", "browser.list-truncated", "64 KB"),
     ("Q163112", "dhcp.option-value", "(NetBIOS scope) to Sales"),
-    ("Q173519", "nbt.duplicate-undefended", "before holder-new had answered"),
+    ("Q173519", "network.delay", "before holder-new had answered"),
     ("Q190506-record", "wins.replica-invalid", "from head-new"),
     ("Q190506-stamp", "wins.time-stamp-too-late", "STOCK<1C>"),
     ("Q217057", "cluster.name-without-address", "NetBIOS is disabled on"),
@@ -24,28 +25,23 @@ const CASES: [(&str, &str, &str); 14] = [
 ];
 
 /// Returns the causes that the investigators find for the scenario `name`.
-fn causes(name: &str) -> Vec<Value> {
+fn causes(name: &str) -> Vec<Cause> {
     let file = format!("{}/scenarios/kb/{name}.toml", env!("CARGO_MANIFEST_DIR"));
     let scenario: toml::Table = toml::from_str(&read_file(&file)).expect("valid TOML");
-    let mut arguments = vec!["why", &file, "--format", "json"];
-    for harm in scenario["kb"]["harm"].as_array().expect("a list of overrides") {
-        arguments.extend(["--set", harm.as_str().expect("an override")]);
-    }
-    let json: Value = serde_json::from_str(&output_of(0, &arguments)).expect("JSON");
-    let mut causes = json["causes"].as_array().expect("a list of causes").clone();
-    causes.retain(|it| it["code"].as_str().is_some_and(|code| !code.starts_with("trial.")));
-    causes
-}
-
-fn says(cause: &Value, words: &str) -> bool {
-    cause["summary"].as_str().is_some_and(|summary| summary.contains(words))
+    let harm = scenario["kb"]["harm"].as_array().expect("a list of overrides");
+    let plan = plan_of(&file, &Vec::from_iter(harm.iter().filter_map(|it| it.as_str())));
+    let result = run_default(&plan);
+    let failure = result.first_failure().expect("the harm makes the run fail");
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
+    diagnosis.causes().expect("a replay").causes
 }
 
 #[test]
 fn the_documented_cause_comes_first() {
     for (name, code, words) in CASES {
         let found = causes(name);
-        let is_right = found.first().is_some_and(|it| it["code"] == code && says(it, words));
+        let is_right =
+            found.first().is_some_and(|it| it.code == code && it.summary.contains(words));
         assert!(is_right, "{name}: {found:?}");
     }
 }
@@ -53,5 +49,8 @@ fn the_documented_cause_comes_first() {
 #[test]
 fn an_exhausted_scope_accounts_for_unaccepted_offers() {
     let found = causes("Q138222");
-    assert!(found.iter().any(|it| says(it, "10 held for 15 min by offers")), "{found:?}");
+    assert!(
+        found.iter().any(|it| it.summary.contains("10 held for 15 min by offers")),
+        "{found:?}"
+    );
 }

@@ -149,8 +149,8 @@ fn ask_first_questions(
             ConditionEvaluation::Metric(metric) => {
                 inquiry.ask(&FailedMetric(metric.name.clone()));
             }
-            ConditionEvaluation::Event(_, id) if !inquiry.is_wanted => {
-                inquiry.ask(&UnexpectedEvent(*id));
+            ConditionEvaluation::Event(hosts, id) if !inquiry.is_wanted => {
+                inquiry.ask(&UnexpectedEvent(*id, hosts.to_vec()));
             }
             ConditionEvaluation::Event(hosts, id) if hosts.len() <= SILENT_HOSTS_MAX => {
                 for &host in hosts {

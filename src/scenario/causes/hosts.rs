@@ -80,7 +80,7 @@ impl Investigator for History {
         } else if let Some(question) = question.downcast_ref::<CrashedService>() {
             let outage = self.outages.get(&question.host).filter(|it| it.how.is_some());
             services::crashed(question, outage.map(|it| it.from), inquiry);
-        } else if let Some(UnexpectedEvent(id)) = question.downcast_ref()
+        } else if let Some(UnexpectedEvent(id, _)) = question.downcast_ref()
             && let Some(&(until, from, to)) = self.logged.get(id).filter(|it| it.0 == inquiry.at)
         {
             let since = SimTime(until.0.saturating_sub(LOGGED_WITHIN.0));

@@ -108,10 +108,11 @@ impl Case<'_, '_> {
             let is_vacant =
                 name.suffix() == Suffix::LOCAL_MASTER && !browsers.any(|it| it.status.is_master());
             is_vacant.then(|| self.masters(filter, 1))?
-        } else if question.is::<UnexpectedEvent>() {
+        } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
             let (histories, now) = (self.histories, self.now);
-            histories.iter().find_map(|(&host, history)| {
-                let (&from, _) = history.fetches.iter().find(|(_, it)| it.0 == now)?;
+            hosts.iter().find_map(|&host| {
+                let (&from, _) =
+                    histories.get(&host)?.fetches.iter().find(|(_, it)| it.0 == now)?;
                 self.failed_fetch(host, from)
             })
         } else {

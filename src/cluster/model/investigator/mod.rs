@@ -76,8 +76,8 @@ impl Case<'_, '_> {
         } else if let Some(VacantRole(role)) = question.downcast_ref() {
             let (group, _) = groups.find(|(id, _)| role.ends_with(&self.group_name(*id)))?;
             self.group_offline(group, None)
-        } else if let Some(&UnexpectedEvent(id)) = question.downcast_ref() {
-            self.logged(id.try_into().ok()?)
+        } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
+            hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
             let rules = [rule::ONE_OWNER, rule::ONE_HOLDER, rule::ONE_WRITER];
             rules.contains(&name.as_str()).then(|| self.split_brain())?
@@ -132,12 +132,12 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains the event `id`, which a node has just logged, by the failure that accompanies it.
-    fn logged(&mut self, id: u16) -> Option<()> {
+    /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
+    fn logged(&mut self, node: NodeId, id: u16) -> Option<()> {
         let (history, now) = (self.history, self.now);
-        let entry =
-            history.events().rfind(|it| it.at == now && it.kind == NodeEventKind::Logged(id))?;
-        history.on(entry.node).filter(|it| it.at == now).find_map(|it| match it {
+        let mut instant = history.on(node).filter(|it| it.at == now);
+        instant.clone().find(|it| it.kind == NodeEventKind::Logged(id))?;
+        instant.find_map(|it| match it {
             _ if it.is_failed_restore() => self.failed_restore(it),
             _ if it.ends_service() => self.departure(it),
             _ => self.failure(it),

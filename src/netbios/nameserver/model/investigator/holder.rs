@@ -308,10 +308,6 @@ impl Case<'_, '_> {
             return false;
         };
         let (who, own) = (self.name(loser.host), self.plan.server_name(server));
-        let summary = format!(
-            "{both}: the challenge by {own} ended at {} before {who} had answered",
-            clock(until)
-        );
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
         let question = Unreachable {
             until,
@@ -320,12 +316,13 @@ impl Case<'_, '_> {
         let (tries, every) =
             (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
         let setting = self.wins_setting(server, "challenge_interval", Some(&every));
-        let timer = format!("{summary} ({tries} tries; `challenge_interval` is {every}).");
-        self.ask(&question, &format!("{summary}."))
-            || self.report(
-                reason(server, Timer, "nbt.duplicate-undefended", timer)
-                    .fix(setting, ["2s", "10s"]),
-            )
+        let summary = format!(
+            "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} before \
+             {who} had answered.",
+            clock(until)
+        );
+        let cause = reason(server, Timer, "nbt.duplicate-undefended", summary);
+        self.ask_or_report(&question, cause.fix(setting, ["2s", "10s"]))
     }
 
     /// Returns whether a broadcast by one host can reach the other.

@@ -57,8 +57,8 @@ impl Investigator for History {
             case.missing_name(name);
         } else if let Some(FailedMetric(metric)) = question.downcast_ref() {
             case.failed_metric(metric);
-        } else if question.is::<UnexpectedEvent>() {
-            case.refused_pull();
+        } else if let Some(UnexpectedEvent(_, hosts)) = question.downcast_ref() {
+            case.refused_pull(hosts);
         } else if let Some(condition) = question.downcast_ref() {
             case.failed_condition(condition);
         }

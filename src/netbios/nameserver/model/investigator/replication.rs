@@ -133,19 +133,19 @@ impl<'a> Case<'a, '_> {
         format!("{path}={}", quoted_list(listed.chain([self.plan.server_name(other)])))
     }
 
-    /// Reports the partner lists if they have just caused a server to refuse a pull.
-    pub(super) fn refused_pull(&mut self) -> bool {
-        let history = self.history;
-        history.servers.iter().any(|(&from, past)| {
-            let peer = past
-                .refused
-                .iter()
-                .find(|it| *it.1 == self.at)
-                .and_then(|it| self.server_at(*it.0));
-            let peer =
-                peer.filter(|&to| self.partner(to, from).is_some_and(|it| it.pull.is_some()));
-            peer.is_some_and(|to| self.not_partners(from, to, "Every record"))
-        })
+    /// Reports the partner lists if one of `hosts` has just refused a pull, or had its pull refused.
+    pub(super) fn refused_pull(&mut self, hosts: &[HostRef]) -> bool {
+        let mut refusals = self.history.servers.iter().flat_map(|(&from, past)| {
+            past.refused.iter().map(move |(&peer, &at)| (from, peer, at))
+        });
+        let pair = refusals.find_map(|(from, peer, at)| {
+            let to = self.server_at(peer)?;
+            let failure = self.past(to)?.failures.get(&self.plan.server_address(from));
+            let is_now = at == self.at && hosts.contains(&self.node(from))
+                || failure.is_some_and(|it| it.at == self.at) && hosts.contains(&self.node(to));
+            self.partner(to, from)?.pull.filter(|_| is_now).map(|_| (from, to))
+        });
+        pair.is_some_and(|(from, to)| self.not_partners(from, to, "Every record"))
     }
 
     /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
