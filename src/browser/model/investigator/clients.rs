@@ -84,15 +84,15 @@ impl<'a> Case<'a, '_> {
         }
     }
 
-    /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that is
-    /// so.
+    /// Reports that the last list that `client` got from one of `keepers` ended at 64 KB, if that
+    /// is so.
     fn truncated(&mut self, client: HostRef, keepers: &[Browser<'_>]) -> Option<()> {
         let count = Some(self.history(client).browsed_count).filter(|&it| it >= FULL_RESPONSE)?;
         let mut hosts = [client].into_iter().chain(keepers.iter().map(|it| it.host));
         let host = hosts.find(|&it| !self.profile(it).long_lists)?;
         let summary = format!(
-            "The browse list of {} ends after {count} servers, because {} cannot transfer more than \
-             64 KB (`long_lists` is false, Q152076).",
+            "The browse list of {} ends after {count} servers, because {} cannot transfer more \
+             than 64 KB (`long_lists` is false, Q152076).",
             self.name(client),
             self.name(host)
         );

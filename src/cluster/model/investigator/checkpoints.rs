@@ -329,8 +329,8 @@ impl Case<'_, '_> {
         evidence.max().map(|(_, id)| id)
     }
 
-    /// Returns a suspect that adds `key` to the checkpoints of a resource. It replaces a similar key
-    /// that exists on no node, which is probably misspelled.
+    /// Returns a suspect that adds `key` to the checkpoints of a resource. It replaces a similar
+    /// key that exists on no node, which is probably misspelled.
     fn with_checkpoint(&self, id: ResourceId, key: &KeyPath) -> Option<Suspect> {
         let keys = || self.plan.resource(id).checkpoints.iter().map(String::as_str);
         let exists = |key: &KeyPath| {

@@ -158,7 +158,8 @@ impl Case<'_, '_> {
                 });
                 let reason = match without {
                     Some((_, it)) => format!(
-                        "NetBIOS is disabled on {}, the address that it depends on (`EnableNetBIOS`, Q217057)",
+                        "NetBIOS is disabled on {}, the address that it depends on \
+                         (`EnableNetBIOS`, Q217057)",
                         it.name
                     ),
                     None => "it depends on no IP address that is online with NetBIOS".into(),

@@ -317,8 +317,8 @@ impl Case<'_, '_> {
             (wins.core().profile.challenge_tries, wins.core().profile.challenge_interval);
         let setting = self.wins_setting(server, "challenge_interval", Some(&every));
         let summary = format!(
-            "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} before \
-             {who} had answered.",
+            "{both}: the challenge by {own} ({tries} tries, {every} apart at first) ended at {} \
+             before {who} had answered.",
             clock(until)
         );
         let cause = reason(server, Timer, "nbt.duplicate-undefended", summary);

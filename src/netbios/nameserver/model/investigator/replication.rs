@@ -133,7 +133,7 @@ impl<'a> Case<'a, '_> {
         format!("{path}={}", quoted_list(listed.chain([self.plan.server_name(other)])))
     }
 
-    /// Reports the partner lists if one of `hosts` has just refused a pull, or had its pull refused.
+    /// Reports the partner lists if one of `hosts` has just taken part in a refused pull.
     pub(super) fn refused_pull(&mut self, hosts: &[HostRef]) -> bool {
         let mut refusals = self.history.servers.iter().flat_map(|(&from, past)| {
             past.refused.iter().map(move |(&peer, &at)| (from, peer, at))
