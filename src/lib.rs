@@ -110,7 +110,7 @@ pub mod diagnosis {
     };
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
-        FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
+        CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
         LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent, Unreachable,
     };
 }

@@ -149,12 +149,31 @@ pub struct FailedMetric(pub String);
 /// The question why the invariant with this name was violated.
 pub struct FailedInvariant(pub String);
 
-/// The question why the event with this ID has just been logged, although it must not be.
-pub struct UnexpectedEvent(pub u32);
+/// The question why the event with this ID has just been logged on one of these hosts, although it
+/// must not be.
+pub struct UnexpectedEvent(pub u32, pub Vec<HostRef>);
 
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.
 pub struct HostUnavailable(pub HostRef);
+
+/// The question why a built-in service was not running on a host at some time in a period. There is
+/// no cause unless a fault crashed the service.
+pub struct CrashedService {
+    /// The host of the service.
+    pub host: HostRef,
+    /// The Windows name of the service, as `service_crash` accepts it.
+    pub service: String,
+    /// The start and the end of the period.
+    pub period: (SimTime, SimTime),
+}
+
+impl CrashedService {
+    /// Creates the question about `service` on `host` in `period`.
+    pub fn new(host: HostRef, service: &str, period: (SimTime, SimTime)) -> CrashedService {
+        CrashedService { host, service: service.into(), period }
+    }
+}
 
 /// The question why a host that obtains its address from a server has not obtained one.
 pub struct MissingAddress(pub HostRef);
