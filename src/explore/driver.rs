@@ -10,7 +10,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{is_server, update_reachability};
+use winstorm_scenario::serving::{is_server, update_isolation, update_reachability};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
@@ -33,6 +33,8 @@ pub(super) struct Driver {
     pub(super) skipped: Vec<usize>,
     /// The hosts whose reachability is tracked.
     servers: Vec<HostRef>,
+    /// The hosts whose isolation on their subnet is tracked.
+    peers: Vec<HostRef>,
 }
 
 impl Driver {
@@ -46,7 +48,11 @@ impl Driver {
             let path = |&host: &HostRef| format!("workload/{name}/{}", plan.name_of(host));
             streams.pool(workload.hosts.iter().map(path))
         });
+        let is_peer =
+            |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_its_subnet(&plan, host));
+        let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         Driver {
+            peers: hosts.filter(is_peer).collect(),
             action_state: ActionState::new(actors, streams.clone()),
             occurrences,
             workload_rngs: workload_rngs.collect(),
@@ -180,7 +186,11 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
-            update_reachability(&self.servers, &self.plan, world, now);
+            let mut cut_off = update_reachability(&self.servers, &self.plan, world, now);
+            cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
+            if event.payload & !kind::INDEX == kind::BEGIN {
+                self.occurrences[index].cut_off = cut_off;
+            }
         }
     }
 

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
-use winstorm_scenario::serving::{Reachable, is_silent_change};
+use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, FailedLookup,
     HostRef, Level, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
@@ -296,6 +296,13 @@ fn cause(host_event: &HostEvent<'_>, View { plan, oracles, world, .. }: &View<'_
             "{host} becomes {}",
             if is_reachable { "reachable" } else { "unreachable" }
         );
+    }
+    if let Some(&Isolated(is_isolated)) = host_event.kind.protocol_event() {
+        let change = if is_isolated { "is cut off from" } else { "is reconnected to" };
+        return format!("{host} {change} its subnet");
+    }
+    if let Some(&Hung(is_hung)) = host_event.kind.protocol_event() {
+        return format!("a service on {host} {}", if is_hung { "hangs" } else { "responds again" });
     }
     match host_event.kind {
         HostEventKind::Up => format!("{host} is up"),

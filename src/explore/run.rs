@@ -12,8 +12,9 @@ use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
+use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{Readings, RunResult};
+use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult};
 use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Capture, PacketEvent};
@@ -269,7 +270,7 @@ fn evaluate(
         labels,
         mut series,
         histograms,
-        interruptions,
+        mut interruptions,
         lanes,
         warnings,
         impact,
@@ -294,6 +295,11 @@ fn evaluate(
     let hit = |o: &Occurrence| o.packets_hit(&driver.action_state, world);
     let mut faults = observers.timeline.spans(end, occurrences, hit);
     observers.metrics.damage.charge(&mut faults);
+    let steps = observers.timeline.notable.iter().filter(|it| it.by == EventOrigin::Step);
+    let steps = Vec::from_iter(steps.map(|it| it.at.as_secs_f64()));
+    charge_interruptions(&mut interruptions, &mut faults, &steps, end, |index, hosts| {
+        occurrences[index].may_interrupt(hosts, end, plan, &driver.action_state, world)
+    });
     let (lanes, activity) = observers.lanes.finish(plan, lanes);
     RunResult {
         catalogue: plan.plugins().catalogue().clone(),

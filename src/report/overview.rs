@@ -483,23 +483,26 @@ fn rect(out: &mut Vec<Shape>, from: (f64, f64), to: (f64, f64), colour: Colour, 
 mod tests {
     use super::*;
     use winstorm_base::{SimDuration, SimTime};
-    use winstorm_scenario::metrics::cost::Interruptions;
+    use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 
     /// Returns a run of 1,000 s with the given faults and downtimes of one group, in seconds.
     fn run(faults: &[(&str, f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
         let mut lane = TimeLane::new("files".into(), None);
         lane.set(at(0), LaneTone::Serving, "online");
-        let period = |&(down, up): &(u64, u64)| (at(down), (up < 1000).then(|| at(up)));
+        let period =
+            |&(down, up): &(u64, u64)| ((at(down), (up < 1000).then(|| at(up))), Vec::new());
         let periods = downtimes.iter().map(period).collect();
-        let interruptions = vec![Interruptions { title: "Offline".into(), periods }];
+        let mut interruptions = vec![Interruptions::new("Offline".into(), periods)];
         let fault = |&(name, from, until): &(&str, _, _)| FaultSpan {
             name: name.into(),
             from,
             until,
             ..FaultSpan::default()
         };
-        let (faults, sim_time) = (faults.iter().map(fault).collect(), SimDuration::from_secs(1000));
+        let (mut faults, sim_time) =
+            (Vec::from_iter(faults.iter().map(fault)), SimDuration::from_secs(1000));
+        charge_interruptions(&mut interruptions, &mut faults, &[], at(1000), |_, _| true);
         RunResult { faults, interruptions, lanes: vec![lane], sim_time, ..RunResult::default() }
     }
 

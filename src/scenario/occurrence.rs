@@ -6,10 +6,15 @@
 
 use super::action_context::{ActionContext, ActionState};
 use super::types::{FaultRef, HostRef};
+use super::world_plan::WorldPlan;
 use crate::metrics::PacketsHit;
-use winstorm_base::{ActorId, SimTime};
-use winstorm_sim::World;
-use winstorm_sim::net::{Carrier, Endpoint, Rule, RuleEffect, RuleId};
+use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_sim::net::{Carrier, Endpoint, Impairment, Rule, RuleEffect, RuleId, RuleScope};
+use winstorm_sim::{HostId, World};
+
+/// The shortest packet delay that is assumed to be able to interrupt a service. With it, a round
+/// trip takes about as long as the shortest timeouts of the protocols.
+const HARMFUL_DELAY_MIN: SimDuration = SimDuration::from_millis(500);
 
 /// The values of a packet counter at the start of a fault occurrence and, once it is over, its end.
 #[derive(Copy, Clone)]
@@ -41,6 +46,8 @@ pub struct Occurrence {
     pub until: Option<SimTime>,
     /// The affected hosts.
     pub hosts: Vec<HostRef>,
+    /// The hosts that became unreachable or isolated when the occurrence began.
+    pub cut_off: Vec<HostRef>,
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,
@@ -85,6 +92,7 @@ impl Occurrence {
             from,
             until,
             hosts,
+            cut_off: Vec::new(),
             no_effect_reason: None,
             sent: None,
             rules: Vec::new(),
@@ -119,6 +127,46 @@ impl Occurrence {
             || !self.broken.is_empty()
                 && a.0 != b.0
                 && (has_ended || world.net.is_severed(a, b, now))
+    }
+
+    /// Returns `true` if the occurrence may have interrupted a service that depends on `hosts`,
+    /// because it hit one of them, their shared disks, or the packets between them. `now` is the
+    /// end of the run.
+    pub fn may_interrupt(
+        &self,
+        hosts: &[HostId],
+        now: SimTime,
+        plan: &WorldPlan,
+        state: &ActionState,
+        world: &World,
+    ) -> bool {
+        let includes = |all: &[HostRef]| all.iter().any(|host| hosts.contains(&host.id()));
+        if includes(&self.cut_off) {
+            return true;
+        }
+        if !self.acts_on_network() {
+            let is_node = |host: &HostId| plan.failover_set_of(HostRef(host.0)).is_some();
+            let hits_shared_storage = self.took_effect() && self.hosts.is_empty();
+            return includes(&self.hosts) || hits_shared_storage && hosts.iter().any(is_node);
+        }
+        let effects = || self.rules.iter().map(|&rule| &world.net.rule(rule).0.effect);
+        if self.broken.is_empty() && effects().all(is_mild)
+            || self.packets_hit(state, world).is_some_and(|it| it.count == 0)
+        {
+            return false;
+        }
+        let hits_link =
+            effects().any(|it| matches!(it, RuleEffect::Impair { scope: RuleScope::Link(_), .. }));
+        let separates = |a: HostId, b: HostId| {
+            let primary = (world.host(a).subnet(), world.host(b).subnet());
+            let shared = world.adapters(a).map(|it| (it.1, it.1));
+            let shared = shared.filter(|both| world.adapters(b).any(|it| it.1 == both.0));
+            shared.chain([primary]).any(|(here, there)| {
+                hits_link && here != there
+                    || self.lies_between((here, ActorId(a.0)), (there, ActorId(b.0)), now, world)
+            })
+        };
+        hosts.iter().any(|&a| hosts.iter().any(|&b| a < b && separates(a, b)))
     }
 
     /// Ends the occurrence and reverts its effects.
@@ -189,8 +237,18 @@ impl Occurrence {
     }
 }
 
+/// Returns `true` if `effect` lets every packet arrive in time.
+fn is_mild(effect: &RuleEffect) -> bool {
+    let RuleEffect::Impair { impairment, .. } = effect else { return false };
+    match *impairment {
+        Impairment::Delay(_, most) | Impairment::Reorder(_, most) => most < HARMFUL_DELAY_MIN,
+        Impairment::Duplicate(_) => true,
+        Impairment::Loss(_) | Impairment::Corrupt(_) => false,
+    }
+}
+
 fn describe_effect(effect: &RuleEffect) -> &'static str {
-    use winstorm_sim::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
+    use Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "dropped",
         RuleEffect::Impair { impairment, .. } => match impairment {

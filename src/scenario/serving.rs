@@ -2,16 +2,20 @@
 //!
 //! A host is *running* if it has booted and is not paused ([`Host::is_running`]). A server is
 //! *serving* if it is running and is not *unreachable*, which means that faults separate it from
-//! every client. A client is any host that is not a server, whether or not it is on. A server that
-//! some clients can still reach is serving, and the lookups of the other clients show the damage.
+//! every client. A client is any host that is not a server. It counts even while it is off, unless
+//! it is off by default (`boot = "off"`). A server that some clients can still reach is serving,
+//! and the lookups of the other clients show the damage.
+//!
+//! A role that serves only its own subnet, such as an elected one, is not served while its host is
+//! *isolated*, which means that faults separate the host from all its peers on that subnet.
 //!
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
 use super::types::HostRef;
-use super::world_plan::{HostPlan, WorldPlan};
+use super::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::net::Endpoint;
-use winstorm_sim::{HostEventKind, HostId, ProtocolEvent, World};
+use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
 
 /// The event emitted when a server becomes reachable (`true`) or unreachable (`false`).
 #[derive(Copy, Clone, Debug)]
@@ -19,9 +23,25 @@ pub struct Reachable(pub bool);
 
 impl ProtocolEvent for Reachable {}
 
+/// The event emitted when a host becomes isolated on its subnet (`true`) or ceases to be (`false`).
+#[derive(Copy, Clone, Debug)]
+pub struct Isolated(pub bool);
+
+impl ProtocolEvent for Isolated {}
+
+/// The event emitted when a service hangs (`true`) or responds again (`false`).
+#[derive(Copy, Clone, Debug)]
+pub struct Hung(pub bool);
+
+impl ProtocolEvent for Hung {}
+
 /// The servers that are currently unreachable. Only observers read this set.
 #[derive(Default)]
 struct UnreachableServers(SortedSet<HostId>);
+
+/// The hosts that are currently isolated. Only observers read this set.
+#[derive(Default)]
+struct IsolatedHosts(SortedSet<HostId>);
 
 /// Returns `true` if `host` runs a server or a program, or is a cluster node.
 pub fn is_server(host: &HostPlan) -> bool {
@@ -38,6 +58,12 @@ pub fn is_unreachable(host: HostId, world: &World) -> bool {
     world.shared::<UnreachableServers>().is_some_and(|all| all.0.contains(&host))
 }
 
+/// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
+/// hosts for which [`Setup::serves_its_subnet`](crate::Setup::serves_its_subnet) holds.
+pub fn is_isolated(host: HostId, world: &World) -> bool {
+    world.shared::<IsolatedHosts>().is_some_and(|all| all.0.contains(&host))
+}
+
 /// Returns `true` if `event` starts or ends a period in which a host is up but not serving. No
 /// service reports such a change, because the host is unaware of it.
 #[inline]
@@ -52,15 +78,66 @@ pub fn endpoint(host: HostRef, world: &World) -> Endpoint {
 
 /// Determines which of `servers` are unreachable, and emits [`Reachable`] for each change. Call
 /// this after a fault or step may have changed the network.
-pub fn update_reachability(servers: &[HostRef], plan: &WorldPlan, world: &mut World, now: SimTime) {
+///
+/// Returns the servers that have become unreachable.
+pub fn update_reachability(
+    servers: &[HostRef],
+    plan: &WorldPlan,
+    world: &mut World,
+    now: SimTime,
+) -> Vec<HostRef> {
+    let mut lost = Vec::new();
     for &server in servers {
         let (id, is_cut_off) = (server.id(), is_cut_off(server, plan, world, now));
         if is_cut_off != is_unreachable(id, world) {
             let all = &mut world.shared_mut::<UnreachableServers>().0;
             _ = if is_cut_off { all.insert(id) } else { all.remove(&id) };
             world.events.emit(now, id, Reachable(!is_cut_off));
+            lost.extend(is_cut_off.then_some(server));
         }
     }
+    lost
+}
+
+/// Determines which of `peers` are isolated, and emits [`Isolated`] for each change. Call this
+/// together with [`update_reachability`].
+///
+/// Returns the hosts that have become isolated.
+pub fn update_isolation(
+    peers: &[HostRef],
+    plan: &WorldPlan,
+    world: &mut World,
+    now: SimTime,
+) -> Vec<HostRef> {
+    let mut lost = Vec::new();
+    if !world.net.has_faults(now)
+        && world.shared::<IsolatedHosts>().is_none_or(|it| it.0.is_empty())
+    {
+        return lost;
+    }
+    let peers = peers.iter().filter(|&&host| !is_spare(host, plan, world));
+    let ends = winstorm_base::sorted_by_key(peers.map(|&host| endpoint(host, world)), |it| it.0);
+    for subnet in ends.chunk_by(|a, b| a.0 == b.0) {
+        for (index, &here) in subnet.iter().enumerate() {
+            // The next host is usually on the same side of a partition, which ends the search.
+            let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
+            let is_alone =
+                subnet.len() > 1 && others.all(|&there| world.net.is_severed(here, there, now));
+            let host = HostRef(here.1.0);
+            if is_alone != is_isolated(host.id(), world) {
+                let all = &mut world.shared_mut::<IsolatedHosts>().0;
+                _ = if is_alone { all.insert(host.id()) } else { all.remove(&host.id()) };
+                world.events.emit(now, host.id(), Isolated(is_alone));
+                lost.extend(is_alone.then_some(host));
+            }
+        }
+    }
+    lost
+}
+
+/// Returns `true` if `host` is off, and only a step can power it on.
+fn is_spare(host: HostRef, plan: &WorldPlan, world: &World) -> bool {
+    plan.hosts[host.index()].boot == Boot::Off && world.host(host.id()).state() == HostState::Off
 }
 
 fn is_cut_off(server: HostRef, plan: &WorldPlan, world: &World, now: SimTime) -> bool {
@@ -72,7 +149,9 @@ fn is_cut_off(server: HostRef, plan: &WorldPlan, world: &World, now: SimTime) ->
         return false;
     }
     let mut has_lost_a_client = false;
-    for client in plan.host_refs().filter(|host| !is_server(&plan.hosts[host.index()])) {
+    let is_client =
+        |&host: &HostRef| !is_server(&plan.hosts[host.index()]) && !is_spare(host, plan, world);
+    for client in plan.host_refs().filter(is_client) {
         let there = endpoint(client, world);
         for (adapter, subnet, _) in world.adapters(server.id()) {
             let has_route = net.is_reachable(subnet, there.0);

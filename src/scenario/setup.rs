@@ -155,6 +155,12 @@ pub trait Setup: Sync {
         false
     }
 
+    /// Returns whether `host` may hold a role among the hosts of its own subnet. Such a host is
+    /// [isolated](crate::serving::is_isolated) while faults separate it from all others there.
+    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        false
+    }
+
     // Phase 4: check.
 
     /// Returns whether anything in `plan` may use this protocol.

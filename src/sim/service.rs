@@ -41,6 +41,11 @@ pub trait Service: Any + Debug {
         None
     }
 
+    /// Returns `true` if the service's [process](Service::process) exists but does not respond.
+    fn is_hung(&self) -> bool {
+        false
+    }
+
     /// Ends the running [process](Service::process) without a clean shutdown. The process sends
     /// nothing more, and loses whatever it has not written to the disk.
     fn crash(&mut self, _cx: &mut HostContext<'_>) {}

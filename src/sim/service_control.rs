@@ -32,6 +32,12 @@ impl Host {
         program.map_or(ProgramState::Stopped, |(_, state)| state)
     }
 
+    /// Returns `true` if the service `name` is running but does not respond, ignoring case.
+    pub fn is_hung(&self, name: &str) -> bool {
+        let mut hung = self.services().filter(|it| it.is_hung()).filter_map(Service::process);
+        hung.any(|it| it.name.eq_ignore_ascii_case(name))
+    }
+
     /// Returns the service's own spelling of `name` if a [`Service`] of that name is running.
     fn running_process(&self, name: &str) -> Option<&'static str> {
         let mut all = self.services().filter_map(Service::process);

@@ -19,6 +19,7 @@ use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
+use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
     amounts, hosts_by_name, keyword, table_keyword,
@@ -156,7 +157,7 @@ static LISTED: Spec = spec(
         key(
             "at",
             Hosts,
-            "The hosts whose lists are checked; hosts that maintain no list at the time are \
+            "The hosts whose lists are checked; hosts that serve no list at the time are \
              skipped. Default: `browsers`.",
         ),
     ],
@@ -198,10 +199,14 @@ static FRAMES: Spec = spec(
 
 fn affects_roles(what: &HostEventKind<'_>) -> bool {
     matches!(event_of(what), Some(EventKind::Status(_)))
+        || what.protocol_event::<Isolated>().is_some()
 }
 
 fn affects_lists(what: &HostEventKind<'_>) -> bool {
-    matches!(event_of(what), Some(EventKind::Status(_) | EventKind::Listed(..)))
+    matches!(
+        event_of(what),
+        Some(EventKind::Status(_) | EventKind::Listed(..) | EventKind::Fetched(..))
+    ) || what.protocol_event::<Isolated>().is_some()
 }
 
 /// Builds a condition over the electorates that `filter` selects. An electorate is the set of hosts
@@ -315,13 +320,17 @@ fn browser_role(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
     let (all, check) = (hosts.clone(), BrowserCheck::Role(hosts.clone(), role));
     let mismatch = move |view: &View<'_>| {
         all.iter().copied().find(|&h| {
-            !view.world.host(h.id()).is_running() || !browser_statuses(h, view.world).any(has)
+            let serves =
+                |status: &BrowserStatus| !(status.keeps_list() && is_isolated(h.id(), view.world));
+            !view.world.host(h.id()).is_running()
+                || !browser_statuses(h, view.world).filter(|it| serves(it)).any(has)
         })
     };
     let condition = unless(description, hosts, affects_roles, mismatch, |host, view| {
         let status = browser_statuses(host, view.world).next();
         let is = match view.world.host(host.id()).state() {
             HostState::Paused => "paused",
+            HostState::On if is_isolated(host.id(), view.world) => "cut off from its subnet",
             _ => status.map_or("not on the network", describe_role),
         };
         format!("{} is {is}", view.plan.name_of(host))
@@ -351,10 +360,8 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<
     let check = BrowserCheck::Listed { entries: entries.clone(), at: at.clone(), is_in: wanted };
     let keepers = move |view: &View<'_>| {
         let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
-        hosts.retain(|&host| {
-            browser_statuses(host, view.world).any(BrowserStatus::keeps_list)
-                && view.world.host(host.id()).is_running()
-        });
+        let census = view.seen::<BrowserCollector>().map(|it| &it.census);
+        hosts.retain(|&host| census.is_some_and(|it| it.serves_list(host.id())));
         hosts
     };
     let same = keepers.clone();

@@ -60,6 +60,10 @@ impl Setup for BrowserSetup {
         plan.browsers().next().is_some()
     }
 
+    fn serves_its_subnet(&self, plan: &WorldPlan, host: HostRef) -> bool {
+        plan.browser_of(host).is_some()
+    }
+
     fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         const NAMES: &[&str] =
             &[ALL, targets::ROLES[0].0, targets::ROLES[1].0, targets::ROLES[2].0];

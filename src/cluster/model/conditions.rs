@@ -1,8 +1,8 @@
 //! The scenario conditions that can be asserted about clusters.
 
 use super::current::{
-    at_owner, group_online, group_serves, name_of, owner_host_of, owner_impediment, resource,
-    state_of,
+    at_owner, crashed_resource, group_online, group_serves, is_service_exit, name_of,
+    owner_host_of, owner_impediment, resource, state_of,
 };
 use super::explain::{describe_group, describe_resource, node_names};
 use super::grammar::CLUSTER_SELECTOR;
@@ -24,6 +24,7 @@ use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
+use winstorm_scenario::serving::{Hung, is_unreachable};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, CountRange, HostRef, IntervalCondition, Keyword, PlanBuilder,
     View, amounts, hosts_by_name, keyword, table_keyword, values,
@@ -49,7 +50,10 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let node = read_member(builder, cluster, table.get("node")?)?;
             let owner = node_names(builder, cluster, &[node]);
             let description = format!("{owner} owns {}", describe_group(builder, cluster, group));
-            let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
+            let now = move |site: &ClusterSite, world: &World| {
+                site.owner(group) == Some(node)
+                    && site.host(node).is_some_and(|it| world.host(it).state() != HostState::Paused)
+            };
             Some(on_state(
                 builder,
                 cluster,
@@ -57,7 +61,12 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 description,
                 now,
                 move |site, view| {
-                    Some(format!("the owner is {}", node_name(site, site.owner(group), view)))
+                    let state = owner_impediment(group, site, view.world);
+                    let state = state.map_or(String::new(), |state| format!(", which is {state}"));
+                    Some(format!(
+                        "the owner is {}{state}",
+                        node_name(site, site.owner(group), view)
+                    ))
                 },
             ))
         },
@@ -71,9 +80,15 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             let name = describe_resource(builder, cluster, id);
             let description = format!("{name} is {}", describe_state(wanted));
             let state = move |site: &ClusterSite, world: &World| {
-                let is_running = owner_host_of(id, site, world)
-                    .is_some_and(|it| world.host(it).state() != HostState::Paused);
-                state_of(id, site, world).filter(|_| is_running).unwrap_or(ResourceState::Offline)
+                let owner = owner_host_of(id, site, world)
+                    .filter(|&it| world.host(it).state() != HostState::Paused);
+                match owner.zip(state_of(id, site, world)) {
+                    Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
+                        ResourceState::Offline
+                    }
+                    Some((_, state)) => state,
+                    None => ResourceState::Offline,
+                }
             };
             let now = move |site: &ClusterSite, world: &World| state(site, world) == wanted;
             Some(on_state(
@@ -425,7 +440,10 @@ fn on_state(
     let concerns = |what: &HostEventKind| {
         let service =
             what.moves_roles() || what.protocol_event() == Some(&ClusterProtocolEvent::Up);
-        service || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
+        service
+            || is_service_exit(what)
+            || what.protocol_event::<Hung>().is_some()
+            || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
     };
     let site = cluster.index();
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
@@ -521,6 +539,12 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
         if let Some(state) = owner_impediment(group, site, view.world) {
             return Some(format!("{name} is owned by {owner}, which is {state}"));
         }
+        if let Some(id) = crashed_resource(group, site, view.world) {
+            return Some(format!(
+                "the service of {} has exited on {owner}",
+                name_of(id, site, view.world)
+            ));
+        }
         let service = at_owner(group, site, view.world).and_then(ClusterHost::service);
         let is_empty = service.is_some_and(|s| s.resources_of(group).next().is_none());
         Some(match (group_online(group, site, view.world), is_empty) {
@@ -548,11 +572,11 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>
     groups.find(|(_, owners)| owners.len() > 1)
 }
 
-/// Returns the nodes that are running and consider themselves members.
+/// Returns the nodes that are running, are not hung, and consider themselves members.
 fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
     (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
         let host = world.host(host);
-        let service = host.cluster()?.service()?;
+        let service = host.cluster().filter(|it| it.is_awake())?.service()?;
         (service.is_member() && host.is_running()).then_some(node)
     })
 }
@@ -688,16 +712,15 @@ fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
         (range.holds(longest), text)
     };
     let doubt = move |seen: &ObservedCluster, view: &View<'_>, within: (SimTime, SimTime)| {
+        let longest = seen.longest_outage(group, within).map_or(SimDuration::ZERO, |it| it.0);
+        if is_final(range.holds(longest)) && !longest.is_zero() {
+            return None;
+        }
         if !seen.was_online(group, within.1) {
             return Some("the group was never online");
         }
         let is_open = within.1 >= SimTime::ZERO + view.plan.duration && seen.is_down(group);
-        (is_open
-            && !is_final(
-                range
-                    .holds(seen.longest_outage(group, within).map_or(SimDuration::ZERO, |it| it.0)),
-            ))
-        .then_some("the group was still offline when the run ended")
+        is_open.then_some("the group was still offline when the run ended")
     };
     let condition = on_interval(builder, cluster, description, is_final, judge, doubt);
     Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))

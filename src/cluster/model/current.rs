@@ -9,7 +9,7 @@ use crate::{
 };
 use std::net::Ipv4Addr;
 use winstorm_scenario::serving::is_serving;
-use winstorm_sim::{HostId, HostState, World};
+use winstorm_sim::{HostEventKind, HostId, HostState, ServiceControlEvent, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
 pub fn service(host: HostId, world: &World) -> Option<&ClusterNode> {
@@ -106,10 +106,26 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
 }
 
 /// Returns `true` if users can use a group: it is online on an owner that is neither paused nor
-/// unreachable. Metrics, conditions and lanes use this test.
+/// unreachable, and none of its services has crashed. Metrics, conditions and lanes use this test.
 pub fn group_serves(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     site.owner_host(group).is_some_and(|owner| is_serving(owner, world))
         && group_online(group, site, world)
+        && crashed_resource(group, site, world).is_none()
+}
+
+/// Returns a resource of `group` whose service has crashed without the cluster having noticed yet.
+pub(crate) fn crashed_resource(
+    group: GroupId,
+    site: &ClusterSite,
+    world: &World,
+) -> Option<ResourceId> {
+    at_owner(group, site, world)?.crashed_in(group)
+}
+
+/// Returns `true` if `event` may be the crash of a service that a resource runs.
+pub(crate) fn is_service_exit(event: &HostEventKind<'_>) -> bool {
+    matches!(event, HostEventKind::Program { runs: false, .. })
+        || matches!(event.protocol_event(), Some(ServiceControlEvent { runs: false, .. }))
 }
 
 /// Returns the reason why the owner of a group is up but not serving, if that is the case.

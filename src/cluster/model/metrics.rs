@@ -77,8 +77,9 @@ metrics! {
     GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
         "The length of each outage of the group, from when it ceased to be online until it was \
-         online again or the run ended. A group whose owner is paused or unreachable is not \
-         online.";
+         online again or the run ended. A group whose owner is paused or unreachable, or whose \
+         service has crashed, is not online. Before the group is first online, an outage begins \
+         when one of its resources fails or every node has stopped.";
     DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each outage of any group of the cluster, from when the group ceased to be \
          online until it was online again or the run ended.";
@@ -171,7 +172,7 @@ impl ProtocolEvent for ClusterFinding {}
 
 #[derive(Clone, Default)]
 struct GroupMetrics {
-    /// The time at which the group stopped being online. `None` if it is online or never was.
+    /// The time at which the group went down. `None` if it is online or still starting.
     down: Option<SimTime>,
     /// Whether the group has been online at any time.
     was_online: bool,
@@ -267,7 +268,9 @@ impl Collector for ClusterCollector {
                 group.outages.extend(group.down.take().map(|since| (since, None)));
                 let of = if name.is_empty() { String::new() } else { format!(" of {name}") };
                 let key = super::lowering::refs::group_key(&config.name);
-                out.interrupted(format!("Group \"{key}\"{of} offline"), group.outages.clone());
+                let nodes = Vec::from_iter(plan.hosts.iter().map(|host| host.id()));
+                let outages = group.outages.iter().map(|&period| (period, nodes.clone()));
+                out.interrupted(format!("Group \"{key}\"{of} offline"), outages.collect());
                 let downtime = GROUP_DOWNTIME.summarize(
                     &[name, &slug(&config.name)],
                     &Distribution::of_periods(&group.outages, end),

@@ -21,6 +21,7 @@ use winstorm_base::{
     Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream, TimerPhase,
 };
 use winstorm_registry::{KeyPath, WatchId, names_equal};
+use winstorm_scenario::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{
@@ -171,6 +172,15 @@ impl ClusterHost {
             .count()
     }
 
+    /// Returns a resource of `group` that is reported as online although its service has exited.
+    pub(crate) fn crashed_in(&self, group: GroupId) -> Option<ResourceId> {
+        let mut all = self.dlls.iter().zip(&self.states);
+        let index = all.position(|(dll, state)| {
+            dll.has_exited && dll.config.group == group && *state == ResourceState::Online
+        });
+        index.map(|index| ResourceId(index as u16))
+    }
+
     /// Returns a resource's configuration as of its last start on this node. Property changes take
     /// effect at the next start.
     pub(crate) fn config_at_start(&self, resource: ResourceId) -> Option<&ResourceConfig> {
@@ -297,6 +307,7 @@ impl ClusterHost {
         let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
         machine.hang(hung);
         self.hung = hung;
+        cx.emit_event(Hung(hung));
         if !hung {
             self.resumed_at = Some(cx.time());
             if cx.host_state() == HostState::On {
@@ -375,6 +386,10 @@ impl Service for ClusterHost {
 
     fn process(&self) -> Option<ServiceProcess> {
         Some(ServiceProcess { name: SERVICE, runs: self.machine.is_some() })
+    }
+
+    fn is_hung(&self) -> bool {
+        self.hung
     }
 
     fn crash(&mut self, cx: &mut HostContext<'_>) {

@@ -1,6 +1,6 @@
 //! DHCP metrics: how long hosts go without an address, and counts of server events.
 
-use super::checks::DhcpSetup;
+use super::checks::{DhcpSetup, RelayFact, ServerFact, facts};
 use super::client::ClientProtocolEvent;
 use super::server::ServerStartFailed;
 use crate::{LeaseOrigin, LossReason, Refusal, ServerEvent};
@@ -45,18 +45,25 @@ impl ProtocolEvent for ServerStartFailed {}
 
 /// Creates the DHCP collector, or returns `None` if the plan does not use DHCP.
 pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
-    DhcpSetup.is_used_by(plan).then(|| Box::<DhcpCollector>::default() as _)
+    let relays = facts::<RelayFact>(plan).map(|it| it.0);
+    let providers = ServerFact::of(plan).map(|it| it.0).chain(relays).flatten();
+    let providers = providers.map(|host| host.id()).collect();
+    DhcpSetup
+        .is_used_by(plan)
+        .then(|| Box::new(DhcpCollector { providers, ..DhcpCollector::default() }) as _)
 }
 
 #[derive(Default)]
 struct DhcpCollector {
+    /// The hosts that run DHCP servers or relay agents.
+    providers: Vec<HostId>,
     /// The running hosts without an address, and when each began to wait.
     waiting: SortedMap<HostId, SimTime>,
     times: Distribution,
     /// The waiting hosts that lost their address or found no server, unlike those that merely boot.
     deprived: SortedSet<HostId>,
     /// The finished waits of such hosts.
-    outages: Vec<Period>,
+    outages: Vec<(Period, HostId)>,
     counts: SortedMap<&'static str, u64>,
     /// The waiting hosts that have already been reported as finding no server.
     reported_no_server: SortedSet<HostId>,
@@ -76,7 +83,7 @@ impl DhcpCollector {
         let since = self.waiting.remove(&host);
         self.times.record_since(since, at);
         if self.deprived.remove(&host) {
-            self.outages.extend(since.map(|since| (since, Some(at))));
+            self.outages.extend(since.map(|since| ((since, Some(at)), host)));
         }
     }
 
@@ -215,9 +222,14 @@ impl Collector for DhcpCollector {
             return;
         }
         out.steps("addresses", "hosts with a leased address", "hosts", self.series.clone());
-        let open = self.deprived.iter().filter_map(|host| Some((*self.waiting.get(host)?, None)));
-        self.outages.extend(open);
-        out.interrupted("Host without a leased address".into(), std::mem::take(&mut self.outages));
+        let open = self
+            .deprived
+            .iter()
+            .filter_map(|&host| Some(((*self.waiting.get(&host)?, None), host)));
+        let outages = self.outages.drain(..).chain(open);
+        let outages =
+            outages.map(|(period, host)| (period, [&[host], &self.providers[..]].concat()));
+        out.interrupted("Host without a leased address".into(), outages.collect());
         let out = out.under(Heading::NAMES);
         let without = self.waiting.len();
         for (host, since) in std::mem::take(&mut self.waiting) {

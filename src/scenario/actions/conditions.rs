@@ -82,8 +82,9 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                     || what.moves_roles()
                     || is_built_in && matches!(what, HostEventKind::Protocol(..))
             };
-            let holds = move |host: &Host| runs(host, &wanted);
+            let holds = move |host: &Host| runs(host, &wanted) && !host.is_hung(&wanted);
             let found = move |host: &Host, name: &str| match runs(host, &program) {
+                true if host.is_hung(&program) => format!("{program} is hung on {name}"),
                 true => format!("{program} is running on {name}"),
                 false if !host.is_running() => format!("{name} is paused"),
                 false => format!("{program} is not running on {name}"),

@@ -1,45 +1,144 @@
 //! Attributes the interruptions of services to the faults of a run.
+//!
+//! The result is an inference from what each fault hit and when, not a proof.
 
 use super::distribution::Period;
 use super::outcomes::FaultSpan;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_sim::HostId;
 
-/// The maximum number of recent faults that are searched for the cause of an interruption.
+/// The maximum number of active faults, and of later ones, that are examined for an interruption.
 const OVERLAPS_MAX: usize = 64;
-/// The time, in seconds, that a host may need to stop its services after a fault has begun.
-const SHUTDOWN_MAX_S: f64 = 30.0;
+/// The time, in seconds, that a step may need to interrupt a service.
+const STEP_DELAY_MAX_S: f64 = 1.0;
+/// The time, in seconds, that a service may need to recover after a fault has ended.
+const RECOVERY_MAX_S: f64 = 300.0;
+/// The time, in seconds, within which a fault can prolong an interruption that no fault caused.
+const TRANSITION_MAX_S: f64 = 60.0;
 
 /// The periods in which a service other than name resolution was unavailable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Interruptions {
     /// The state of the service during the periods, such as `Group "files" offline`.
     pub title: String,
-    /// The periods, in order of their start.
-    pub periods: Vec<Period>,
+    /// The periods in order of their start, each with the hosts on which it depends. The first host
+    /// is the one that lost the service or role.
+    pub periods: Vec<(Period, Vec<HostId>)>,
+    /// The parts of the periods that are charged to each fault, by the fault's index.
+    charges: SortedMap<usize, Vec<Period>>,
 }
 
 impl Interruptions {
-    /// Returns the periods that are charged to `fault`, which is one of `all`. The faults must be
-    /// in order of their start.
-    ///
-    /// A period that begins at the same instant as a fault belongs to that fault. Any other period
-    /// belongs to the faults that were active when it began. Among those, a fault that affected no
-    /// packet is charged only if it has just hit a host and there is no other explanation.
-    pub fn caused_by(&self, fault: &FaultSpan, all: &[FaultSpan]) -> Vec<Period> {
-        let is_cause = |period: &&Period| {
-            let at = period.0.as_secs_f64();
-            let begun = &all[..all.partition_point(|it| it.from <= at)];
-            let mut active =
-                begun.iter().rev().take(OVERLAPS_MAX).filter(|it| it.until >= at && !is_void(it));
-            if active.clone().any(|it| it.from == at) {
-                return fault.from == at;
-            }
-            !is_idle(fault) || at - fault.from <= SHUTDOWN_MAX_S && active.all(is_idle)
-        };
-        let first = self.periods.partition_point(|it| it.0.as_secs_f64() < fault.from);
-        let during = self.periods[first..].iter();
-        let during = during.take_while(|it| !is_void(fault) && it.0.as_secs_f64() <= fault.until);
-        during.filter(is_cause).copied().collect()
+    /// Creates interruptions that are not yet charged to any fault; see [`charge_interruptions`].
+    pub fn new(title: String, mut periods: Vec<(Period, Vec<HostId>)>) -> Interruptions {
+        winstorm_base::sort_by_key(&mut periods, |(period, _)| period.0);
+        Interruptions { title, periods, charges: SortedMap::new() }
     }
+
+    /// Returns the periods, or parts of them, that are charged to `fault`. `all` holds the faults
+    /// of the run. A span that is not among them stands for a step, and gets the periods that begin
+    /// with it.
+    pub fn caused_by(&self, fault: &FaultSpan, all: &[FaultSpan]) -> Vec<Period> {
+        let first = all.partition_point(|it| it.from < fault.from);
+        match all[first..].iter().position(|it| it == fault) {
+            Some(offset) => self.charges.get(&(first + offset)).cloned().unwrap_or_default(),
+            None => {
+                let periods = self.periods.iter().map(|it| it.0);
+                periods.filter(|it| it.0.as_secs_f64() == fault.from).collect()
+            }
+        }
+    }
+}
+
+/// Charges the interruptions of `services` to `faults`, and marks the faults that share one.
+///
+/// `faults` and the times of the `steps`, in seconds, must be in order. `may_interrupt` returns
+/// whether the fault with the given index can interrupt a service that depends on the given hosts.
+///
+/// A period belongs to the faults that began at the same instant, or else to a step that just
+/// preceded it, or else to the faults that were active. A later fault that prolongs the period is
+/// charged from its own start, and takes the period over from the faults that have ended.
+pub fn charge_interruptions(
+    services: &mut [Interruptions],
+    faults: &mut [FaultSpan],
+    steps: &[f64],
+    run_end: SimTime,
+    may_interrupt: impl Fn(usize, &[HostId]) -> bool,
+) {
+    // A host that loses one service can lose another as a result, such as its lease and then its
+    // browser role. Such a period also depends on the hosts of the other.
+    let mut dependencies: SortedMap<(SimTime, HostId), Vec<HostId>> = SortedMap::new();
+    let key = |(period, hosts): &(Period, Vec<HostId>)| Some((period.0, *hosts.first()?));
+    for it in services.iter().flat_map(|it| &it.periods).take_while(|_| !faults.is_empty()) {
+        key(it).into_iter().for_each(|key| dependencies.entry(key).or_default().extend(&it.1));
+    }
+    for service in services {
+        let (mut active, mut begun) = (Vec::new(), 0);
+        for it in &service.periods {
+            let (period, at) = (it.0, it.0.0.as_secs_f64());
+            let end = period.1.unwrap_or(run_end).as_secs_f64();
+            let hosts = key(it).and_then(|key| dependencies.get(&key)).unwrap_or(&it.1);
+            let is_suspect =
+                |&index: &usize| !faults[index].had_no_effect && may_interrupt(index, hosts);
+            let next = faults.partition_point(|it| it.from <= at);
+            active.extend(std::mem::replace(&mut begun, next)..next);
+            active.retain(|&index| faults[index].until >= at);
+            let recent = active.iter().copied().rev().take(OVERLAPS_MAX);
+            let suspects = Vec::from_iter(recent.filter(is_suspect));
+            let later = (next..faults.len()).take_while(|&index| faults[index].from < end);
+            let later = Vec::from_iter(later.take(OVERLAPS_MAX).filter(is_suspect));
+
+            let causes = initial_causes(at, &suspects, faults, steps);
+            let mut prolonging = prolonging_faults(end, &later, faults);
+            if causes.is_empty()
+                && prolonging.first().is_some_and(|&it| faults[it].from - at > TRANSITION_MAX_S)
+            {
+                prolonging.clear();
+            }
+            let start = |index: usize| period.0.max(time_of(faults[index].from));
+            let charged = [&causes[..], &prolonging].concat();
+            for &index in &charged {
+                let mut successors = prolonging.iter().filter(|&&it| it > index);
+                let successor = successors.find(|&&it| faults[it].from >= faults[index].until);
+                let part = (start(index), successor.map(|&it| start(it)).or(period.1));
+                service.charges.entry(index).or_default().push(part);
+            }
+            let overlapping = suspects.iter().filter(|&&it| faults[it].until > at);
+            let involved = overlapping.filter(|it| !causes.contains(it)).count() + charged.len();
+            charged.iter().for_each(|&index| faults[index].is_shared |= involved > 1);
+        }
+    }
+}
+
+/// Returns those of the active `suspects` that started an interruption at `at` seconds.
+fn initial_causes(at: f64, suspects: &[usize], faults: &[FaultSpan], steps: &[f64]) -> Vec<usize> {
+    let began_since = |time: f64| {
+        Vec::from_iter(suspects.iter().copied().filter(|&index| faults[index].from >= time))
+    };
+    let simultaneous = began_since(at);
+    let step = steps[..steps.partition_point(|&step| step <= at)].last();
+    match step.filter(|&&step| at - step <= STEP_DELAY_MAX_S) {
+        _ if !simultaneous.is_empty() => simultaneous,
+        Some(&step) => began_since(step),
+        None => suspects.to_vec(),
+    }
+}
+
+/// Returns those of the `later` faults that explain why an interruption lasted until `end` seconds,
+/// in order. A fault that ended long before the service returned did not keep the service down.
+fn prolonging_faults(mut end: f64, later: &[usize], faults: &[FaultSpan]) -> Vec<usize> {
+    let mut found = Vec::new();
+    for &index in later.iter().rev() {
+        if faults[index].until + RECOVERY_MAX_S >= end {
+            end = faults[index].from;
+            found.insert(0, index);
+        }
+    }
+    found
+}
+
+fn time_of(seconds: f64) -> SimTime {
+    SimTime((seconds * 1e9).round() as u64)
 }
 
 /// Returns whether `fault` had no effect, or acts on packets but affected none.

@@ -6,7 +6,7 @@ use super::distribution::Period;
 use super::{Histogram, Metric, Series};
 use std::any::Any;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_sim::HostEvent;
+use winstorm_sim::{HostEvent, HostId};
 
 /// Collects the metrics of one protocol from host events.
 pub trait Collector: Any + Send {
@@ -107,10 +107,9 @@ impl Readings {
 
     /// Records the periods in which a service was in the state `title`, such as
     /// `Group "files" offline`. Reports show each period as a cost of the faults that caused
-    /// it.
-    pub fn interrupted(&mut self, title: String, mut periods: Vec<Period>) {
-        winstorm_base::sort_by_key(&mut periods, |period| period.0);
-        self.interruptions.push(Interruptions { title, periods });
+    /// it. Each period comes with the hosts on which it depends; see [`Interruptions::periods`].
+    pub fn interrupted(&mut self, title: String, periods: Vec<(Period, Vec<HostId>)>) {
+        self.interruptions.push(Interruptions::new(title, periods));
     }
 
     /// Adds a step series to `chart`. Each value holds until the next point.

@@ -2,7 +2,7 @@
 //!
 //! Damage that several faults may have caused is charged to each of them, and marked as shared.
 
-pub use super::attribution::Interruptions;
+pub use super::attribution::{Interruptions, charge_interruptions};
 use super::attribution::{is_idle, is_void};
 use super::definition::MetricDefinition;
 pub use super::distribution::Period;
@@ -51,8 +51,8 @@ impl RunResult {
         until.unwrap_or(SimTime::ZERO + self.sim_time).since(from)
     }
 
-    /// Sets [`FaultSpan::is_shared`] for each measured fault whose interruptions or convergence
-    /// time another fault may have caused or prolonged.
+    /// Sets [`FaultSpan::is_shared`] for each measured fault whose convergence time another
+    /// fault may have caused or prolonged.
     pub fn mark_shared_costs(&mut self) {
         let is_shared = |(index, metrics): (usize, &Vec<&Metric>)| {
             let fault = &self.faults[index];
@@ -60,15 +60,8 @@ impl RunResult {
                 let others = self.faults.iter().enumerate().filter(|it| it.0 != index);
                 others.map(|it| it.1).any(|it| !is_void(it) && it.from < until && from < it.until)
             };
-            let mut periods =
-                self.interruptions.iter().flat_map(|it| it.caused_by(fault, &self.faults));
             let convergence = value_of(&CONVERGENCE_TIME, metrics);
-            !metrics.is_empty()
-                && (convergence > 0.0 && has_other(fault.from, fault.until + convergence)
-                    || periods.any(|period| {
-                        let from = period.0.as_secs_f64();
-                        has_other(from, from + self.length_of(&period).as_secs_f64())
-                    }))
+            convergence > 0.0 && has_other(fault.from, fault.until + convergence)
         };
         let shared = Vec::from_iter(self.fault_metrics().iter().enumerate().map(is_shared));
         self.faults.iter_mut().zip(shared).for_each(|(fault, is)| fault.is_shared |= is);
@@ -127,13 +120,13 @@ mod tests {
     /// Returns a run with the given faults and downtimes, each as (start, end) in seconds.
     fn run(faults: &[(f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
-        let periods = downtimes.iter().map(|&(from, until)| (at(from), Some(at(until)))).collect();
+        let period = |&(from, until): &_| ((at(from), Some(at(until))), Vec::new());
+        let mut interruptions =
+            vec![Interruptions::new(String::new(), downtimes.iter().map(period).collect())];
         let fault = |&(from, until): &_| FaultSpan { from, until, ..FaultSpan::default() };
-        RunResult {
-            faults: faults.iter().map(fault).collect(),
-            interruptions: vec![Interruptions { title: String::new(), periods }],
-            ..RunResult::default()
-        }
+        let mut faults = Vec::from_iter(faults.iter().map(fault));
+        charge_interruptions(&mut interruptions, &mut faults, &[], at(1000), |_, _| true);
+        RunResult { faults, interruptions, ..RunResult::default() }
     }
 
     #[test]

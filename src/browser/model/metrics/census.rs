@@ -2,6 +2,7 @@
 
 use super::lists::ListAudit;
 use super::masters::Mastership;
+use crate::BrowserRole;
 use crate::model::events::{BrowserId, BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
@@ -35,6 +36,10 @@ pub(in crate::model) struct BrowserCensus {
     domains: SortedSet<NetbiosName>,
     /// The status of each browser, with the index of its electorate.
     statuses: SortedMap<BrowserId, (BrowserStatus, usize)>,
+    paused: SortedSet<HostId>,
+    isolated: SortedSet<HostId>,
+    /// The backup browsers that have not finished a fetch since they took that role.
+    unfetched: SortedSet<BrowserId>,
     pub electorates: Vec<ElectorateState>,
     /// The time at which each server last stopped announcing itself.
     left_at: Vec<Option<SimTime>>,
@@ -71,6 +76,9 @@ impl BrowserCensus {
             server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
             domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
             statuses: SortedMap::new(),
+            paused: SortedSet::new(),
+            isolated: SortedSet::new(),
+            unfetched: SortedSet::new(),
             electorates: Vec::new(),
             left_at: vec![None; names.len()],
             stale_times: Distribution::default(),
@@ -97,32 +105,89 @@ impl BrowserCensus {
     pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
         let there = new.map_or_else(|| self.electorate_of(id), |status| status.electorate.clone());
         let index = self.electorate_index(&there);
-        let old = self.statuses.remove(&id).map(|(status, _)| status);
-        self.statuses.extend(new.map(|status| (id, (status.clone(), index))));
-        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
-        mastership.members =
-            mastership.members + u32::from(new.is_some()) - u32::from(old.is_some());
-        mastership.set(at, id, new.is_some_and(BrowserStatus::is_master));
-        if new.is_some_and(BrowserStatus::keeps_list) {
-            lists.open(id);
-        } else {
-            let gone = lists.close(id);
-            self.lingered(at, gone);
+        let before = self.presence(id);
+        let is_backup = |status: &BrowserStatus| status.role == BrowserRole::Backup;
+        if !new.is_some_and(is_backup) {
+            self.unfetched.remove(&id);
+        } else if !self.status_of(id).is_some_and(is_backup) {
+            self.unfetched.insert(id);
         }
-        let [before, after] = [old.as_ref(), new].map(|status| self.announced_by(id, status));
+        self.statuses.remove(&id);
+        self.statuses.extend(new.map(|status| (id, (status.clone(), index))));
+        self.update(at, id, index, before);
+    }
+
+    /// Records that a host is paused or resumed. A paused host counts as down.
+    pub(super) fn set_paused(&mut self, at: SimTime, host: HostId, is_paused: bool) {
+        if is_paused != self.paused.contains(&host) {
+            self.change_host(at, host, |it| {
+                _ = if is_paused { it.paused.insert(host) } else { it.paused.remove(&host) };
+            });
+        }
+    }
+
+    /// Records whether a host is isolated on its subnet, where it then serves no role or list.
+    pub(super) fn set_isolated(&mut self, at: SimTime, host: HostId, is_isolated: bool) {
+        self.change_host(at, host, |it| {
+            _ = if is_isolated { it.isolated.insert(host) } else { it.isolated.remove(&host) };
+        });
+    }
+
+    /// Records that a browser has finished a fetch, successfully or not.
+    pub(super) fn fetched(&mut self, at: SimTime, id: BrowserId) {
+        if self.unfetched.contains(&id) {
+            self.change_host(at, id.0, |it| _ = it.unfetched.remove(&id));
+        }
+    }
+
+    /// Returns `true` if `host` serves a browse list to clients on any adapter.
+    pub(in crate::model) fn serves_list(&self, host: HostId) -> bool {
+        let mut all = self.statuses.range((host, 0)..=(host, u8::MAX));
+        all.any(|(&id, (_, index))| self.electorates[*index].lists.is_served_by(id))
+    }
+
+    /// Applies a `change` that concerns the browsers of `host`, and updates their electorates.
+    fn change_host(&mut self, at: SimTime, host: HostId, change: impl FnOnce(&mut Self)) {
+        let all = self.statuses.range((host, 0)..=(host, u8::MAX));
+        let all = Vec::from_iter(all.map(|(&id, (_, index))| (id, *index, self.presence(id))));
+        change(self);
+        all.into_iter().for_each(|(id, index, before)| self.update(at, id, index, before));
+    }
+
+    /// Returns the servers that a browser announces, or `None` if it is gone or paused.
+    fn presence(&self, id: BrowserId) -> Option<Vec<usize>> {
+        let status = self.status_of(id).filter(|_| !self.paused.contains(&id.0))?;
+        Some(self.announced_by(id, status))
+    }
+
+    /// Updates electorate `index` after a change to the browser `id`. `before` is the browser's
+    /// previous [presence](Self::presence).
+    fn update(&mut self, at: SimTime, id: BrowserId, index: usize, before: Option<Vec<usize>>) {
+        let after = self.presence(id);
+        // Isolation is determined for the subnet of the primary adapter.
+        let is_serving = after.is_some() && !(id.1 == 0 && self.isolated.contains(&id.0));
+        let status = self.statuses.get(&id).map(|(status, _)| status);
+        let ElectorateState { mastership, lists, electorate, .. } = &mut self.electorates[index];
+        mastership.members =
+            mastership.members + u32::from(after.is_some()) - u32::from(before.is_some());
+        mastership.set(at, id, is_serving && status.is_some_and(BrowserStatus::is_master));
+        let gone = if !status.is_some_and(BrowserStatus::keeps_list) {
+            lists.close(id)
+        } else if !is_serving || self.unfetched.contains(&id) {
+            lists.withhold(id)
+        } else {
+            lists.open(id);
+            Vec::new()
+        };
+        let there = electorate.clone();
+        self.lingered(at, gone);
+        let [before, after] = [before, after].map(Option::unwrap_or_default);
         for (servers, others, begins) in [(&before, &after, false), (&after, &before, true)] {
             for &server in servers.iter().filter(|server| !others.contains(server)) {
                 self.announced(at, server, &there, begins);
             }
         }
         self.electorates[index].sample(at);
-    }
-
-    /// Records that a host is paused or resumed. A paused host does not count as a master.
-    pub(super) fn paused(&mut self, at: SimTime, host: HostId, is_paused: bool) {
-        for (&id, (status, index)) in self.statuses.range((host, 0)..=(host, u8::MAX)) {
-            self.electorates[*index].mastership.set(at, id, status.is_master() && !is_paused);
-        }
     }
 
     /// Records that servers were added to or removed from a browser's list.
@@ -145,8 +210,10 @@ impl BrowserCensus {
 
     /// Returns the servers that a browser with this status announces: its host, and the network
     /// names that are online there.
-    fn announced_by(&self, id: BrowserId, status: Option<&BrowserStatus>) -> Vec<usize> {
-        let Some(status) = status.filter(|status| status.is_visible) else { return Vec::new() };
+    fn announced_by(&self, id: BrowserId, status: &BrowserStatus) -> Vec<usize> {
+        if !status.is_visible {
+            return Vec::new();
+        }
         let clustered =
             status.virtual_names.iter().filter_map(|it| self.names.binary_search(it).ok());
         clustered.chain([self.server_of[&id.0]]).collect()
@@ -179,7 +246,7 @@ impl BrowserCensus {
                 lists: ListAudit::new(self.names.len(), self.run),
             };
             for (id, (status, _)) in &self.statuses {
-                for server in self.announced_by(*id, Some(status)) {
+                for server in self.presence(*id).unwrap_or_default() {
                     new.announced(server, &status.electorate, true);
                 }
             }

@@ -12,6 +12,8 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 pub(in crate::model) struct ListAudit {
     /// For each list, whether it contains each server.
     lists: SortedMap<BrowserId, Vec<bool>>,
+    /// The lists that exist but are not served to clients. They are excluded from all counts.
+    withheld: SortedMap<BrowserId, Vec<bool>>,
     servers: Vec<AuditedServer>,
     /// The number of servers that should currently appear in each browse list.
     wanted: u64,
@@ -99,14 +101,32 @@ impl ListAudit {
         })
     }
 
-    /// Starts tracking an initially empty list for a browser.
+    /// Returns `true` if browser `id` serves a list to clients.
+    pub(crate) fn is_served_by(&self, id: BrowserId) -> bool {
+        self.lists.contains_key(&id)
+    }
+
+    /// Starts counting a browser's list, which is empty unless it was withheld.
     pub(super) fn open(&mut self, id: BrowserId) {
         self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
+        if let Some(list) = self.withheld.remove(&id) {
+            self.listed(id, list.into_iter().enumerate());
+        }
+    }
+
+    /// Stops counting a browser's list, but keeps track of its entries. Returns the same as
+    /// [`ListAudit::close`].
+    pub(super) fn withhold(&mut self, id: BrowserId) -> Vec<usize> {
+        let list = self.withheld.remove(&id).or_else(|| self.lists.get(&id).cloned());
+        let gone = self.close(id);
+        self.withheld.insert(id, list.unwrap_or_else(|| vec![false; self.servers.len()]));
+        gone
     }
 
     /// Stops tracking the browse list of browser `id`. Returns the departed servers for which this
     /// was the last list that still contained them.
     pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
+        self.withheld.remove(&id);
         let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
         self.lists.remove(&id);
         gone
@@ -123,6 +143,10 @@ impl ListAudit {
         changes: impl Iterator<Item = (usize, bool)>,
     ) -> Vec<usize> {
         let mut gone = Vec::new();
+        if let Some(list) = self.withheld.get_mut(&id) {
+            changes.for_each(|(server, is_in)| list[server] = is_in);
+            return gone;
+        }
         // A browser that is neither master nor backup has no audited list.
         let Some(mut list) = self.lists.remove(&id) else { return gone };
         for (server, is_in) in changes {

@@ -14,13 +14,17 @@ pub(in crate::model) struct Mastership {
     /// The number of members of the electorate (the hosts that elect one master browser). Only
     /// running hosts count, once per adapter.
     pub members: u32,
-    /// The masters that are not paused.
+    /// The masters that are neither paused nor isolated.
     pub masters: SortedSet<BrowserId>,
     /// The intervals in which hosts that take part in this election were running, but none of them
     /// was master.
     pub(super) vacant: Intervals,
     /// The intervals in which the electorate had several masters.
     pub(super) contested: Intervals,
+    /// For each interval of `vacant`, the host whose change of state began it.
+    pub(super) vacated_by: Vec<Vec<HostId>>,
+    /// For each interval of `contested`, the masters when it began, the latest one first.
+    pub(super) rivals: Vec<Vec<HostId>>,
     /// The time intervals in which each host was master. The hosts are listed in the order in which
     /// they first became master.
     pub(super) terms: Vec<(HostId, Intervals)>,
@@ -63,6 +67,9 @@ impl Mastership {
         }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);
+        self.vacated_by.resize_with(self.vacant.0.len(), || vec![id.0]);
+        let rivals = || [&id].into_iter().chain(&self.masters).map(|it| it.0).collect();
+        self.rivals.resize_with(self.contested.0.len(), rivals);
     }
 
     pub(super) fn has_had_members(&self) -> bool {

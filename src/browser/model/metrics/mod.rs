@@ -27,6 +27,7 @@ use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
     Caption, Collector, Heading, LaneTone, Metric, Readings, TimeLane,
 };
+use winstorm_scenario::serving::Isolated;
 use winstorm_scenario::{FaultPlan, HostRef, Plan};
 use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
@@ -36,7 +37,8 @@ metrics! {
         "%", More, has_lists, Headline,
         "The percentage of the running servers of a domain that its master and backup browsers \
          listed, averaged over time and subnets. For a workgroup, only the servers of the same \
-         subnet count. A subnet that has hosts but no list counts as 0 %.";
+         subnet count. A subnet that has hosts but no list counts as 0 %. The list of a paused or \
+         isolated browser does not count, nor does that of a backup before its first fetch.";
     STALENESS = latest "browser.list_staleness", "Stale browse list entries",
         "%", Less, has_lists, Cost,
         "The percentage of browse list entries whose servers were gone, averaged over time and \
@@ -48,8 +50,8 @@ metrics! {
     VACANT = each "browser.time_without_master", "Time without a master browser",
         "s", Less, has_lists, Cost,
         "The length of each period in which a domain had hosts on a subnet but no master browser \
-         there, including the period after the start of the run. A paused master browser counts \
-         as absent.";
+         there, including the period after the start of the run. A paused or isolated master \
+         browser counts as absent.";
     CONTESTED = each "browser.time_with_several_masters", "Time with several master browsers",
         "s", Less, has_lists, Cost,
         "The length of each period in which a domain had more than one master browser on a \
@@ -145,7 +147,11 @@ impl Collector for BrowserCollector {
         } else if let Some(InvariantViolated) = what.protocol_event() {
             self.violations += 1;
         } else if let HostEventKind::Paused(is_paused) = what {
-            self.census.paused(at, host, is_paused);
+            self.census.set_paused(at, host, is_paused);
+        } else if let HostEventKind::Down(_) = what {
+            self.census.set_paused(at, host, false);
+        } else if let Some(&Isolated(is_isolated)) = what.protocol_event() {
+            self.census.set_isolated(at, host, is_isolated);
         }
         None
     }
@@ -158,9 +164,10 @@ impl Collector for BrowserCollector {
         self.draw(&all, out);
         for ElectorateState { electorate, mastership, .. } in &all {
             let of = describe_electorate(&self.plan, electorate);
-            out.interrupted(format!("No master browser for {of}"), mastership.vacant.0.clone());
-            let contested = mastership.contested.0.clone();
-            out.interrupted(format!("Several master browsers for {of}"), contested);
+            let vacant = mastership.vacant.0.iter().copied().zip(mastership.vacated_by.clone());
+            out.interrupted(format!("No master browser for {of}"), vacant.collect());
+            let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
+            out.interrupted(format!("Several master browsers for {of}"), contested.collect());
         }
         self.overall(&all, end, out.under(Heading::NAMES));
         for cause in self.elections.keys() {
@@ -220,8 +227,12 @@ impl BrowserCollector {
                     )
                 });
             }
-            EventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
+            EventKind::Fetched(from, Ok(())) => {
+                self.census.fetched(at, id);
+                self.failing.remove(&(id, from));
+            }
             EventKind::Fetched(from, Err(why)) => {
+                self.census.fetched(at, id);
                 self.failed_fetches += 1;
                 let is_first = self.failing.insert((id, from));
                 return is_first

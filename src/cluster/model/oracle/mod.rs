@@ -25,16 +25,18 @@ pub use keys::KeyLoss;
 pub(super) use state::{lane, state};
 
 use crate::model::ClusterWorld;
-use crate::model::current::{group_serves, is_wanted, name_of, resource};
+use crate::model::current::{
+    crashed_resource, group_online, group_serves, is_service_exit, is_wanted, name_of, resource,
+};
 use crate::model::metrics::{ClusterFinding, nodes_of};
 use crate::{ClusterError, ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::serving::is_silent_change;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::shared::BusViolation;
-use winstorm_sim::{HostEvent, HostEventKind, World};
+use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
 
 /// The maximum number of outages recorded per group.
 const OUTAGES_MAX: usize = 65_536;
@@ -46,12 +48,12 @@ struct ObservedGroup {
     online: bool,
     /// The time at which the group first came online.
     first_online: Option<SimTime>,
-    /// The current outage. `None` if the group is online or never was.
+    /// The current outage. `None` if the group is online or still starting.
     down: Option<GroupOutage>,
     outages: Vec<GroupOutage>,
 }
 
-/// A period during which a previously online group was not online.
+/// A period during which a group was not online, other than its normal first start.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupOutage {
     pub from: SimTime,
@@ -76,6 +78,8 @@ impl GroupOutage {
 pub struct ObservedCluster {
     /// Whether any node has ever formed the cluster.
     pub(crate) was_formed: bool,
+    /// The nodes that have stopped or been paused, and have not resumed or rejoined since.
+    stopped: SortedSet<NodeId>,
     groups: Vec<ObservedGroup>,
     keys: KeyTracker,
     /// Timeline lines that have not been emitted yet.
@@ -230,7 +234,7 @@ impl ObservedCluster {
         observed.and_then(|group| group.first_online).is_some_and(|first| first <= until)
     }
 
-    /// Returns `true` if the group has been online, but is not now.
+    /// Returns `true` if the group is in an outage.
     pub(crate) fn is_down(&self, group: GroupId) -> bool {
         self.groups.get(usize::from(group.0)).is_some_and(|group| group.down.is_some())
     }
@@ -265,13 +269,19 @@ impl ObservedCluster {
 
     fn on_event(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {
         match (event, event.protocol_event()) {
+            (HostEventKind::Paused(is_paused), _) => {
+                _ = if is_paused { self.stopped.insert(node) } else { self.stopped.remove(&node) };
+                self.update_groups(event, node, now);
+            }
             (_, Some(&ClusterProtocolEvent::Down(why))) => {
+                self.stopped.insert(node);
                 self.notes.extend(
                     why.map(|why| format!("cluster service halts: {}", describe_halt(why))),
                 );
                 self.update_groups(event, node, now);
             }
             (HostEventKind::Down(how), _) => {
+                self.stopped.insert(node);
                 self.update_groups(event, node, now);
                 // The host's service ended just before this event, so record the host going down as
                 // the real cause.
@@ -293,7 +303,9 @@ impl ObservedCluster {
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(event, node, observation, now)
             }
-            _ if is_silent_change(&event) => self.update_groups(event, node, now),
+            _ if is_silent_change(&event) || is_service_exit(&event) => {
+                self.update_groups(event, node, now)
+            }
             _ => {}
         }
     }
@@ -315,9 +327,13 @@ impl ObservedCluster {
         match observation {
             ClusterObservation::Formed => {
                 self.was_formed = true;
+                self.stopped.remove(&node);
                 self.notes.push("forms the cluster".into());
             }
-            ClusterObservation::Joined => self.notes.push("joins the cluster".into()),
+            ClusterObservation::Joined => {
+                self.stopped.remove(&node);
+                self.notes.push("joins the cluster".into());
+            }
             ClusterObservation::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
                 self.notes.push(format!("{how} the quorum arbitration"));
@@ -373,14 +389,18 @@ impl ObservedCluster {
         let owner = site.owner(group);
         let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
         self.pending_findings.push(ClusterFinding::Owner(group, owner));
-        if online == observed.online {
+        let is_starting = observed.first_online.is_none() && observed.down.is_none();
+        let fails_to_start =
+            is_starting && !online && is_start_prevented(event, group, &self.stopped, now);
+        if online == observed.online && !fails_to_start {
             return;
         }
         observed.online = online;
         self.pending_findings.push(ClusterFinding::Online(group, online));
         if !online {
-            let why = outage_cause(event, now.node(node), now);
-            self.notes.push(format!("{} is no longer online", observed.name));
+            let why = outage_cause(event, now.node(node), group, now);
+            self.notes
+                .extend((!is_starting).then(|| format!("{} is no longer online", observed.name)));
             observed.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
@@ -391,13 +411,46 @@ impl ObservedCluster {
     }
 }
 
+/// Returns `true` if `group`, which has never served, is now kept from serving: `event` is the
+/// failure of one of its resources, its owner is unreachable, or every node is `stopped` or off.
+fn is_start_prevented(
+    event: HostEventKind,
+    group: GroupId,
+    stopped: &SortedSet<NodeId>,
+    &ClusterStateView { site, world, .. }: &ClusterStateView,
+) -> bool {
+    let has_failed = matches!(
+        event.protocol_event(),
+        Some(ClusterProtocolEvent::Observed(ClusterObservation::Resource {
+            state: ResourceState::Failed,
+            ..
+        }))
+    );
+    let mut nodes = (1..).map(NodeId).zip(&site.spec().hosts);
+    let has_no_node = !stopped.is_empty()
+        && nodes.all(|(node, &host)| {
+            stopped.contains(&node) || world.host(host).state() == HostState::Off
+        });
+    (has_failed || has_no_node || group_online(group, site, world)) && is_wanted(group, site, world)
+}
+
 /// Describes `event`, which occurred on the node named `node`, as the cause of a group's outage.
-fn outage_cause(event: HostEventKind, node: &str, now: &ClusterStateView) -> String {
+fn outage_cause(
+    event: HostEventKind,
+    node: &str,
+    group: GroupId,
+    now: &ClusterStateView,
+) -> String {
     use ClusterProtocolEvent::{Down, Observed};
+    let owner = now.site.owner(group).map_or(node, |owner| now.node(owner));
+    if let Some(id) = crashed_resource(group, now.site, now.world) {
+        return format!("the service of {} exits on {owner}", name_of(id, now.site, now.world));
+    }
     match (event, event.protocol_event()) {
         (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
         (HostEventKind::Paused(_), _) => format!("{node} is paused"),
-        _ if is_silent_change(&event) => format!("{node} becomes unreachable"),
+        _ if is_silent_change(&event) => format!("{owner} becomes unreachable"),
+        _ if group_online(group, now.site, now.world) => format!("{owner} is unreachable"),
         (_, Some(Down(_))) => format!("the cluster service stops on {node}"),
         (_, Some(&Observed(ClusterObservation::Resource { resource, state }))) => {
             let does = if state == ResourceState::Failed { "fails" } else { "goes offline" };

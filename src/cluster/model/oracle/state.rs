@@ -3,7 +3,7 @@
 
 use super::key_parts::differences;
 use crate::model::current::{
-    at_owner, group_online, group_serves, name_of, owner_impediment, service,
+    at_owner, group_online, group_serves, is_service_exit, name_of, owner_impediment, service,
 };
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::lowering::refs::group_key;
@@ -67,7 +67,7 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         Some(Observed(RegroupBegan)) => set(LaneTone::Troubled, "regrouping"),
         Some(Observed(Formed | Joined | Members(_))) => set(LaneTone::Serving, "cluster member"),
         Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_))) => {}
-        _ if is_silent_change(event) => {}
+        _ if is_silent_change(event) || is_service_exit(event) => {}
         _ => return,
     }
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };

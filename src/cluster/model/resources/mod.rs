@@ -67,6 +67,9 @@ pub(super) struct Dll {
     /// scheduled by earlier calls.
     call: u32,
     code: DllBehavior,
+    /// Whether the resource's service has exited since it was last started. The cluster service
+    /// notices this only at its next poll.
+    pub(super) has_exited: bool,
     /// The configuration that the resource had when it was last brought online. Later changes to
     /// its private properties take effect only at the next start, as the SDK documents.
     pub(super) config: ResourceConfig,
@@ -125,7 +128,7 @@ impl ResourceFailure {
 impl Dll {
     pub(super) fn new(config: ResourceConfig) -> Dll {
         let code = DllBehavior::of(&config.kind);
-        Dll { phase: DllPhase::Stopped, call: 0, code, config }
+        Dll { phase: DllPhase::Stopped, call: 0, code, has_exited: false, config }
     }
 
     /// Replaces the resource's configuration with `config`, its current configuration in the

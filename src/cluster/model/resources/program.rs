@@ -37,6 +37,7 @@ impl ClusterHost {
         name: Arc<str>,
         cx: &mut HostContext<'_>,
     ) {
+        self.dlls[usize::from(resource.0)].has_exited = false;
         match self.service_place(resource, cx) {
             Err(why) => self.failed(resource, why, cx),
             Ok(place) if cx.has_program(&name) => cx.notify(HostNotice::Run(name, place)),
@@ -75,7 +76,10 @@ impl ClusterHost {
                 (DllPhase::Starting, true) => self.finish_online(resource),
                 (DllPhase::Starting, false) => self.failed(resource, ENDED, cx),
                 (DllPhase::Running, false) if watched => self.failed(resource, ENDED, cx),
-                (DllPhase::Running, false) => self.report_health(resource, false),
+                (DllPhase::Running, false) => {
+                    self.dlls[usize::from(resource.0)].has_exited = true;
+                    self.report_health(resource, false);
+                }
                 (DllPhase::Stopping, false) => self.finish_offline(resource, cx),
                 _ => {}
             }
