@@ -10,13 +10,13 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{is_server, update_isolation, update_reachability};
+use winstorm_scenario::serving::{BootAborted, is_server, update_isolation, update_reachability};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{World, kind};
+use winstorm_sim::{HostState, World, kind};
 
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
 pub(super) struct Driver {
@@ -138,10 +138,17 @@ impl Driver {
                 let occurrence = &mut self.occurrences[index];
                 let fault = &self.plan.faults[occurrence.fault.index()];
                 let victims = fault.victims(occurrence, &context);
+                let mut booting = victims.clone();
+                booting.retain(|it| context.world.host(it.id()).state() == HostState::Booting);
                 if !self.budgets.admits(occurrence, &self.plan, victims) {
                     return;
                 }
                 fault.begin(occurrence, &mut context);
+                for host in booting {
+                    if context.world.host(host.id()).state() == HostState::Off {
+                        context.world.events.emit(now, host.id(), BootAborted);
+                    }
+                }
                 timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
                 if let Some(drawn) = &mut context.state.drawn {
                     let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;

@@ -35,6 +35,13 @@ pub struct Hung(pub bool);
 
 impl ProtocolEvent for Hung {}
 
+/// The event emitted when a fault powers off a host that is still booting. Such a host was never
+/// up, so it emits no [`HostEventKind::Down`].
+#[derive(Copy, Clone, Debug)]
+pub struct BootAborted;
+
+impl ProtocolEvent for BootAborted {}
+
 /// The servers that are currently unreachable. Only observers read this set.
 #[derive(Default)]
 struct UnreachableServers(SortedSet<HostId>);

@@ -36,6 +36,7 @@ mod impact;
 mod import;
 mod ineffective_settings;
 mod injected_bugs;
+mod interruptions;
 mod invariants;
 mod isolation;
 mod kb;

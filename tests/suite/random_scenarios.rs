@@ -139,6 +139,38 @@ fn a_fault_without_effect_costs_nothing() {
 }
 
 #[test]
+fn a_harmless_fault_is_not_charged_with_the_interruptions_of_other_faults_or_steps() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(24) {
+        let (at, outage) = (random.between(SETTLED_S, 600), random.service_outage());
+        // Unlike a fault without effect, these hit a running host or affect packets.
+        let harmless = random.pick(&[
+            "delay = { on = 's1', by = '1ms' }",
+            "duplicate = { on = 's1', odds = '50%' }",
+            "pause = 'idle'",
+            "loss = { on = 'idle', odds = '100%' }",
+        ]);
+        // The harmless fault begins before, with or during the outage.
+        let start = at + 10 * random.between(0, 2) - 10;
+        let text = random.network.clone()
+            + &random.steps()
+            + &fault("harmless", start, None, &harmless)
+            + &fault("out", at, Some(800), &outage);
+        let result = run(&text);
+        for all in &result.interruptions {
+            for fault in &result.faults {
+                let is_charged = !all.caused_by(fault, &result.faults).is_empty();
+                assert!(!is_charged || fault.name == "out", "{} in\n{text}", all.title);
+                for kind in ["Group", "No master", "Host without"] {
+                    coverage.count(kind, is_charged && all.title.starts_with(kind));
+                }
+            }
+        }
+    }
+    coverage.assert_at_least(1);
+}
+
+#[test]
 fn the_costs_of_separate_faults_add_up_to_no_more_than_the_total() {
     let mut coverage = Coverage::default();
     for mut random in generators(24) {
@@ -159,9 +191,10 @@ fn the_costs_of_separate_faults_add_up_to_no_more_than_the_total() {
             coverage.count("lookups", costs[1] + costs[2] > 0.0);
         }
         for all in &result.interruptions {
-            let charged = result.faults.iter().map(|it| all.caused_by(it, &result.faults).len());
-            let charged: usize = charged.sum();
-            assert!(charged <= all.periods.len(), "{} in\n{text}", all.title);
+            let charged = result.faults.iter().flat_map(|it| all.caused_by(it, &result.faults));
+            let charged: u64 = charged.map(|it| result.length_of(&it).0).sum();
+            let total: u64 = all.periods.iter().map(|it| result.length_of(&it.0).0).sum();
+            assert!(charged <= total, "{} in\n{text}", all.title);
             coverage.count("interruptions", charged > 0);
         }
     }

@@ -274,7 +274,10 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let are = if count == 1 { "is" } else { "are" };
     let masters = amounts::plural(count, "master browser");
     let description = format!("there {are} {masters}{}{each}", filter.describe(&builder.plan));
-    let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
+    // A check for several masters looks for a split election, which an isolated master is part of.
+    let fits = move |ElectorateState { mastership, .. }: &ElectorateState| {
+        count == if count > 1 { mastership.claimants.len() } else { mastership.masters.len() }
+    };
     let condition =
         electorate_condition(description, (filter, count == 0), affects_roles, fits, |it, view| {
             let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));

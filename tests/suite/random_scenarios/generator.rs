@@ -108,6 +108,19 @@ impl Generator {
         self.pick(&all)
     }
 
+    /// Returns the action of a fault that interrupts the cluster, the browsers or DHCP, if the
+    /// network has any of them.
+    pub(super) fn service_outage(&mut self) -> String {
+        let has_dhcp = self.other_servers.iter().any(|it| it == "dhcp");
+        let all =
+            [(self.has_cluster, "owner-of app"), (self.has_browsers, "files"), (has_dhcp, "dhcp")];
+        let hosts = Vec::from_iter(all.into_iter().filter(|it| it.0).map(|it| it.1));
+        if hosts.is_empty() {
+            return self.outage();
+        }
+        format!("{} = '{}'", self.pick(&["crash", "pause"]), self.pick(&hosts))
+    }
+
     /// Returns a WINS server, or the cluster node that owns the group when a fault begins.
     pub(super) fn server(&mut self) -> String {
         match self.has_cluster && self.between(0, 5) > 0 {

@@ -170,7 +170,9 @@ impl BrowserCensus {
         let ElectorateState { mastership, lists, electorate, .. } = &mut self.electorates[index];
         mastership.members =
             mastership.members + u32::from(after.is_some()) - u32::from(before.is_some());
-        mastership.set(at, id, is_serving && status.is_some_and(BrowserStatus::is_master));
+        let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
+        _ = if claims { mastership.claimants.insert(id) } else { mastership.claimants.remove(&id) };
+        mastership.set(at, id, claims && is_serving);
         let gone = if !status.is_some_and(BrowserStatus::keeps_list) {
             lists.close(id)
         } else if !is_serving || self.unfetched.contains(&id) {

@@ -16,6 +16,8 @@ pub(in crate::model) struct Mastership {
     pub members: u32,
     /// The masters that are neither paused nor isolated.
     pub masters: SortedSet<BrowserId>,
+    /// The running hosts that consider themselves master, whether or not they are isolated.
+    pub claimants: SortedSet<BrowserId>,
     /// The intervals in which hosts that take part in this election were running, but none of them
     /// was master.
     pub(super) vacant: Intervals,

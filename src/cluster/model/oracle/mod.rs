@@ -33,7 +33,7 @@ use crate::{ClusterError, ClusterObservation, GroupId, NodeId, ResourceId, Resou
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::serving::is_silent_change;
+use winstorm_scenario::serving::{BootAborted, is_silent_change};
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
@@ -303,6 +303,10 @@ impl ObservedCluster {
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(event, node, observation, now)
             }
+            _ if event.protocol_event::<BootAborted>().is_some() => {
+                self.stopped.insert(node);
+                self.update_groups(event, node, now);
+            }
             _ if is_silent_change(&event) || is_service_exit(&event) => {
                 self.update_groups(event, node, now)
             }
@@ -449,6 +453,9 @@ fn outage_cause(
     match (event, event.protocol_event()) {
         (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
         (HostEventKind::Paused(_), _) => format!("{node} is paused"),
+        _ if event.protocol_event::<BootAborted>().is_some() => {
+            format!("{node} goes down while booting")
+        }
         _ if is_silent_change(&event) => format!("{owner} becomes unreachable"),
         _ if group_online(group, now.site, now.world) => format!("{owner} is unreachable"),
         (_, Some(Down(_))) => format!("the cluster service stops on {node}"),
