@@ -66,7 +66,8 @@ pub fn is_unreachable(host: HostId, world: &World) -> bool {
 }
 
 /// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
-/// hosts for which [`Setup::serves_its_subnet`](crate::Setup::serves_its_subnet) holds.
+/// hosts for which [`Setup::serves_its_subnet`](crate::Setup::serves_its_subnet) holds. If a subnet
+/// has only two such hosts, neither is ever isolated, because a split leaves two equal sides.
 pub fn is_isolated(host: HostId, world: &World) -> bool {
     world.shared::<IsolatedHosts>().is_some_and(|all| all.0.contains(&host))
 }
@@ -129,7 +130,7 @@ pub fn update_isolation(
             // The next host is usually on the same side of a partition, which ends the search.
             let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
             let is_alone =
-                subnet.len() > 1 && others.all(|&there| world.net.is_severed(here, there, now));
+                subnet.len() > 2 && others.all(|&there| world.net.is_severed(here, there, now));
             let host = HostRef(here.1.0);
             if is_alone != is_isolated(host.id(), world) {
                 let all = &mut world.shared_mut::<IsolatedHosts>().0;

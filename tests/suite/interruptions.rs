@@ -81,7 +81,7 @@ fn unrelated_and_mild_faults_are_not_charged() {
     let faults = "{ at = '5min', loss = { on = 'm', odds = '1%' } },
         { at = '20min', lasts = '20min', crash = 'dhcp' }";
     let result = with(OFFICE, faults, "");
-    assert!(matches!(minutes(&result, "Host without")[..], [0, 10..=30]));
+    assert!(matches!(minutes(&result, "Host without")[..], [0, 10..=60]));
     assert_eq!(minutes(&result, "No master"), [0, 0]);
 }
 

@@ -79,7 +79,7 @@ metrics! {
         "The length of each outage of the group, from when it ceased to be online until it was \
          online again or the run ended. A group whose owner is paused or unreachable, or whose \
          service has crashed, is not online. Before the group is first online, an outage begins \
-         when one of its resources fails or every node has stopped.";
+         in a run with faults when one of its resources fails or every node has stopped.";
     DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each outage of any group of the cluster, from when the group ceased to be \
          online until it was online again or the run ended.";

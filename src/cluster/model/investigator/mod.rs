@@ -118,11 +118,11 @@ impl Case<'_, '_> {
             }
             (&Subject::Downtime(group, range), is_wanted) => {
                 let limit = if is_wanted { range.at_most } else { range.at_least }?;
-                // The failure is dated at the moment when an outage exceeds the limit.
-                let outage = self
-                    .history
-                    .outages(group)
-                    .rfind(|it| it.start.is_some() && it.length(self.now) >= limit)?;
+                // The failure is dated at the moment when an outage exceeds the limit. An open
+                // outage may have begun before the cluster noticed it.
+                let outage = self.history.outages(group).rfind(|it| {
+                    it.end.is_none() || it.start.is_some() && it.length(self.now) >= limit
+                })?;
                 self.outage(outage, None)
             }
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)

@@ -78,6 +78,8 @@ impl GroupOutage {
 pub struct ObservedCluster {
     /// Whether any node has ever formed the cluster.
     pub(crate) was_formed: bool,
+    /// Whether the scenario has faults. If not, a group that fails to start has no downtime.
+    has_faults: bool,
     /// The nodes that have stopped or been paused, and have not resumed or rejoined since.
     stopped: SortedSet<NodeId>,
     groups: Vec<ObservedGroup>,
@@ -100,7 +102,11 @@ pub(crate) struct ClusterOracle {
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
-    let sites = plan.clusters().iter().map(ObservedCluster::new).collect();
+    let sites = plan
+        .clusters()
+        .iter()
+        .map(|it| ObservedCluster::new(it, !plan.faults.is_empty()))
+        .collect();
     let names = inspector::names_of_nodes(plan);
     Some(Box::new(ClusterOracle { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
 }
@@ -208,11 +214,11 @@ impl ClusterOracle {
 }
 
 impl ObservedCluster {
-    fn new(plan: &ClusterPlan) -> ObservedCluster {
+    fn new(plan: &ClusterPlan, has_faults: bool) -> ObservedCluster {
         let group = |name: &str| ObservedGroup { name: name.into(), ..ObservedGroup::default() };
         let groups = plan.config.groups.iter().map(|config| group(&config.name)).collect();
         let keys = KeyTracker::new(&plan.config);
-        ObservedCluster { groups, keys, ..ObservedCluster::default() }
+        ObservedCluster { has_faults, groups, keys, ..ObservedCluster::default() }
     }
 
     /// Returns the outage of a group that overlaps `interval` for the longest time,
@@ -394,8 +400,10 @@ impl ObservedCluster {
         let Some(observed) = self.groups.get_mut(usize::from(group.0)) else { return };
         self.pending_findings.push(ClusterFinding::Owner(group, owner));
         let is_starting = observed.first_online.is_none() && observed.down.is_none();
-        let fails_to_start =
-            is_starting && !online && is_start_prevented(event, group, &self.stopped, now);
+        let fails_to_start = self.has_faults
+            && is_starting
+            && !online
+            && is_start_prevented(event, group, &self.stopped, now);
         if online == observed.online && !fails_to_start {
             return;
         }
