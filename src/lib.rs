@@ -110,8 +110,9 @@ pub mod diagnosis {
     };
     pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
     pub use winstorm_scenario::{
-        CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry, Investigator,
-        LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent, Unreachable,
+        CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry,
+        Investigator, LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent,
+        Unreachable,
     };
 }
 

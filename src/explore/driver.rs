@@ -10,13 +10,13 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::serving::{is_server, update_reachability};
+use winstorm_scenario::serving::{BootAborted, is_server, update_isolation, update_reachability};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
     ProbeSource, StepRef, WorkloadPlan, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{World, kind};
+use winstorm_sim::{HostState, World, kind};
 
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
 pub(super) struct Driver {
@@ -33,6 +33,8 @@ pub(super) struct Driver {
     pub(super) skipped: Vec<usize>,
     /// The hosts whose reachability is tracked.
     servers: Vec<HostRef>,
+    /// The hosts whose isolation on their subnet is tracked.
+    peers: Vec<HostRef>,
 }
 
 impl Driver {
@@ -46,7 +48,11 @@ impl Driver {
             let path = |&host: &HostRef| format!("workload/{name}/{}", plan.name_of(host));
             streams.pool(workload.hosts.iter().map(path))
         });
+        let is_peer =
+            |&host: &HostRef| plan.plugins().setups().any(|it| it.serves_its_subnet(&plan, host));
+        let hosts = plan.host_refs().take_while(|_| !occurrences.is_empty());
         Driver {
+            peers: hosts.filter(is_peer).collect(),
             action_state: ActionState::new(actors, streams.clone()),
             occurrences,
             workload_rngs: workload_rngs.collect(),
@@ -132,10 +138,17 @@ impl Driver {
                 let occurrence = &mut self.occurrences[index];
                 let fault = &self.plan.faults[occurrence.fault.index()];
                 let victims = fault.victims(occurrence, &context);
+                let mut booting = victims.clone();
+                booting.retain(|it| context.world.host(it.id()).state() == HostState::Booting);
                 if !self.budgets.admits(occurrence, &self.plan, victims) {
                     return;
                 }
                 fault.begin(occurrence, &mut context);
+                for host in booting {
+                    if context.world.host(host.id()).state() == HostState::Off {
+                        context.world.events.emit(now, host.id(), BootAborted);
+                    }
+                }
                 timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
                 if let Some(drawn) = &mut context.state.drawn {
                     let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
@@ -180,7 +193,11 @@ impl Driver {
             other => unreachable!("no handler for events of kind {other:#x}"),
         }
         if matches!(event.payload & !kind::INDEX, kind::BEGIN | kind::END | kind::STEP) {
-            update_reachability(&self.servers, &self.plan, world, now);
+            let mut cut_off = update_reachability(&self.servers, &self.plan, world, now);
+            cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
+            if event.payload & !kind::INDEX == kind::BEGIN {
+                self.occurrences[index].cut_off = cut_off;
+            }
         }
     }
 
