@@ -29,12 +29,17 @@ pub(super) fn text(out: &mut String, why: &Explanation, is_detailed: bool, style
         let label = style.paint(Paint::Dim, &format!("{label:9}"));
         out.push_str(&format!("  {label}  {}\n", hanging(&text, 13, width)));
     }
-    // The events are the expected explanation of a violated invariant, not a substitute for one.
-    let is_invariant = why.failure.violation.as_ref().is_some_and(|it| it.invariant.is_some());
-    if causes.is_empty() && (is_detailed && !is_invariant || why.brief.is_empty()) {
+    if is_unexplained(why) && (is_detailed || why.brief.is_empty()) {
         let statement = if why.brief.is_empty() { "no root cause was found" } else { NO_CAUSE };
         out.push_str(&format!("  ({statement})\n"));
     }
+}
+
+/// Returns whether no cause was found. The events that led to a violated invariant count as its
+/// explanation.
+pub(super) fn is_unexplained(why: &Explanation) -> bool {
+    let is_invariant = why.failure.violation.as_ref().is_some_and(|it| it.invariant.is_some());
+    why.findings.causes.is_empty() && (!is_invariant || why.brief.is_empty())
 }
 
 /// Returns the labeled lines that follow the causes: the settings, the loader's warnings, and the

@@ -13,7 +13,7 @@
 
 use super::plan::Plan;
 use super::types::HostRef;
-use super::world_plan::{Boot, HostPlan};
+use super::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_sim::net::Endpoint;
 use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};

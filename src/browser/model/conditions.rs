@@ -230,14 +230,16 @@ fn electorate_condition(
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
     let stranded = move |view: &View<'_>| {
-        view.plan.browsers().filter(|_| !allows_stranded).find(|&browser| {
+        // This runs after every change to a list, so the cheapest test comes first.
+        let hosts = view.plan.host_refs().take_while(|_| !allows_stranded);
+        hosts.filter(|it| view.world.host(it.id()).address().is_unspecified()).find(|&browser| {
             let host = view.world.host(browser.id());
             let own = || ElectorateFilter {
                 group: Some(view.plan.workgroup_of(browser)),
                 subnet: Some(host.subnet()),
             };
             host.is_running()
-                && host.address().is_unspecified()
+                && view.plan.browser_of(browser).is_some()
                 && filter.subnet.is_none_or(|subnet| subnet == host.subnet())
                 && (filter.group.is_none() || filter.group == own().group)
                 && selected(own(), view).next().is_none()

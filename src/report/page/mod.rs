@@ -113,7 +113,7 @@ fn cause(page: &mut Html, result: &RunResult, why: &Explanation) {
     }
     page.markup("<h3>Most relevant events, latest first</h3>");
     page.table(&[], why.brief.iter().map(row));
-    if why.findings.causes.is_empty() {
+    if causes::is_unexplained(why) {
         page.paragraph("soft", causes::NO_CAUSE);
     }
     why.warnings.iter().for_each(|warning| page.paragraph("soft", warning));

@@ -110,7 +110,11 @@ impl RegistryInvestigator {
         let good = || changes.iter().filter(|it| it.holds == wanted);
         let source = good().rfind(|it| is_edit(it));
         let Some(source) = source.or_else(|| good().find(|it| it.writer == Writer::Setup)) else {
-            return never_written(host, test, inquiry);
+            // Only the plugin that wrote a value could say why it is gone.
+            let Some(had) = good().next_back() else { return never_written(host, test, inquiry) };
+            let (on, at) = (inquiry.name(had.host), had.at);
+            return inquiry
+                .passed(had.host, format!("{on} had the expected state of {what} at {at}"));
         };
         let (on, at) = (inquiry.name(source.host), source.at);
         inquiry.passed(source.host, format!("{on} had the expected state of {what} at {at}"));

@@ -145,8 +145,3 @@ fn time_of(seconds: f64) -> SimTime {
 pub(super) fn is_idle(fault: &FaultSpan) -> bool {
     fault.had_no_effect || fault.packets.is_some_and(|packets| packets.count == 0)
 }
-
-/// Returns whether `fault` changed nothing at all. An idle fault may still have stopped a host.
-pub(super) fn is_void(fault: &FaultSpan) -> bool {
-    fault.had_no_effect || is_idle(fault) && fault.hit.is_empty()
-}

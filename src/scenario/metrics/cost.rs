@@ -2,8 +2,8 @@
 //!
 //! Damage that several faults may have caused is charged to each of them, and marked as shared.
 
+use super::attribution::is_idle;
 pub use super::attribution::{Interruptions, charge_interruptions};
-use super::attribution::{is_idle, is_void};
 use super::definition::MetricDefinition;
 pub use super::distribution::Period;
 use super::faults::{CONVERGENCE_TIME, STALE_ANSWERS};
