@@ -241,6 +241,8 @@ pub struct HostPlan {
     pub has_server: bool,
     /// Whether a protocol stores data in the host's registry.
     pub needs_registry: bool,
+    /// Whether the host obtains its address at run time, and so may be without one.
+    pub obtains_address: bool,
 }
 
 /// When a host is first powered on.
@@ -365,6 +367,7 @@ impl HostPlan {
             address,
             interfaces,
             boot: Boot::Unspecified,
+            obtains_address,
             has_server,
             needs_registry,
         }

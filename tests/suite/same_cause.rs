@@ -137,3 +137,13 @@ fn a_sweep_groups_failures_with_one_message_by_their_causes() {
     assert_contains(&read_file(out.join("failures.csv")), &Vec::from_iter(causes));
     assert!(groups.iter().all(|it| it["cause"].is_string()), "{groups:#?}");
 }
+
+#[test]
+fn damage_does_not_explain_a_metric_that_is_too_good() {
+    let network = SITES.split("expect =").next().expect("a network");
+    let expect =
+        r#"expect = [{ always = "slow", metric = { name = "replication.lag", at_least = "1h" } }]"#;
+    let hosts = SLOW_PULL.replace("12h", "20min");
+    let (_folder, file) = temp_file("s.toml", &format!("{network}{expect}{hosts}"));
+    assert_eq!(first_cause(arg(&file))["code"].as_str().filter(|it| it.starts_with("wins.")), None);
+}

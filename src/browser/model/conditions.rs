@@ -21,7 +21,7 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::serving::{Isolated, is_isolated};
 use winstorm_scenario::{
-    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
+    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, Plan, PlanBuilder, View,
     amounts, hosts_by_name, keyword, table_keyword,
 };
 use winstorm_sim::{HostEventKind, HostState};
@@ -217,7 +217,7 @@ fn affects_lists(what: &HostEventKind<'_>) -> bool {
 /// address has no master and no list, so it satisfies the condition only if `allows_stranded`.
 fn electorate_condition(
     description: String,
-    (filter, allows_stranded): (ElectorateFilter, bool),
+    (plan, filter, allows_stranded): (&Plan, ElectorateFilter, bool),
     concerns: fn(&HostEventKind<'_>) -> bool,
     fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
     found: fn(&ElectorateState, &View<'_>) -> Option<String>,
@@ -229,24 +229,25 @@ fn electorate_condition(
         let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
         all.filter(move |it| filter.matches(&it.electorate) && it.mastership.members > 0)
     }
+    let is_leased = |it: &HostRef| !allows_stranded && plan.hosts[it.index()].obtains_address;
+    let leased = Vec::from_iter(plan.browsers().filter(is_leased));
     let stranded = move |view: &View<'_>| {
-        // This runs after every change to a list, so the cheapest test comes first.
-        let hosts = view.plan.host_refs().take_while(|_| !allows_stranded);
-        hosts.filter(|it| view.world.host(it.id()).address().is_unspecified()).find(|&browser| {
+        leased.iter().copied().find(|&browser| {
             let host = view.world.host(browser.id());
             let own = || ElectorateFilter {
                 group: Some(view.plan.workgroup_of(browser)),
                 subnet: Some(host.subnet()),
             };
             host.is_running()
-                && view.plan.browser_of(browser).is_some()
+                && host.address().is_unspecified()
                 && filter.subnet.is_none_or(|subnet| subnet == host.subnet())
                 && (filter.group.is_none() || filter.group == own().group)
                 && selected(own(), view).next().is_none()
         })
     };
+    let same = stranded.clone();
     let now = move |view: &View<'_>| {
-        Some(selected(filter, view).map(fits).min() == Some(true) && stranded(view).is_none())
+        Some(selected(filter, view).map(fits).min() == Some(true) && same(view).is_none())
     };
     let concerns = move |what: &HostEventKind<'_>| {
         matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved)
@@ -280,15 +281,20 @@ fn master_browsers(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condi
     let fits = move |ElectorateState { mastership, .. }: &ElectorateState| {
         count == if count > 1 { mastership.claimants.len() } else { mastership.masters.len() }
     };
-    let condition =
-        electorate_condition(description, (filter, count == 0), affects_roles, fits, |it, view| {
+    let condition = electorate_condition(
+        description,
+        (&builder.plan, filter, count == 0),
+        affects_roles,
+        fits,
+        |it, view| {
             let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
             if hosts.is_empty() {
                 return Some("no host is master browser".into());
             }
             let is = if hosts.len() > 1 { "s are" } else { " is" };
             Some(format!("the master browser{is} {}", hosts_by_name(view.plan, &hosts)))
-        });
+        },
+    );
     let condition = condition.with_fact(BrowserCheck::Masters(filter, count));
     Some(if count > 1 { condition.with_fact(SeveralMasters(filter)) } else { condition })
 }
@@ -301,8 +307,12 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
     let filter = read_filter(builder, entry.node.keys(), entry.key_span)?;
     let description = format!("the browse lists{} are complete", filter.describe(&builder.plan));
     let fits = |it: &ElectorateState| it.lists.missing() == 0;
-    let condition =
-        electorate_condition(description, (filter, false), affects_lists, fits, |it, view| {
+    let condition = electorate_condition(
+        description,
+        (&builder.plan, filter, false),
+        affects_lists,
+        fits,
+        |it, view| {
             let (server, browser) = it.lists.first_missing()?;
             let Some((host, _)) = browser else {
                 return Some("no host maintains a browse list".into());
@@ -310,7 +320,8 @@ fn lists_complete(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condit
             let name = view.seen::<BrowserCollector>()?.census.names[server].text();
             let who = view.plan.name_of(HostRef(host.0));
             Some(format!("{who} does not list {name} ({} missing in total)", it.lists.missing()))
-        });
+        },
+    );
     Some(condition.with_fact(BrowserCheck::Complete(filter)))
 }
 

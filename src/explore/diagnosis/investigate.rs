@@ -151,7 +151,9 @@ fn ask_first_questions(
             inquiry.ask(fact);
         }
         match &expect.condition.evaluation {
-            ConditionEvaluation::Metric(metric) => {
+            ConditionEvaluation::Metric(metric)
+                if is_too_bad(metric, inquiry.is_wanted) != Some(false) =>
+            {
                 inquiry.ask(&FailedMetric(metric.name.clone()));
             }
             ConditionEvaluation::Event(hosts, id) if !inquiry.is_wanted => {
@@ -207,14 +209,7 @@ fn severity_for(
     is_wanted: bool,
     ended: &CompletedLookup<'_>,
 ) -> Option<SimDuration> {
-    let definition = metric.definition?;
-    // A bad lookup explains nothing if the expectation fails because the metric is too good.
-    let limit = match (definition.better, is_wanted) {
-        (Better::Less, true) | (Better::More, false) => &metric.limit.at_most,
-        (Better::More, true) | (Better::Less, false) => &metric.limit.at_least,
-        (Better::Neither, _) => return None,
-    };
-    limit.as_ref()?;
+    let definition = metric.definition.filter(|_| is_too_bad(metric, is_wanted) == Some(true))?;
     let is = |results: &[LookupResult]| results.contains(&ended.lookup.answer);
     let worsens = match definition.name {
         "lookup.time" => return Some(ended.lookup.ended.since(ended.lookup.started)),
@@ -239,6 +234,16 @@ fn severity_for(
         _ => false,
     };
     worsens.then_some(SimDuration::ZERO)
+}
+
+/// Returns whether the expectation limits how bad the metric may be, or `None` if neither direction
+/// is bad. Damage explains nothing if an expectation fails because a metric is too good.
+fn is_too_bad(metric: &MetricCondition, is_wanted: bool) -> Option<bool> {
+    match (metric.definition?.better, is_wanted) {
+        (Better::Less, true) | (Better::More, false) => Some(metric.limit.at_most.is_some()),
+        (Better::More, true) | (Better::Less, false) => Some(metric.limit.at_least.is_some()),
+        (Better::Neither, _) => None,
+    }
 }
 
 fn is_slow(ended: &CompletedLookup<'_>) -> bool {

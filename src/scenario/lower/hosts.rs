@@ -348,6 +348,12 @@ impl PlanBuilder<'_> {
     fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostRef>)]) {
         let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
+        for (table, hosts) in templates {
+            let obtains_address = self.obtains_address(table);
+            hosts
+                .iter()
+                .for_each(|it| self.plan.hosts[it.index()].obtains_address = obtains_address);
+        }
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
         let is_automatic =
