@@ -358,7 +358,8 @@ impl WorldPlan {
 impl HostPlan {
     /// Creates a host that boots at the start of the run, and has no computer name or services.
     pub(crate) fn new(name: String, group: GroupRef, subnet: SubnetId, address: Ipv4Addr) -> Self {
-        let (computer, interfaces, has_server, needs_registry) = Default::default();
+        let (computer, interfaces, has_server, needs_registry, obtains_address) =
+            Default::default();
         HostPlan {
             name,
             computer,

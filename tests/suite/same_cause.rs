@@ -50,6 +50,19 @@ host.client = { on = "branch", nbt.servers = ["spoke"] }
 workload.w.lookups = { hosts = "client", names = ["sql"], every = "5min", from = "5min", distribution = "fixed" }
 "#;
 
+/// The client's version uses two servers of its lease, and both fail.
+const THIRD_SERVER: &str = r#"
+fault = [{ at = "110min", power_cut = ["wins-1", "wins-2"] }]
+host."wins-{1..2}" = { on = "head", wins = true }
+host.wins-3 = { on = "head", wins = true }
+host.sql = { on = "head", nbt.servers = ["wins-3"] }
+host.client = { on = "branch", profile = "nt40", boot = "2min", dhcp = true }
+[host.dhcp]
+on = "branch"
+dhcp_server.wins = ["wins-1", "wins-2", "wins-3"]
+dhcp_server.scopes = [{ subnet = "branch", range = "10.2.0.100..10.2.0.109" }]
+"#;
+
 const HEALTHY: &str = r#"
 host.wins = { on = "head", wins = true }
 host.sql = { on = "head", nbt.servers = ["wins"] }
@@ -72,6 +85,7 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         (LOOKUP, SLOW_PULL, &["hub", "spoke", "12h"][..]),
         (LOOKUP, OTHER_SCOPE, &["LAB"]),
         (LOOKUP, B_NODE_BY_LEASE, &["dhcp_server", "\"B\""]),
+        (LOOKUP, THIRD_SERVER, &["wins-3", "power_cut"]),
         ("", NOT_PULLED_YET, &["hub", "spoke"]),
         (HARMFUL_STEP, HEALTHY, &["delete_record"]),
     ] {
@@ -146,4 +160,22 @@ fn damage_does_not_explain_a_metric_that_is_too_good() {
     let hosts = SLOW_PULL.replace("12h", "20min");
     let (_folder, file) = temp_file("s.toml", &format!("{network}{expect}{hosts}"));
     assert_eq!(first_cause(arg(&file))["code"].as_str().filter(|it| it.starts_with("wins.")), None);
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+fn without_a_known_correction_shrink_adds_no_hidden_cause() {
+    let hosts = HEALTHY.replace(r#"on = "branch","#, r#"on = "branch", registry = "b.reg","#);
+    let (folder, big) = temp_file("big.toml", &format!("{SITES}{LOOKUP}{hosts}"));
+    let key = r"[HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\NetBT\Parameters]";
+    let set_node_type = |value: u8| {
+        let text = format!("REGEDIT4\n\n{key}\n\"NodeType\"=dword:{value:08x}\n");
+        std::fs::write(folder.path().join("b.reg"), text).expect("a new file");
+    };
+    set_node_type(1);
+    let small = folder.path().join("small.toml");
+    expect_code(0, &["shrink", arg(&big), "--budget", "1h", "--out", arg(&small)]);
+    assert!(!read_file(&small).contains("idle"));
+    set_node_type(8);
+    expect_code(0, &["run", arg(&small)]);
 }

@@ -92,6 +92,15 @@ impl<'a> Trials<'a> {
     ) -> Result<Vec<String>, DiagnosisError> {
         let (diagnosis, causes, mut remarks) = (self.diagnosis, &mut findings.causes, Vec::new());
         let (further, mut fix) = self.repair(causes, &[], 1)?;
+        // The setting that can be corrected matters more than the event that exposed it.
+        let is_corrected = |cause: &Cause| {
+            let all = candidates(cause, diagnosis.plan);
+            cause.kind != CauseKind::Event
+                && fix.as_ref().is_some_and(|it| all.contains(&it.overrides))
+        };
+        if let Some(index) = causes.iter().position(is_corrected) {
+            causes[..=index].rotate_right(1);
+        }
         causes.extend(further);
         // An invariant must hold with any settings, so changing one only hides the violation.
         if diagnosis.violation.invariant.is_none() {

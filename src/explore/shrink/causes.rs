@@ -1,5 +1,7 @@
 //! Decides whether a smaller scenario fails for the same cause as the original.
 
+use super::cuts::hosts_of;
+use super::node::ScenarioNode;
 use crate::fingerprint::{role_of, roles_in};
 use winstorm_base::SortedSet;
 use winstorm_scenario::Plan;
@@ -15,7 +17,8 @@ pub(super) fn is_same_cause(now: &Findings, then: &Findings, original: &Plan) ->
     let roles = |it: &Findings| {
         SortedSet::from_iter(it.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
     };
-    then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old, original)))
+    now.causes.len() >= then.causes.len()
+        && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old, original)))
         && now.causes.iter().all(|new| then.causes.iter().any(|old| keeps(new, old, original)))
         && (!then.causes.is_empty() || roles(now) == roles(then))
 }
@@ -32,4 +35,34 @@ fn keeps(new: &Cause, old: &Cause, original: &Plan) -> bool {
                 .iter()
                 .any(|new| key(&new.path) == key(&old.path) && new.value == old.value)
         })
+}
+
+/// Returns `true` if the hosts that remain in the scenario `now` are configured as in `then`. If
+/// `with_network` is set, the connections between them must be the same too.
+///
+/// Any change to a configuration may add a second cause that the first one hides.
+pub(super) fn has_same_configuration(
+    now: &ScenarioNode,
+    then: &ScenarioNode,
+    with_network: bool,
+) -> bool {
+    let is_configuration = |it: &&ScenarioNode| match &*it.key {
+        "boot" | "count" | "timer_phase" => false,
+        "on" | "address" => with_network,
+        _ => true,
+    };
+    let is_unchanged = |new: &ScenarioNode| {
+        let name = hosts_of(new).pop().unwrap_or_default();
+        let mut old = then.children_of("host").iter().filter(|it| hosts_of(it).contains(&name));
+        old.any(|old| {
+            let mut settings = old.children.iter().filter(is_configuration);
+            settings.all(|it| new.get(&it.key).is_some_and(|own| own.has_same_content(it)))
+        })
+    };
+    let has_same = |key| match (now.get(key), then.get(key)) {
+        (Some(new), Some(old)) => new.has_same_content(old),
+        (new, old) => new.is_none() && old.is_none(),
+    };
+    now.children_of("host").iter().all(is_unchanged)
+        && (!with_network || ["router", "link"].into_iter().all(has_same))
 }

@@ -5,7 +5,7 @@
 //! original pass is kept as a control, and must make the smaller scenario pass too.
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
-use super::causes::is_same_cause;
+use super::causes::{has_same_configuration, is_same_cause};
 use super::node::{EXPECT, ScenarioNode};
 use super::repair::load_repaired;
 use super::times::{time_at, time_form};
@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimTime, SortedSet};
-use winstorm_scenario::metrics::{ExpectationResult, Findings, RunResult, Verdict};
+use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
 use winstorm_scenario::{DrawnActions, Plan, Undo};
 
 /// The number of seeds tried when looking for a seed with which the scenario passes.
@@ -56,6 +56,8 @@ pub(super) enum Rejection {
     Another(String),
     #[error("different cause: {0}")]
     AnotherCause(String),
+    #[error("changes a configuration, and no correction can show that the cause is the same")]
+    Reconfigured,
     #[error("fails with too few seeds")]
     TooFewSeeds,
     #[error("trivial failure: it does not pass {0}")]
@@ -71,7 +73,7 @@ pub(super) struct Trial<'a> {
     /// The path of the original scenario file.
     pub file: &'a Path,
     pub controls: Vec<ControlRun>,
-    /// What the investigators found in the original scenario.
+    /// The findings of the investigators in the original scenario.
     pub findings: Findings,
     /// Further seeds with which every smaller scenario must have the original's cause and pass its
     /// correction. They keep a permanent misconfiguration from turning into a race.
@@ -194,8 +196,7 @@ impl Trial<'_> {
     /// Checks that `it` has the cause of the original failure.
     fn check_cause(&self, it: &Counterexample) -> Result<(), Rejection> {
         // An invariant or a control identifies a failure whose cause is unknown well enough.
-        let is_identified = it.property == PropertyKind::Invariant
-            || self.controls.iter().any(|it| matches!(it, ControlRun::Corrected(_)));
+        let is_identified = it.property == PropertyKind::Invariant || self.correction().is_some();
         if self.findings.causes.is_empty() && is_identified {
             return Ok(());
         }
@@ -237,6 +238,13 @@ impl Trial<'_> {
         it: &Counterexample,
         before: &Counterexample,
     ) -> Result<(), Rejection> {
+        // A failure that occurs with any seed is probably a misconfiguration.
+        if !self.witnesses.is_empty() && self.correction().is_none() {
+            let is_setting = self.findings.causes.iter().any(|it| it.kind != CauseKind::Event);
+            if !has_same_configuration(&it.scenario, &before.scenario, is_setting) {
+                return Err(Rejection::Reconfigured);
+            }
+        }
         let (now, then) = (wording(&it.found), wording(&before.found));
         let shared = now.iter().filter(|&it| then.contains(it)).count();
         let is_alike = now == then || self.can_verify() && 2 * shared >= now.len().min(then.len());
@@ -271,11 +279,15 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// Returns the control that corrects the original's settings, if there is one.
+    fn correction(&self) -> Option<&ControlRun> {
+        self.controls.iter().find(|it| matches!(it, ControlRun::Corrected(_)))
+    }
+
     fn is_witness(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
-        let correction = self.controls.iter().find(|it| matches!(it, ControlRun::Corrected(_)));
         let reseeded = Counterexample { seed, ..it.clone() };
         Ok(self.fails_with(it, seed)?
-            && correction.map_or(Ok(true), |control| self.passes(&reseeded, control))?)
+            && self.correction().map_or(Ok(true), |control| self.passes(&reseeded, control))?)
     }
 
     /// Returns `true` if a known cause or a control shows whether a smaller scenario fails for the

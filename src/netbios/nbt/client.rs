@@ -210,6 +210,12 @@ impl NbtClient {
         &self.servers[..self.server_count().into()]
     }
 
+    /// Returns the configured servers beyond the number that this version supports.
+    #[cfg(feature = "model")]
+    pub(crate) fn ignored_servers(&self) -> &[Ipv4Addr] {
+        &self.servers[self.server_count().into()..]
+    }
+
     pub(super) fn server_count(&self) -> u8 {
         self.servers.len().min(self.config.profile.servers_max.into()) as u8
     }

@@ -65,7 +65,7 @@ pub struct FailureGroup {
     pub combination: u32,
     /// The expectation's name, or [`INTERNAL_EXPECTATION`] for a panic.
     pub expectation: String,
-    /// What the failures have in common; see [`Row::signature_of`].
+    /// The signature that the failures share; see [`Row::signature_of`].
     pub signature: String,
     /// The cause of the first occurrence, if it is known.
     pub cause: Option<String>,

@@ -232,7 +232,7 @@ impl Case<'_, '_> {
             let key = self.key(&format!("networks.{}", quoted_key(&network.name)), role, "all");
             let fix = format!("{}={}", key.path, key.remedy);
             let text =
-                format!(" Network {} carries no heartbeats: its role is {role}.", network.name);
+                format!("Network {} carries no heartbeats: its role is {role}. ", network.name);
             Some((self.inquiry.setting(key.path, Some(key.value), key.otherwise), fix, text))
         });
         let to = config.node(peer)?.addresses[usize::from(config.internal_networks().next()?.0)]?;
@@ -256,7 +256,7 @@ impl Case<'_, '_> {
             None => return None,
         };
         if let Some((setting, fix, text)) = spare {
-            cause.blame(setting).suggest([fix]).summary += &text;
+            cause.blame(setting).suggest([fix]).summary.insert_str(0, &text);
         }
         Some(())
     }

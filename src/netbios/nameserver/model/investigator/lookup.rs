@@ -235,7 +235,7 @@ impl<'a> Case<'a, '_> {
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
         let place = holder.map_or(String::new(), |it| {
-            format!(", which does not reach {} beyond the router", self.name(it.host))
+            format!(", which does not reach {} on another subnet", self.name(it.host))
         });
         let consequence = match (broadcasts, knows.map(|it| self.plan.server_name(it))) {
             (false, _) => format!("as a P-node it has no way to look up {name}"),
@@ -355,7 +355,23 @@ impl<'a> Case<'a, '_> {
                     && self.active_record(it, name, &config.scope).is_some()
                     && connects(client, address, self.at, self.world)
             };
-            if let Some(spare) = self.plan.wins_servers().find(is_spare).filter(|_| is_alone) {
+            let is_ignored =
+                |it: &HostRef| nbt.ignored_servers().contains(&self.plan.server_address(*it));
+            let ignored = self.plan.wins_servers().filter(is_ignored).find(is_spare);
+            if let Some(spare) = ignored.filter(|_| first.is_none()) {
+                let summary = format!(
+                    "{who} uses only the first {} of its WINS servers, so it never asks {}, which \
+                     has {name}.",
+                    profile.servers_max,
+                    self.plan.server_name(spare)
+                );
+                let setting = self.nbt_setting(client, "servers_max", Some(&profile.servers_max));
+                let needed = servers.len() + nbt.ignored_servers().len();
+                self.report(
+                    reason(client, Setting, "nbt.server-ignored", summary).fix(setting, [needed]),
+                );
+            } else if let Some(spare) = self.plan.wins_servers().find(is_spare).filter(|_| is_alone)
+            {
                 let summary = format!(
                     "{who} has no secondary WINS server, although {} has {name}.",
                     self.plan.server_name(spare)
