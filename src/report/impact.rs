@@ -138,7 +138,7 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
         ImpactKind::NotFound if needs[0].is_of_domain && needs[0].skips_dns() => {
-            format!("{was}; now {now}, because the client looks up a domain only through NetBIOS")
+            format!("{was}; now {now}, because the client does not use DNS to find a domain")
         }
         ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now {now}"),
     }

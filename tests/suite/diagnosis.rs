@@ -84,19 +84,19 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
 
 #[test]
 fn a_late_message_is_shown_with_its_delay() {
-    let pause = r#"fault = [{ at = "11min 59s", lasts = "2s", pause = "wins" }]"#;
+    let pause = r#"fault = [{ at = "11min 59s", lasts = "1800ms", pause = "wins" }]"#;
     let quick = r#"expect = [{ always = "it is quick", metric = { name = "lookup.time", at_most = "500ms" } }]"#;
     let why = json(&["why"], &[pause, quick]);
     assert_contains_all(
         &lines(&why["brief"]),
         &[
-            "a name query for FILES<20>, which takes 1 s",
+            "a name query for FILES<20>, which takes 800 ms",
             "without this fault, the failure does not occur",
         ],
     );
     assert_eq!(
         why["time_ns"].as_u64().map(|ns| ns / 1_000_000_000),
-        Some(721),
+        Some(720),
         "when the metric exceeded its limit"
     );
 }

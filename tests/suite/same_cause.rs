@@ -75,7 +75,7 @@ const HARMFUL_STEP: &str = r#"step = [
 ]"#;
 
 fn first_cause(file: &str) -> Value {
-    expect_code(0, &["why", file, "--format", "json"]).json()["causes"][0].take()
+    expect_code(0, &["why", file, "--format", "json"]).json()["causes"][0].clone()
 }
 
 #[test]

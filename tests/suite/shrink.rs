@@ -154,7 +154,10 @@ fn file_paths_are_relative_to_the_output() {
     );
     fixture.write("own", "#INCLUDE more\n");
     fixture.write("more", "10.2.0.9 files #PRE\n");
-    assert!(fixture.shrunk("").1.contains("\"../own\""));
+    // No investigator explains why a lookup succeeds, so the result carries a warning.
+    fixture.run_command(1, "--budget 1h --out to/small.toml");
+    assert_contains(&fixture.read("to/small.toml"), &["\"../own\"", "# Warning: the cause"]);
+    assert!(failure_of(&fixture.plan("to/small.toml"), 1).is_some());
 }
 
 #[test]
@@ -235,12 +238,12 @@ expect = [{ always = "found", hosts_resolve = { hosts = "client", name = "files"
 
 #[test]
 #[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
-fn two_servers_shrink_to_one_but_not_to_none() {
+fn a_server_that_the_client_should_have_used_remains() {
     let fixture = ShrinkFixture::with(&format!(
         "{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"
     ));
     let (_, _, plan) = fixture.shrunk("");
-    assert_eq!((plan.hosts.len(), plan.faults.len()), (3, 1));
+    assert_eq!((plan.hosts.len(), plan.faults.len()), (4, 1));
 }
 
 #[test]

@@ -10,9 +10,9 @@ use winstorm_scenario::metrics::{Cause, Findings, Origin};
 /// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation
 /// `then` of the `original` scenario.
 ///
-/// Both must have the same causes: the same reasons, involving hosts with the same roles, and with
-/// the same values of the settings that the original gives and that are to blame. If the original
-/// has no known cause, the hosts on the path that was examined must remain.
+/// Both must have the same causes: the same reasons at the same stage of the path, involving hosts
+/// with the same roles, and with the same values of the settings that the original gives and that
+/// are to blame. If the original has no known cause, the hosts that were examined must remain.
 pub(super) fn is_same_cause(now: &Findings, then: &Findings, original: &Plan) -> bool {
     let roles = |it: &Findings| {
         SortedSet::from_iter(it.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
@@ -28,7 +28,19 @@ fn keeps(new: &Cause, old: &Cause, original: &Plan) -> bool {
     let mut written = old.settings.iter().filter(|setting| {
         setting.origin.iter().any(|it| matches!(it, Origin::File { .. } | Origin::CommandLine))
     });
-    (new.code, role_of(&new.host)) == (old.code, role_of(&old.host))
+    // One reason, such as a host that is down, can stop a path at different stages.
+    let stages = |cause: &Cause| {
+        let is_plain = |word: &&str| {
+            word.bytes().all(|c| c.is_ascii_lowercase())
+                && word.len() > 3
+                && original.host(word).is_none()
+        };
+        let hops = cause.path.iter().map(|hop| hop.description.split(' ').filter(is_plain));
+        SortedSet::from_iter(hops.map(String::from_iter))
+    };
+    let reached = stages(new);
+    stages(old).iter().all(|stage| reached.contains(stage))
+        && (new.code, role_of(&new.host)) == (old.code, role_of(&old.host))
         && roles_in(&new.summary, original) == roles_in(&old.summary, original)
         && written.all(|old| {
             new.settings

@@ -183,7 +183,8 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
         [_] if !uses_number => names[0].clone(),
         _ if names.is_empty() || names == names_in(template) => template.to_string(),
         _ => {
-            let is_next = |a: &&str, b: &&str| matches!((a.parse::<u64>(), b.parse::<u64>()), (Ok(a), Ok(b)) if a + 1 == b);
+            let number = |word: &str| word.parse::<u64>().ok();
+            let is_next = |a: &&str, b: &&str| number(a).is_some_and(|a| number(b) == Some(a + 1));
             let runs = words.chunk_by(is_next).map(|run| match run {
                 [first, .., last] => format!("{first}..{last}"),
                 _ => run.concat(),

@@ -241,7 +241,9 @@ impl Trial<'_> {
         // A failure that occurs with any seed is probably a misconfiguration.
         if !self.witnesses.is_empty() && self.correction().is_none() {
             let is_setting = self.findings.causes.iter().any(|it| it.kind != CauseKind::Event);
-            if !has_same_configuration(&it.scenario, &before.scenario, is_setting) {
+            // At an earlier time, the network may also not have settled yet.
+            let is_earlier = is_setting && it.violated_at < before.violated_at;
+            if is_earlier || !has_same_configuration(&it.scenario, &before.scenario, is_setting) {
                 return Err(Rejection::Reconfigured);
             }
         }

@@ -21,7 +21,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 metrics! {
-    UNRESOLVED_TIME = "loss.unresolved_time", "Total time with slow or failed lookups",
+    UNRESOLVED_TIME = "loss.unresolved_time", "Total slow or failed lookup time",
         "s", Less, has_lookups, Cost,
         "The time for which the lookups of a client were slow or failed, summed over all clients. \
          A period lasts from the start of a failed lookup until the client's next answered lookup \

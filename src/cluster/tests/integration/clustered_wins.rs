@@ -111,7 +111,7 @@ within = "5min"
 
 /// Checks that lookups of a cluster's network name are evaluated like other lookups. While the
 /// resource is online, an unanswered lookup counts as a failure. While the resource is offline, an
-/// unanswered lookup is the correct result.
+/// unanswered lookup is not the fault of name resolution.
 #[test]
 fn lookups_of_network_names_are_evaluated() {
     let added = r#"
@@ -127,7 +127,8 @@ at = "00:20"
 offline_group = "naming"
 "#;
     let whole = lab::run(&with_partner("far", "names", added));
-    assert_eq!(figure(&whole, "lookup.success"), 100.0);
+    assert_eq!(figure(&whole, "lookup.failed"), 0.0);
+    assert!(figure(&whole, "lookup.absent") > 0.0);
     assert_eq!(figure(&whole, "loss.unresolved_time"), 0.0);
     // A client that queries only its own subnet fails for as long as the name exists.
     let asked = "nbt = { servers = [\"far\"] }\n[host.other]";

@@ -271,7 +271,7 @@ impl<'a> Case<'a, '_> {
             return self.wrong_node_type((client, NodeType::M), "nbt.m-node", summary, None);
         }
         let Some(&address) = self.servers_of(attempt).first() else { return false };
-        let consequence = format!("{who} had to repeat its query for {name}.");
+        let consequence = format!("{who} had to wait for the answer to its query for {name}.");
         match method {
             LookupOutcome::Wins => self.server_silent(client, address, since, &consequence),
             _ => self.servers_failed(attempt),
