@@ -30,7 +30,7 @@ pub(super) struct RunMetrics {
     pub(super) damage: Damages,
     /// The indices of the fault occurrences that may have disturbed replication.
     disturbing: Vec<usize>,
-    /// Those of `disturbing` that hit a server or the path between two servers.
+    /// The faults in `disturbing` that hit a server or the path between two servers.
     obstructing: Vec<usize>,
     /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,

@@ -255,7 +255,7 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
     let all = sweep("fault.*");
     assert!(all > 2, "{all}");
     assert_eq!(sweep(&format!("Packets sent ({long})")), 1);
-    assert_eq!(sweep("total time with slow or failed lookups"), 0);
+    assert_eq!(sweep("total slow or failed lookup time"), 0);
     assert!(out.join("charts/total-time-with-slow-or-failed-lookups.png").exists());
 }
 

@@ -76,7 +76,7 @@ pub(super) struct Trial<'a> {
     /// The findings of the investigators in the original scenario.
     pub findings: Findings,
     /// Further seeds with which every smaller scenario must have the original's cause and pass its
-    /// correction. They keep a permanent misconfiguration from turning into a race.
+    /// controls. They keep a permanent misconfiguration from turning into a race.
     pub witnesses: Vec<u64>,
     /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
@@ -288,8 +288,12 @@ impl Trial<'_> {
 
     fn is_witness(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
         let reseeded = Counterexample { seed, ..it.clone() };
-        Ok(self.fails_with(it, seed)?
-            && self.correction().map_or(Ok(true), |control| self.passes(&reseeded, control))?)
+        let mut is_witness = self.fails_with(it, seed)?;
+        for control in &self.controls {
+            let is_cure = matches!(control, ControlRun::Corrected(_) | ControlRun::NoFaults);
+            is_witness = is_witness && (!is_cure || self.passes(&reseeded, control)?);
+        }
+        Ok(is_witness)
     }
 
     /// Returns `true` if a known cause or a control shows whether a smaller scenario fails for the
