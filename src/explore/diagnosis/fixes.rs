@@ -14,6 +14,7 @@ use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominenc
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
     BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, Origin, RunResult, Verdict,
+    mentions,
 };
 use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
@@ -164,8 +165,13 @@ impl<'a> Trials<'a> {
             if next.iter().any(|other| is_same(other, cause)) {
                 continue;
             }
-            // A cause that blames the change itself does not exist in the original run.
-            next.retain(|other| !other.settings.iter().any(is_changed));
+            // A cause that blames the change itself, or the failure of a host to which the change
+            // points, does not exist in the original run.
+            let values = candidate.iter().filter_map(|it| Some(it.split_once('=')?.1));
+            let is_pointed_to = |other: &Cause| {
+                other.kind == CauseKind::Event && values.clone().any(|it| mentions(it, &other.host))
+            };
+            next.retain(|other| !other.settings.iter().any(is_changed) && !is_pointed_to(other));
             let (further, fix) = self.repair(&next, &overrides, depth + 1)?;
             let condition = format!("With {}", overrides.join(" and "));
             next.iter_mut().for_each(|other| mark_as_hypothetical(other, &condition));
