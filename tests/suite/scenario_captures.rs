@@ -111,7 +111,9 @@ pub(crate) fn dissect(capture: &Path) -> (SortedMap<String, u64>, Vec<String>) {
             protocols = format!("{shorter}:winsrepl");
         }
         let severe = severities.split(',').filter_map(|s| s.parse().ok()).max().unwrap_or(0);
-        if !malformed.is_empty()
+        // After a lost or late segment, tshark reads the middle of a message as the start of one.
+        let follows_gap = message.contains("Previous segment(s) not captured");
+        if (!malformed.is_empty() && !follows_gap)
             || (severe >= SEVERITY_MAX && !ORDER.iter().any(|known| message.contains(known)))
             || !PROTOCOLS.iter().chain(&BROWSER_PROTOCOLS).any(|known| *known == protocols)
         {

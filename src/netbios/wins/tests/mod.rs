@@ -269,7 +269,7 @@ impl Bench {
     }
 
     fn next_id(&mut self) -> u16 {
-        self.last_id += 1;
+        self.last_id = self.last_id.wrapping_add(1);
         self.last_id
     }
 
