@@ -4,6 +4,7 @@ use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, st
 use super::run::SummaryFormat;
 use super::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
+use winstorm_base::text::one_line;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_explore::{NameHistory, RunOptions, TraceLine, Tracer, run, state};
 use winstorm_report::{history_json, history_text, state_json, state_text};
@@ -70,8 +71,12 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         bar.set_position(now.0);
         true
     };
-    let mut at_end = |world: &World| tables = state(&plan, world, at, &hosts);
-    let mut history = arguments.name.as_ref().map(|name| NameHistory::new(&plan, name, &hosts));
+    let new_history = || arguments.name.as_ref().map(|name| NameHistory::new(&plan, name, &hosts));
+    let (mut history, mut disagreements) = (new_history(), Vec::new());
+    let mut at_end = |world: &World| {
+        tables = state(&plan, world, at, &hosts);
+        disagreements.extend(new_history().iter().flat_map(|it| it.disagreements(world, at)));
+    };
     let options = RunOptions {
         seed: arguments.chosen.seed,
         until: Some(at),
@@ -95,7 +100,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         }
         match arguments.format {
             SummaryFormat::Text => {
-                print_styled(&history_text(&result, name, &changes, arguments.full, style()))?
+                let mut text = history_text(&result, name, &changes, arguments.full, style());
+                text.extend(disagreements.iter().map(|it| format!("\n{}\n", one_line(it))));
+                print_styled(&text)?
             }
             SummaryFormat::Json => print_json(&history_json(&result, name, &changes))?,
         }

@@ -11,12 +11,12 @@ use super::tallies::{
 };
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
-    CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, FailedLookup,
-    HostRef, Level, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
+    Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
+    FailedLookup, HostRef, Level, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
 
@@ -265,7 +265,8 @@ impl Evaluator {
         &self,
         end: SimTime,
         metrics: &[Metric],
-        estimated_metrics: &[String],
+        metric_caveats: &SortedMap<String, String>,
+        assumptions: &[Assumption],
         view: &View<'_>,
         on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
@@ -316,7 +317,7 @@ impl Evaluator {
             let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
             let violation = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
             let mut result = ExpectationResult { name, kind, verdict, detail, violation };
-            add_caveats(&mut result, &condition.evaluation, &self.plan, estimated_metrics);
+            add_caveats(&mut result, &one.plan, &self.plan, metric_caveats, assumptions);
             result
         };
         self.expectations.iter().map(result).collect()

@@ -109,7 +109,8 @@ impl ImpactCollector {
         let entries =
             SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
         let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
-        let mut impact = Impact { since_ns, caveats, ..Impact::default() };
+        let is_estimated = super::caveats::has_estimated_workload(plan);
+        let mut impact = Impact { since_ns, caveats, is_estimated, ..Impact::default() };
         let visible = self.settled + CACHE_MASKING_TIME;
         if end < visible {
             let caveat = "the run is too short: caches or leases may hide failures until";

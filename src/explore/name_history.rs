@@ -4,6 +4,7 @@
 //! from the previous reading are recorded. No protocol needs to emit an event for this purpose.
 
 use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::{NameChange, NameChangeKind, NameEntries, NameEntry};
 use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
@@ -30,6 +31,36 @@ impl NameHistory {
             plan: plan.clone(),
             changes: Vec::new(),
         }
+    }
+
+    /// Returns a sentence for each kind of server whose running instances have different answers
+    /// for the name in `world`. The sentence describes the first spelling on which they differ.
+    pub fn disagreements(&self, world: &World, at: SimTime) -> Vec<String> {
+        let compare = |read: &NameReader| {
+            let replica = |&me: &HostRef| {
+                let view = HostView { plan: &self.plan, world, me, at };
+                let mut entries = NameEntries::default();
+                if view.host().state() != HostState::Off {
+                    read(&view, &mut entries);
+                }
+                entries.replica.map(|(title, answers)| (title, self.plan.name_of(me), answers))
+            };
+            let replicas = Vec::from_iter(self.held.keys().filter_map(replica));
+            let (title, _, first) = replicas.first()?;
+            let mut names = replicas.iter().flat_map(|it| it.2.keys());
+            let name = names.find(|&n| replicas.iter().any(|it| it.2.get(n) != first.get(n)))?;
+            let mut hosts: SortedMap<&str, Vec<&str>> = SortedMap::new();
+            for (_, host, answers) in &replicas {
+                let answer = answers.get(name).map_or("no active record", String::as_str);
+                hosts.entry(answer).or_default().push(host);
+            }
+            let sides = hosts.iter().map(|(it, on)| format!("{it} on {}", abbreviate_list(on)));
+            let sides = Vec::from_iter(sides).join("; ");
+            let mut text = format!("The {title} disagree about {name}: {sides}.");
+            self.plan.code_page.decode_escapes(&mut text);
+            Some(text)
+        };
+        self.readers.iter().filter_map(compare).collect()
     }
 
     /// Returns the changes up to `end`, the time at which the run stopped, in order of time.

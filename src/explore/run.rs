@@ -1,5 +1,6 @@
 //! Runs a plan with one seed and returns the result.
 
+use super::caveats::{assumptions, mark_assumed_metrics};
 use super::collectors::Collectors;
 use super::driver::Driver;
 use super::faults::occurrences;
@@ -266,7 +267,7 @@ fn evaluate(
     observers.timeline.add_notes(&mut collectors);
     let Readings {
         metrics,
-        estimated_metrics,
+        mut metric_caveats,
         labels,
         mut series,
         histograms,
@@ -279,10 +280,12 @@ fn evaluate(
     observers.metrics.collectors = Collectors::new(collectors.all, false);
     let metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
+    let assumptions = assumptions(plan);
+    mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);
     let on = std::mem::take(&mut observers.metrics.on);
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
-        evaluator.verdicts(end, &metrics, &estimated_metrics, view, &on)
+        evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view, &on)
     });
     expectations.extend(violations);
     driver.budgets.excuse(&mut expectations);
@@ -316,7 +319,7 @@ fn evaluate(
             .iter()
             .sum(),
         expected_metrics: plan.expects.iter().filter_map(|it| it.metric_name()).collect(),
-        estimated_metrics,
+        metric_caveats,
         labels,
         series,
         histograms,

@@ -1,6 +1,6 @@
 //! Computes the metrics and charts of a run from its host events, without access to the world.
 
-use super::caveats::has_estimated_workload;
+use super::caveats::mark_lookup_metrics;
 use super::collectors::Collectors;
 use super::damage::{Damages, labels};
 use super::impact::ImpactCollector;
@@ -141,11 +141,9 @@ impl RunMetrics {
             let stale = misleading.iter().map(|&answer| self.lookups.total(answer)).sum();
             out.under(Heading::NAMES).extend(self.losses.metrics(end, stale));
         }
-        if has_estimated_workload(&self.plan) {
-            // So far, this heading has only the metrics of lookups.
-            let names = out.under(Heading::NAMES).iter().map(|it| it.name.clone());
-            out.estimated_metrics = names.collect();
-        }
+        // So far, this heading has only the metrics of lookups.
+        let of_lookups = out.metrics.entry(Heading::NAMES).or_default();
+        mark_lookup_metrics(&mut out.metric_caveats, of_lookups, &self.plan);
         self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
         for (&id, (count, samples)) in &self.logged {
             let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
@@ -229,7 +227,7 @@ impl RunMetrics {
         collectors: &[Box<dyn Collector>],
         out: &mut Readings,
     ) {
-        let Readings { metrics, estimated_metrics, .. } = out;
+        let Readings { metrics, metric_caveats, .. } = out;
         let out = metrics.entry(Heading::FAULTS).or_default();
         let labels = labels(&self.plan, occurrences);
         for (index, occurrence) in occurrences.iter().enumerate().take(self.damage.measured()) {
@@ -239,9 +237,7 @@ impl RunMetrics {
             let of = [labels[index].as_str()];
             let first = out.len();
             self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
-            if has_estimated_workload(&self.plan) {
-                estimated_metrics.extend(out[first..].iter().map(|it| it.name.clone()));
-            }
+            mark_lookup_metrics(metric_caveats, &out[first..], &self.plan);
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
             if self.disturbing.contains(&index) {

@@ -54,12 +54,12 @@ pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
 /// describe the events that it logged, take precedence over the catalogue.
 pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
     let recorded = result.labels.get(name).map(|label| capitalize(label));
-    recorded.unwrap_or_else(|| metric_label(&result.catalogue, name)) + estimate_mark(result, name)
+    recorded.unwrap_or_else(|| metric_label(&result.catalogue, name)) + &caveat_mark(result, name)
 }
 
 /// Returns the text that follows the title of the metric `name` if the metric depends on a guess.
-pub(super) fn estimate_mark(result: &RunResult, name: &str) -> &'static str {
-    if result.estimated_metrics.iter().any(|it| it == name) { " (estimated)" } else { "" }
+pub(super) fn caveat_mark(result: &RunResult, name: &str) -> String {
+    result.metric_caveats.get(name).map(|it| format!(" ({it})")).unwrap_or_default()
 }
 
 /// Escapes `text` for HTML and XML.

@@ -49,6 +49,8 @@ pub(super) struct ImpactLine {
     lookup_after_s: Option<f64>,
     lookup_before_s: Option<f64>,
     cause: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_estimated: bool,
     /// The investigated cause, as data.
     #[serde(skip_serializing_if = "Option::is_none")]
     root_cause: Option<ImpactCause>,
@@ -68,6 +70,7 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
             lines.extend(needs.into_iter().map(|need| ImpactLine {
                 plan: plan.clone(),
                 effect,
+                is_estimated: impact.is_estimated,
                 name: need.name.clone(),
                 hosts: affected_hosts(need),
                 host_count: need.hosts(),
@@ -219,7 +222,12 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     let figure = |n: u64| if impact.lookups == 0 { "inconclusive".into() } else { grouped(n) };
     let names = impact.names_lost() as u64;
-    [plan.clone(), figure(impact.cut_off), figure(names), figure(impact.slowed)]
+    [
+        plan.clone() + estimate_mark(impact),
+        figure(impact.cut_off),
+        figure(names),
+        figure(impact.slowed),
+    ]
 }
 
 /// Returns one line of text for each distinct caveat. If a caveat applies to only some of the
@@ -286,7 +294,11 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         let n = names(kind).len() as u64;
         text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n, "name"))));
     }
-    text
+    text + estimate_mark(impact)
+}
+
+fn estimate_mark(impact: &Impact) -> &'static str {
+    if impact.is_estimated { " (estimated)" } else { "" }
 }
 
 /// Returns the settings in the order in which the terminal and the page list them.

@@ -29,8 +29,8 @@ struct RunSummary<'a> {
     wall_s: Option<f64>,
     expectations: &'a [ExpectationResult],
     metrics: OrderedObject<&'a Metric>,
-    #[serde(skip_serializing_if = "<[String]>::is_empty")]
-    estimated_metrics: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    metric_caveats: Option<OrderedObject<String>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -117,7 +117,8 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         wall_s,
         expectations: &result.expectations,
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
-        estimated_metrics: &result.estimated_metrics,
+        metric_caveats: (!result.metric_caveats.is_empty())
+            .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),

@@ -57,10 +57,8 @@ pub(super) fn describe_cost(
             _ => brief(metric),
         };
         let title = definition.map_or(&*metric.name, |it| it.title);
-        figures.push(format!(
-            "{title}{}: {figure}",
-            super::format::estimate_mark(result, &metric.name)
-        ));
+        figures
+            .push(format!("{title}{}: {figure}", super::format::caveat_mark(result, &metric.name)));
     }
     let affected = |hit: PacketsHit| format!("Packets {}: {}", hit.how, grouped(hit.count));
     figures.extend(fault.packets.map(affected));

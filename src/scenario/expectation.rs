@@ -16,6 +16,8 @@ pub struct ExpectPlan {
     pub kind: ExpectKind,
     /// The condition to evaluate.
     pub condition: Condition,
+    /// The keyword of the condition, such as `lookup_success`.
+    pub keyword: &'static str,
     /// The minimum number of lookups that a condition on lookups must evaluate. If fewer lookups
     /// are evaluated, the expectation fails regardless of their outcomes.
     pub lookups_min: Option<u64>,

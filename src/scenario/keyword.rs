@@ -3,6 +3,7 @@
 //! Everything about a keyword is defined in one place. The language, its schema, the reference and
 //! the completeness tests are all driven by the lists of keywords.
 
+use super::assumption::Assumption;
 use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
@@ -161,6 +162,8 @@ pub struct Reporting {
     pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
     /// Returns the roles and replication partners to show in the network diagrams.
     pub topology: fn(&Plan) -> Topology,
+    /// Returns the guesses that the plugin makes about the hosts of a plan.
+    pub assumptions: fn(&Plan) -> Vec<Assumption>,
 }
 
 impl Reporting {
@@ -177,6 +180,7 @@ impl Reporting {
         name_reader: |_, _| None,
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
+        assumptions: |_| Vec::new(),
     };
 }
 

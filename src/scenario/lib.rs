@@ -27,6 +27,7 @@
 
 mod action_context;
 pub mod actions;
+mod assumption;
 mod cascading_errors;
 mod causes;
 pub mod check;
@@ -141,6 +142,7 @@ pub use world_plan::{
 };
 
 pub use action_context::{ActionContext, ActionState, PlanActors, unavailable_reason};
+pub use assumption::Assumption;
 pub use keyword::{
     BuiltinInvariants, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, Plugin,
     Reporting, keyword, table_keyword,

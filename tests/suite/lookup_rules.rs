@@ -155,7 +155,7 @@ fn results_that_depend_on_estimated_lookups_say_so() {
     ];
     assert_contains(&summary_of(&result, 200), &rows);
     assert!(!result.expectations[1].has_caveat());
-    assert!(!result.estimated_metrics.contains(&"replication.lag".into()));
+    assert!(!result.metric_caveats.contains_key("replication.lag"));
 }
 
 #[test]

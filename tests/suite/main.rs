@@ -14,6 +14,7 @@ mod can_fail;
 mod captures;
 mod cascading_errors;
 mod causes;
+mod caveats;
 mod cli;
 mod client_commands;
 mod closed_form;

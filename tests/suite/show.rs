@@ -196,3 +196,12 @@ fn a_name_that_never_existed_is_an_error_with_the_nearest_names() {
         assert_contains(&error, &["no host owned, stored or cached this name", hint]);
     }
 }
+
+#[test]
+fn the_history_of_a_name_says_when_wins_servers_disagree() {
+    let (_folder, file) = temp_file("case.toml", PARTNERS);
+    let at = |time| output_of(0, &["show", arg(&file), "--name", "new", "--at", time]);
+    let parts = ["The WINS servers disagree about NEW<00>: no active record on w2; ", " on w1."];
+    assert_contains(&at("3h"), &parts);
+    assert!(!at("6h").contains("disagree"));
+}

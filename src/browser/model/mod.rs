@@ -82,6 +82,7 @@ pub static BROWSERS: Plugin = Plugin {
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
+        assumptions: setup::assumptions,
         ..Reporting::EMPTY
     },
     ..Plugin::named("browser")

@@ -21,9 +21,9 @@ use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
-    EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService, KeywordMatch, Plan,
-    PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder, WorldPlan, amounts,
-    changes,
+    Assumption, EntityKind, ExplainSections, HostProfile, HostRef, HostTarget, IdleService,
+    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Setup, WorldBuilder,
+    WorldPlan, amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -216,6 +216,26 @@ fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
         profile.os_version = later.version;
     }
     profile
+}
+
+/// Returns the results that depend on the browsers for which XP or Server 2003 stands in.
+pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+    let is_later = |host: &HostRef| matches!(plan.group_of(*host).profile, HostProfile::Later(_));
+    vec![Assumption {
+        hosts: plan.browsers().filter(is_later).collect(),
+        reason: "browser modeled as XP or Server 2003",
+        metrics: vec!["browse.".into(), "browser.".into()],
+        conditions: &[
+            "master_browsers",
+            "browser_role",
+            "in_browse_list",
+            "not_in_browse_list",
+            "browse_lists_complete",
+            "browse_succeeds",
+            "browse_fails",
+            "frames_sent",
+        ],
+    }]
 }
 
 fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {

@@ -9,7 +9,8 @@ use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{
-    HostRef, IdleService, NeedsFixedAddress, Plan, PlanBuilder, Setup, WorldPlan,
+    Assumption, HostProfile, HostRef, IdleService, NeedsFixedAddress, Plan, PlanBuilder, Setup,
+    WorldPlan,
 };
 use winstorm_sim::net::SubnetId;
 
@@ -354,4 +355,27 @@ impl Setup for DhcpSetup {
         let idle = IdleService { service: dhcp::SERVICE, why };
         Vec::from_iter(plan.failover_set_of(host).is_none().then_some(idle))
     }
+}
+
+/// Returns the results that depend on servers for which Server 2003 stands in, or on the time for
+/// which an offer is reserved, which is published only for NT 3.5 and 3.51.
+pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+    let on = |applies: fn(HostProfile) -> bool, reason, metrics: &[&str]| {
+        let servers = ServerFact::of(plan).flat_map(|(hosts, _)| hosts).copied();
+        let hosts = servers.filter(|&host| applies(plan.group_of(host).profile)).collect();
+        let metrics = metrics.iter().map(ToString::to_string).collect();
+        Assumption { hosts, reason, metrics, conditions: &[] }
+    };
+    vec![
+        on(
+            |it| matches!(it, HostProfile::Later(_)),
+            "DHCP modeled as Server 2003",
+            &["dhcp.requests_", "dhcp.conflicts"],
+        ),
+        on(
+            |it| !matches!(it, HostProfile::Nt35 { .. } | HostProfile::Nt351 { .. }),
+            "offer lifetime assumed",
+            &["dhcp.requests_without_free_address"],
+        ),
+    ]
 }

@@ -44,6 +44,7 @@ pub static DHCP: Plugin = Plugin {
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
+        assumptions: checks::assumptions,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dhcp")

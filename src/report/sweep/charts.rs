@@ -71,6 +71,9 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
 
 fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
     let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
+    // A name that is copied from a table may end with a caveat.
+    let mark = super::stats::caveat_mark(sweep, &metric.metrics);
+    let wanted = wanted.strip_suffix(&mark).unwrap_or(wanted);
     names.chain([&metric.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 

@@ -84,6 +84,7 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
         row.verdicts.iter_mut().for_each(|(id, _)| *id = place(*id));
         row.failures.iter_mut().for_each(|(id, _)| *id = id.map(place));
         row.causes.iter_mut().for_each(|it| it.expectation = place(it.expectation));
+        row.caveats.iter_mut().for_each(|(id, _)| *id = place(*id));
         row.inconclusive.iter_mut().for_each(|(id, _)| *id = place(*id));
     }
     whole.append(sweep.metrics, rows, first);

@@ -9,7 +9,7 @@ use super::key_metrics::key_metrics;
 use super::notes::notes;
 use super::reach::{CoverageItem, reached};
 use super::stats::{
-    ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
+    ComparedMetric, Difference, Spread, Statistic, caveat_of, compared_metrics, failure_rate,
     failure_rate_difference, has_identical_runs, rate, tally,
 };
 use crate::impact::{self, ImpactLine};
@@ -158,6 +158,9 @@ struct SpreadJson {
     worst: Option<f64>,
     /// The names of the four fields above that are only lower bounds.
     lower_bounds: Vec<&'static str>,
+    /// The guess on which the metric depends, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    caveat: Option<String>,
     /// The median as reports print it.
     text: String,
     #[serde(flatten)]
@@ -225,6 +228,7 @@ fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
             p90: p90.low,
             worst: worst.map(|it| it.low),
             lower_bounds: inexact.map(|it| it.0).collect(),
+            caveat: caveat_of(sweep.rows_of(c), &metric.metrics).map(String::from),
             text: metric.describe(median),
             interval: IntervalJson::of(interval),
             difference,

@@ -49,6 +49,7 @@ const TABLES: [LongTable; 5] = [
             optional double p99;
             optional double max;
             required boolean is_lower_bound;
+            optional binary caveat (STRING);
             optional group histogram (LIST) {
                 repeated group list {
                     required group element {
@@ -76,7 +77,8 @@ const TABLES: [LongTable; 5] = [
         columns: "
             required binary expectation (STRING);
             required binary verdict (STRING);
-            optional binary detail (STRING);",
+            optional binary detail (STRING);
+            optional binary caveat (STRING);",
         rows: expectations,
     },
     LongTable {
@@ -135,7 +137,8 @@ fn metrics(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         let [min, p50, p90, p99, max] = [f.min, f.p50, f.p90, f.p99, f.max].map(Double);
         let (name, unit, n) = (Text(name), Text(unit), Integer(f.n));
         let bound = Boolean(f.is_lower_bound);
-        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, Bins(&bins)]);
+        let caveat = f.caveat.as_deref().map_or(Null, Text);
+        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, caveat, Bins(&bins)]);
     }
 }
 
@@ -156,10 +159,13 @@ fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
         let open = row.inconclusive.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
         let detail = Vec::from_iter(failed.chain(open)).join("; ");
+        let caveats = row.caveats.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
+        let caveats = Vec::from_iter(caveats).join("; ");
         add(&[
             Text(sweep.expectation_name(id)),
             Text(verdict_name(verdict)),
             text_or_null(&detail),
+            text_or_null(&caveats),
         ]);
     }
 }

@@ -3,7 +3,7 @@
 //! sweep that compares settings and recorded these metrics.
 
 use super::marks;
-use super::stats::{ComparedMetric, EVERY_SETTING, Statistic, label};
+use super::stats::{ComparedMetric, EVERY_SETTING, Statistic, caveat_mark, label};
 use crate::Chart;
 use crate::chart::Panel;
 use crate::format::metric_label;
@@ -35,6 +35,7 @@ fn loss_metrics(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
         let unit = sweep.metrics[id].1.clone();
         let (key, name, metrics) =
             (name.to_string(), metric_label(&sweep.catalogue, name), vec![id as u32]);
+        let name = name + &caveat_mark(sweep, &metrics);
         let (statistic, better) = (Statistic::Value, Better::Less);
         Some((ComparedMetric { metrics, key, statistic, name, unit, better }, *what))
     });

@@ -1,9 +1,10 @@
 //! Notes on how far the statistics of a sweep can be trusted: seeds or settings that made no
-//! difference, and too few runs for a confidence interval.
+//! difference, too few runs for a confidence interval, and verdicts that depend on a guess.
 
 use super::intervals::{MEDIAN_VALUES_MIN, NoInterval};
 use super::stats::{ComparedMetric, has_identical_runs, informative_metrics, label, tally};
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::metrics::sweep::Sweep;
 
 const HOW_TO_VARY: &str = "give a server's `boot` a range such as \"00:00..01:00\", or replace a \
@@ -59,6 +60,14 @@ pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
         let others = abbreviate_list(others.map(|it| format!("\"{}\"", it.name)));
         let rest = if others.is_empty() { others } else { format!(" They differ in {others}.") };
         notes.push(format!("The settings do not differ in their verdicts or main metrics.{rest}"));
+    }
+    let mut caveats: SortedMap<&str, SortedSet<u32>> = SortedMap::new();
+    for (id, caveat) in sweep.rows.iter().flat_map(|row| &row.caveats) {
+        caveats.entry(caveat).or_default().insert(*id);
+    }
+    for (caveat, ids) in caveats {
+        let names = ids.iter().map(|&id| format!("\"{}\"", sweep.expectations[id as usize]));
+        notes.push(format!("Caveat for {}: {caveat}.", abbreviate_list(names)));
     }
     notes
 }

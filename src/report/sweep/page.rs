@@ -16,6 +16,7 @@ use super::tables::describe_failures;
 use crate::chart::{Chart, Placement};
 use crate::format::{escape, grouped, pluralize, unique_in_order, value};
 use crate::html::{Html, Markup, td};
+use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep};
@@ -314,7 +315,15 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
             };
             match [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count) {
                 [0, 0, 0] => {} // this setting has no such expectation
-                counts => rows.push(td("", name) + setting(sweep, c) + verdicts(counts)),
+                counts => {
+                    let caveats = sweep.rows_of(c).iter().flat_map(|row| &row.caveats);
+                    let caveats = caveats.filter(|it| it.0 as usize == id);
+                    let mut name = name.clone();
+                    for (_, caveat) in SortedSet::from_iter(caveats) {
+                        name += &format!(" ({caveat})");
+                    }
+                    rows.push(td("", name) + setting(sweep, c) + verdicts(counts));
+                }
             }
         }
     }

@@ -56,12 +56,17 @@ struct RowJson {
     causes: Vec<FailureCause>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     inconclusive: Vec<(u32, String)>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    caveats: Vec<(u32, String)>,
     /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
     distributions: Vec<StoredDistribution>,
     /// The indexes of the metrics whose values are lower bounds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     lower_bounds: Vec<u32>,
+    /// The caveats of metrics, as `(metric index, caveat)`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    metric_caveats: Vec<(u32, Box<str>)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<StoredFault>,
     /// The time series of the run. Each tuple holds the chart name, the line name, the unit, the
@@ -212,10 +217,16 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         failures: row.failures.clone(),
         causes: row.causes.clone(),
         inconclusive: row.inconclusive.clone(),
+        caveats: row.caveats.clone(),
         impact: row.impact.clone(),
         numbers,
         distributions,
         lower_bounds: row.figures.iter().filter(|it| it.1.is_lower_bound).map(|it| it.0).collect(),
+        metric_caveats: row
+            .figures
+            .iter()
+            .filter_map(|it| Some((it.0, it.1.caveat.clone()?)))
+            .collect(),
         faults: faults.iter().map(StoredFault::of).collect(),
         series: row.lines.iter().map(series).collect(),
     };
@@ -235,7 +246,7 @@ struct ReadRow {
 fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
-    let open = line.inconclusive.iter().map(|(id, _)| *id);
+    let open = line.inconclusive.iter().chain(&line.caveats).map(|(id, _)| *id);
     let all =
         line.verdicts.iter().map(|(id, _)| *id).chain(line.failures.iter().filter_map(|f| f.0));
     let known = (line.combination as usize) < sweep.combinations.len();
@@ -244,12 +255,28 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     }
     let numbers = line.numbers.into_iter().map(|(id, value)| (id, MetricValues::single(value)));
     let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): StoredDistribution| {
-        (id, MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound: false })
+        (
+            id,
+            MetricValues {
+                n,
+                min,
+                p50,
+                p90,
+                p99,
+                max,
+                dispersion,
+                is_lower_bound: false,
+                caveat: None,
+            },
+        )
     };
     let mut figures =
         Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
     for id in &line.lower_bounds {
         figures.iter_mut().find(|it| it.0 == *id)?.1.is_lower_bound = true;
+    }
+    for (id, caveat) in line.metric_caveats {
+        figures.iter_mut().find(|it| it.0 == id)?.1.caveat = Some(caveat);
     }
     let is_sound = |(id, figures): &(u32, MetricValues)| {
         let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
@@ -271,6 +298,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         failures: line.failures,
         causes: line.causes,
         inconclusive: line.inconclusive,
+        caveats: line.caveats,
         impact: line.impact,
         figures,
         lines: series.collect::<Option<_>>()?,

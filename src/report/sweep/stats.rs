@@ -89,7 +89,9 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     for (key, metrics) in order {
         let i = metrics[0] as usize;
         let (unit, name) = (&sweep.metrics[i].1, metric_label(&sweep.catalogue, &key));
+        let mark = caveat_mark(sweep, &metrics);
         let mut add = |of, name: String| {
+            let name = name + &mark;
             let (metrics, key, unit) = (metrics.clone(), key.clone(), unit.clone());
             all.push(ComparedMetric { metrics, key, statistic: of, name, unit, better: better[i] });
         };
@@ -102,6 +104,19 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         }
     }
     all
+}
+
+/// Returns the caveat that the first of `rows` with one has for any of the metrics `ids`.
+pub(super) fn caveat_of<'a>(rows: &'a [Row], ids: &[u32]) -> Option<&'a str> {
+    rows.iter().find_map(|row| {
+        let index = |id| row.figures.binary_search_by_key(id, |it| it.0).ok();
+        ids.iter().find_map(|id| row.figures[index(id)?].1.caveat.as_deref())
+    })
+}
+
+/// Returns the text that follows the title of the metrics `ids` if they depend on a guess in any run.
+pub(super) fn caveat_mark(sweep: &Sweep, ids: &[u32]) -> String {
+    caveat_of(&sweep.rows, ids).map(|it| format!(" ({it})")).unwrap_or_default()
 }
 
 /// Returns the metrics worth highlighting in a comparison. Excludes metrics that the catalogue

@@ -2,8 +2,9 @@
 //!
 //! `runs.csv` has a row for each run: combination, varied values, seed, verdict, digest, events,
 //! failures, the verdict of each expectation, and each metric (one column for a scalar, six for a
-//! distribution, and one more if some value is a lower bound). Numbers are written so that they
-//! round-trip exactly. `failures.csv` has a row for each expectation that failed in a run.
+//! distribution, and one more each if some value is a lower bound or has a caveat). Numbers are
+//! written so that they round-trip exactly. `failures.csv` has a row for each expectation that
+//! failed in a run.
 
 use super::advice::replay_command;
 use crate::summary::verdict_name;
@@ -21,14 +22,19 @@ struct MetricColumns {
     is_single: bool,
     /// Whether the metric is a lower bound in any run.
     has_lower_bound: bool,
+    /// Whether the metric depends on a guess in any run.
+    has_caveat: bool,
 }
 
 fn metric_columns(sweep: &Sweep) -> Vec<MetricColumns> {
-    let mut all =
-        vec![MetricColumns { is_single: true, has_lower_bound: false }; sweep.metrics.len()];
+    let mut all = vec![
+        MetricColumns { is_single: true, has_lower_bound: false, has_caveat: false };
+        sweep.metrics.len()
+    ];
     for (id, figures) in sweep.rows.iter().flat_map(|row| &row.figures) {
         all[*id as usize].is_single &= figures.is_single();
         all[*id as usize].has_lower_bound |= figures.is_lower_bound;
+        all[*id as usize].has_caveat |= figures.caveat.is_some();
     }
     all
 }
@@ -41,6 +47,7 @@ fn metric_headings(sweep: &Sweep, columns: &[MetricColumns]) -> Vec<String> {
             false => headings.extend(FIGURES.map(|figure| format!("{name}.{figure}"))),
         }
         headings.extend(columns.has_lower_bound.then(|| format!("{name}.is_lower_bound")));
+        headings.extend(columns.has_caveat.then(|| format!("{name}.caveat")));
     }
     headings
 }
@@ -60,6 +67,9 @@ fn metric_cells(row: &Row, columns: &[MetricColumns]) -> Vec<String> {
         }
         if columns.has_lower_bound {
             cells.push(figures.map(|f| f.is_lower_bound.to_string()).unwrap_or_default());
+        }
+        if columns.has_caveat {
+            cells.push(figures.and_then(|f| f.caveat.as_deref()).unwrap_or_default().to_string());
         }
     }
     cells

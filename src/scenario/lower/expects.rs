@@ -24,7 +24,10 @@ impl PlanBuilder<'_> {
                     let hint = "this key applies only to conditions about lookups";
                     self.misplaced(table, &["lookups_min"], hint);
                 }
-                let expect = ExpectPlan { name, kind, condition, lookups_min };
+                let known = self.plan.plugins().iter().flat_map(|it| it.keywords.conditions);
+                let keyword = known.map(|it| it.key.name).find(|it| table.get(it).is_some());
+                let keyword = keyword.unwrap_or_default();
+                let expect = ExpectPlan { name, kind, condition, keyword, lookups_min };
                 self.plan.expects.push(Arc::new(expect));
             }
         }

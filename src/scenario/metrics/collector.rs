@@ -82,8 +82,8 @@ pub struct Caption {
 pub struct Readings {
     /// The metrics, grouped by display section.
     pub metrics: SortedMap<Heading, Vec<Metric>>,
-    /// See [`super::RunResult::estimated_metrics`].
-    pub estimated_metrics: Vec<String>,
+    /// See [`super::RunResult::metric_caveats`].
+    pub metric_caveats: SortedMap<String, String>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -30,6 +30,9 @@ pub struct Impact {
     pub since_ns: u64,
     /// Limitations that readers of the result need to know about.
     pub caveats: Vec<String>,
+    /// Whether the lookups come from a workload that is marked as `estimated`.
+    #[serde(default)]
+    pub is_estimated: bool,
     /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
     /// Whether this is the worst case of several runs. The host counts are then upper bounds for
@@ -200,6 +203,7 @@ impl Impact {
         let mut all = Impact { since_ns: *since_ns, caveats: caveats.clone(), ..Impact::default() };
         let mut needs: SortedMap<(&str, &str), (usize, NameNeed)> = SortedMap::new();
         for run in runs.clone() {
+            all.is_estimated |= run.is_estimated;
             all.lookups = all.lookups.saturating_add(run.lookups);
             (all.cut_off, all.slowed) = (all.cut_off.max(run.cut_off), all.slowed.max(run.slowed));
             for need in &run.needs {

@@ -315,6 +315,11 @@ impl ExpectationResult {
         self.detail.extend([CAVEAT, caveat]);
     }
 
+    /// Returns the caveats in the detail.
+    pub fn caveats(&self) -> impl Iterator<Item = &str> {
+        self.detail.split(CAVEAT).skip(1)
+    }
+
     /// Returns `true` if the detail has a caveat, in which case reports show it even for a pass.
     pub fn has_caveat(&self) -> bool {
         self.detail.contains(CAVEAT)

@@ -50,8 +50,9 @@ pub struct RunResult {
     pub metrics: Vec<Metric>,
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
-    /// The names of the metrics that depend on a workload that is marked as `estimated`.
-    pub estimated_metrics: Vec<String>,
+    /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
+    /// workload with that key, or the reason of an [`Assumption`](crate::Assumption).
+    pub metric_caveats: SortedMap<String, String>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

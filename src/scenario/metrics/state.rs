@@ -1,6 +1,6 @@
 //! Snapshots of host state as text: tables of all state, and the entries for a single name.
 
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 
 /// A table's title and its column headings, excluding the first column, which is always the host.
 pub type StateTableHeader = (&'static str, &'static [&'static str]);
@@ -63,6 +63,9 @@ pub struct NameEntries {
     /// The places that cannot be read because their service is not running. An entry that vanishes
     /// from such a place is reported as unavailable, and not as removed.
     pub stopped: Vec<&'static str>,
+    /// For a server whose records should equal those of its peers: what such servers are called,
+    /// in the plural, and the answer that this one has for each name.
+    pub replica: Option<(&'static str, SortedMap<String, String>)>,
 }
 
 impl NameEntries {

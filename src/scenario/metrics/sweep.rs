@@ -113,6 +113,8 @@ pub struct Row {
     pub causes: Vec<FailureCause>,
     /// The inconclusive expectations, as `(index, reason)`.
     pub inconclusive: Vec<(u32, String)>,
+    /// The caveats of the verdicts, as `(expectation index, caveat)`.
+    pub caveats: Vec<(u32, String)>,
     /// The metric values, each with its index in [`Sweep::metrics`].
     pub figures: Vec<(u32, MetricValues)>,
     /// The sampled time series of the run. Only the runs with the first seeds of a sweep keep their
@@ -149,13 +151,25 @@ pub struct MetricValues {
     pub dispersion: Option<Box<Dispersion>>,
     /// See [`Metric::is_lower_bound`].
     pub is_lower_bound: bool,
+    /// See [`RunResult::metric_caveats`].
+    pub caveat: Option<Box<str>>,
 }
 
 impl MetricValues {
     /// Creates the values of a metric that is a single number.
     pub fn single(value: f64) -> MetricValues {
         let [min, p50, p90, p99, max] = [value; 5];
-        MetricValues { n: 1, min, p50, p90, p99, max, dispersion: None, is_lower_bound: false }
+        MetricValues {
+            n: 1,
+            min,
+            p50,
+            p90,
+            p99,
+            max,
+            dispersion: None,
+            is_lower_bound: false,
+            caveat: None,
+        }
     }
 
     /// Returns `true` if the metric has exactly one value.
@@ -225,6 +239,7 @@ impl Sweep {
             failures: Vec::new(),
             causes: Vec::new(),
             inconclusive: Vec::new(),
+            caveats: Vec::new(),
             figures: Vec::new(),
             lines: Vec::new(),
             impact: None,
@@ -239,8 +254,18 @@ impl Sweep {
                 row.figures.reserve_exact(result.metrics.len());
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
                     let Metric { n, min, p50, p90, p99, max, dispersion, is_lower_bound, .. } = m;
-                    let figures =
-                        MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound };
+                    let caveat = result.metric_caveats.get(&m.name).map(|it| it.as_str().into());
+                    let figures = MetricValues {
+                        n,
+                        min,
+                        p50,
+                        p90,
+                        p99,
+                        max,
+                        dispersion,
+                        is_lower_bound,
+                        caveat,
+                    };
                     row.figures.push((self.metric_id(&m.name, &m.unit), figures));
                 }
             }
@@ -274,6 +299,7 @@ impl Sweep {
             }
             let causes = result.causes.iter().filter(|it| it.expectation as usize == index);
             row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
+            row.caveats.extend(e.caveats().map(|it| (id, it.to_string())));
             match e.verdict {
                 Verdict::Fail => row.failures.push((Some(id), detail)),
                 Verdict::Inconclusive => row.inconclusive.push((id, detail)),

@@ -55,6 +55,7 @@ pub static WINS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
+        assumptions: plan::assumptions,
         ..Reporting::EMPTY
     },
     ..Plugin::named("wins")

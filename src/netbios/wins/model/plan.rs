@@ -8,7 +8,7 @@ use crate::wins::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_scenario::{HostProfile, HostRef, ParameterOverride, WorldPlan};
+use winstorm_scenario::{Assumption, HostProfile, HostRef, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::net::SubnetId;
 
 /// The configuration of the WINS service on a host.
@@ -224,6 +224,20 @@ pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
         let has_server = host == HostProfile::Samba || host.why_unsupported("WINS").is_none();
         has_server.then(|| wins_profile(host))
     })
+}
+
+/// Returns the results that depend on the servers for which Server 2003 stands in.
+pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+    let is_unmodeled = |host: &HostRef| {
+        matches!(plan.group_of(*host).profile, HostProfile::Later(_) | HostProfile::Samba)
+    };
+    let hosts = Vec::from_iter(plan.wins_servers().filter(is_unmodeled));
+    let shared = ["wins.", "replication.", "databases.", "fault.LABEL.convergence_time"];
+    let own = hosts.iter().map(|&server| format!("server.{}.", plan.server_name(server)));
+    let metrics = shared.map(String::from).into_iter().chain(own).collect();
+    let conditions =
+        &["databases_agree", "server_knows", "server_lacks", "record_count", "owner_known"];
+    vec![Assumption { hosts, reason: "WINS modeled as Server 2003", metrics, conditions }]
 }
 
 fn wins_profile(profile: HostProfile) -> WinsProfile {

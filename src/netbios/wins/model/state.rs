@@ -6,9 +6,9 @@ use super::events::{RecordView, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::replication::PartnerStatus;
-use crate::wins::{NameRecord, Observation, WinsProfile};
+use crate::wins::{NameRecord, Observation, RecordState, WinsProfile};
 use winstorm_base::figures::pluralize;
-use winstorm_base::{ActorId, hash_bytes, keyword_of};
+use winstorm_base::{ActorId, SortedMap, SortedSet, hash_bytes, keyword_of};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables, Topology};
 use winstorm_scenario::{HostRef, HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;
@@ -103,6 +103,7 @@ pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
     Some(Box::new(move |view, out| {
         let Some(wins) = view.host().wins() else { return out.stopped.push(DATABASE) };
         let (table, no_scope) = (&wins.core().names, ScopeId::none());
+        let mut answers = SortedMap::new();
         for &name in &names {
             for record in table.get(&name, &no_scope).into_iter().chain(table.in_scopes(name)) {
                 let [name, kind, addresses] = describe_record(&record);
@@ -110,9 +111,16 @@ pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
                 let owner = describe_server_at(view, record.owner.0);
                 let content = format!("{state} {kind} {addresses}");
                 let text = format!("{}, owner {owner}, version {version}", content.trim_end());
+                if record.state == RecordState::Active {
+                    // Each server keeps the members of a group in its own order.
+                    let sorted = Vec::from_iter(SortedSet::from_iter(addresses.split(' ')));
+                    let answer = format!("{kind} {}", sorted.join(" "));
+                    answers.insert(name.clone(), answer.trim_end().to_string());
+                }
                 out.add(DATABASE, name, text, None);
             }
         }
+        out.replica = Some(("WINS servers", answers));
     }))
 }
 
