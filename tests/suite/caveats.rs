@@ -58,6 +58,21 @@ host.pc = { on = 'a', profile = 'w7', dhcp = true, browser = true }");
 }
 
 #[test]
+fn only_an_unpublished_cluster_timeout_is_marked() {
+    for (profile, caveat) in [("nt40", Some("NT 4.0 timeout assumed")), ("w2k3", None)] {
+        let result = run(&format!(
+            "title = 'a case'
+duration = '20min'
+subnet.a = '10.1.0.0/24'
+host.'node-{{1..2}}' = {{ on = 'a', profile = '{profile}' }}
+fault = [{{ at = '10min', power_cut = 'node-1' }}]
+cluster.c = {{ nodes = ['node-1', 'node-2'], networks.a = 'all', quorum = 'q', disk.q.letter = 'Q' }}"
+        ));
+        assert_eq!(result.metric_caveats.get("cluster.detection_time").map(String::as_str), caveat);
+    }
+}
+
+#[test]
 fn a_sweep_keeps_the_marks_of_its_runs() {
     let text = partners("w2019") + "workload.w.estimated = true\nimpact.since = '1h'";
     let (folder, file) = temp_file("case.toml", &text);

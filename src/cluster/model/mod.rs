@@ -96,6 +96,7 @@ pub static CLUSTER: Plugin = Plugin {
         state: oracle::state,
         lane: oracle::lane,
         topology,
+        assumptions: plan::assumptions,
         ..Reporting::EMPTY
     },
     ..Plugin::named("cluster")

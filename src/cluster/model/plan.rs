@@ -5,11 +5,14 @@
 //! the owner of the quorum or of a group, are resolved during the run; see
 //! [`Selection`](winstorm_scenario::Selection).
 
-use crate::{ClusterConfig, NodeId, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
+use crate::{
+    ClusterConfig, ClusterProfile, ClusterVersion, NodeId, ResourceConfig, ResourceId,
+    ResourceKind, StartSwitches,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, index_type};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{DurationRange, HostRef, ParameterOverride, WorldPlan};
+use winstorm_scenario::{Assumption, DurationRange, HostRef, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
@@ -65,6 +68,27 @@ pub trait ClusterPlanExt {
 
     /// Returns the cluster that has `host` as a node.
     fn cluster_of(&self, host: HostRef) -> Option<&ClusterPlan>;
+}
+
+/// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
+/// is not published. A scenario that changes the number makes no such assumption.
+pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+    let assumed = ClusterProfile::new(ClusterVersion::Nt40, 0);
+    let is_assumed = |cluster: &&ClusterPlan| {
+        let profile = &cluster.config.profile;
+        (profile.version, profile.node_lost_after) == (assumed.version, assumed.node_lost_after)
+    };
+    let assumption = |cluster: &ClusterPlan| Assumption {
+        hosts: cluster.hosts.clone(),
+        reason: "NT 4.0 timeout assumed",
+        // The name of a metric omits the cluster if there is only one.
+        metrics: vec![
+            "cluster.detection_time".into(),
+            format!("cluster.{}.detection_time", cluster.name),
+        ],
+        conditions: &[],
+    };
+    plan.clusters().iter().filter(is_assumed).map(assumption).collect()
 }
 
 impl ClusterPlanExt for WorldPlan {

@@ -114,7 +114,7 @@ pub(super) fn caveat_of<'a>(rows: &'a [Row], ids: &[u32]) -> Option<&'a str> {
     })
 }
 
-/// Returns the text that follows the title of the metrics `ids` if they depend on a guess in any run.
+/// Returns the text that follows the title of the metrics `ids` if any run gave them a caveat.
 pub(super) fn caveat_mark(sweep: &Sweep, ids: &[u32]) -> String {
     caveat_of(&sweep.rows, ids).map(|it| format!(" ({it})")).unwrap_or_default()
 }
