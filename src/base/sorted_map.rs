@@ -78,8 +78,9 @@ impl<K, V> SortedMap<K, V> {
         self.into_iter().map(|(_, value)| value)
     }
 
+    #[inline]
     pub fn first_key_value(&self) -> Option<(&K, &V)> {
-        self.iter().next()
+        self.chunks.first()?.first().map(|(key, value)| (key, value))
     }
 
     pub fn last_key_value(&self) -> Option<(&K, &V)> {
@@ -529,8 +530,9 @@ impl<T> SortedSet<T> {
         self.0.keys()
     }
 
+    #[inline]
     pub fn first(&self) -> Option<&T> {
-        self.iter().next()
+        Some(self.0.first_key_value()?.0)
     }
 
     pub fn last(&self) -> Option<&T> {

@@ -2,6 +2,7 @@
 
 use super::fetch::ServerEntry;
 use crate::wire::browse::{ServerType, to_netbios_name};
+use std::cmp::Ordering;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -170,15 +171,21 @@ impl BrowseList {
             fetched.sort_by_key(|entry| entry.name);
             fetched.dedup_by_key(|entry| entry.name);
         }
-        let (mut fetched, mut new) = (fetched.into_iter().peekable(), Vec::new());
+        let (mut fetched, mut new) = (fetched.into_iter(), Vec::new());
         let mut changes = self.retain(|own| {
-            new.extend(std::iter::from_fn(|| fetched.next_if(|entry| entry.name < own.name)));
-            match fetched.next_if(|entry| entry.name == own.name) {
-                Some(entry) if !own.is_local() => *own = entry,
-                Some(_) => {}
-                None => return Some(own.from) != replaces,
+            while let Some(next) = fetched.as_slice().first() {
+                match next.name.cmp(&own.name) {
+                    Ordering::Less => new.extend(fetched.next()),
+                    Ordering::Equal => {
+                        if let Some(entry) = fetched.next().filter(|_| !own.is_local()) {
+                            *own = entry;
+                        }
+                        return true;
+                    }
+                    Ordering::Greater => break,
+                }
             }
-            true
+            Some(own.from) != replaces
         });
         new.extend(fetched);
         new.truncate((limit as usize).saturating_sub(self.entries.len()));
@@ -196,7 +203,12 @@ impl BrowseList {
     /// Replaces the contents with a copy of `other` and returns the changes.
     pub(super) fn copy_from(&mut self, other: &BrowseList) -> ListChanges {
         let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
-            let missing = a.entries.iter().filter(|entry| b.get(entry.name).is_none());
+            // Both lists are sorted, so one pass over each finds the differences.
+            let mut others = b.entries.iter().map(|entry| entry.name).peekable();
+            let missing = a.entries.iter().filter(|entry| {
+                while others.next_if(|&other| other < entry.name).is_some() {}
+                others.next_if_eq(&entry.name).is_none()
+            });
             Vec::from_iter(missing.map(|entry| (entry.name, is_new)))
         };
         let changes = [only_in(self, other, false), only_in(other, self, true)].concat();

@@ -92,16 +92,17 @@ pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
 fn downsample(fine: &[u8], width: usize, height: usize) -> Vec<u8> {
     const { assert!(SUPERSAMPLING == 2) };
     let row = width * 2 * 3;
-    let mut out = vec![0; width * height * 3];
-    for (mean, rows) in out.chunks_exact_mut(width * 3).zip(fine.chunks_exact(row * 2)) {
-        for (at, mean) in mean.iter_mut().enumerate() {
-            let left = at / 3 * 6 + at % 3;
-            let below = left + row;
-            let sum = rows[left] as u32
-                + rows[left + 3] as u32
-                + rows[below] as u32
-                + rows[below + 3] as u32;
-            *mean = (sum / 4) as u8;
+    let mut out = vec![0xFF; width * height * 3];
+    let white = vec![0xFF; row * 2];
+    for (means, rows) in out.chunks_exact_mut(width * 3).zip(fine.chunks_exact(row * 2)) {
+        if rows == white {
+            continue;
+        }
+        let (above, below) = rows.split_at(row);
+        let blocks = above.as_chunks::<6>().0.iter().zip(below.as_chunks::<6>().0);
+        for (mean, (a, b)) in means.as_chunks_mut::<3>().0.iter_mut().zip(blocks) {
+            let sum = |at: usize| a[at] as u32 + a[at + 3] as u32 + b[at] as u32 + b[at + 3] as u32;
+            *mean = [(sum(0) / 4) as u8, (sum(1) / 4) as u8, (sum(2) / 4) as u8];
         }
     }
     out

@@ -7,7 +7,7 @@
 use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::types::{DurationRange, GroupRef, HostRef, WorkloadRef};
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, TimerPhase};
@@ -41,7 +41,7 @@ pub struct WorldPlan {
 /// The protocol-specific data of a plan. Values are looked up by their Rust type, and each type can
 /// have several values.
 #[derive(Default, Debug)]
-pub struct Parts(Vec<Box<dyn PlanPart>>);
+pub struct Parts(Vec<(TypeId, Box<dyn PlanPart>)>);
 
 /// Protocol-specific data that can be stored in a plan.
 pub trait PlanPart: Any + Debug + Send + Sync {}
@@ -50,16 +50,18 @@ impl<T: Any + Debug + Send + Sync> PlanPart for T {}
 impl Parts {
     /// Returns all values of type `T`.
     pub fn of<T: PlanPart>(&self) -> &[T] {
-        let found = self.0.iter().find_map(|list| <dyn Any>::downcast_ref::<Vec<T>>(&**list));
-        found.map_or(&[], Vec::as_slice)
+        // Comparing the stored ID saves a virtual call per list; workloads get here on every lookup.
+        let found = self.0.iter().find(|(of, _)| *of == TypeId::of::<T>());
+        let list = found.and_then(|(_, list)| <dyn Any>::downcast_ref::<Vec<T>>(&**list));
+        list.map_or(&[], Vec::as_slice)
     }
 
     /// Returns the list of values of type `T` for modification, creating it if necessary.
     pub fn of_mut<T: PlanPart>(&mut self) -> &mut Vec<T> {
-        if !self.0.iter().any(|list| <dyn Any>::is::<Vec<T>>(&**list)) {
-            self.0.push(Box::new(Vec::<T>::new()));
+        if !self.0.iter().any(|(of, _)| *of == TypeId::of::<T>()) {
+            self.0.push((TypeId::of::<T>(), Box::new(Vec::<T>::new())));
         }
-        let found = self.0.iter_mut().find_map(|list| <dyn Any>::downcast_mut(&mut **list));
+        let found = self.0.iter_mut().find_map(|(_, list)| <dyn Any>::downcast_mut(&mut **list));
         found.expect("the list exists or was just added")
     }
 }
