@@ -69,6 +69,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     noteln!("  to      {}, in {} lines", shrunk.after, text.lines().count());
     noteln!("  fails   {} {}", shrunk.fingerprint, shrunk.describe_seeds());
     shrunk.causes.iter().for_each(|cause| noteln!("  cause   {}", cause.summary));
+    shrunk.dropped_causes.iter().for_each(|cause| noteln!("  dropped {}", cause.summary));
     shrunk.passes.iter().for_each(|control| noteln!("  passes  {control}"));
     shrunk.warnings.iter().for_each(|warning| noteln!("  note    {warning}"));
     shrunk.doubt().inspect(|doubt| noteln!("  warning {doubt}"));

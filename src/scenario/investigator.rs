@@ -104,9 +104,10 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    /// Records a hop that works. `description` is a sentence with a subject and no final period.
-    pub fn passed(&mut self, host: HostRef, description: String) {
-        let hop = Hop { host: self.name(host).into(), description };
+    /// Records a hop that works. `code` becomes [`Hop::code`], and `description` is a sentence with
+    /// a subject and no final period.
+    pub fn passed(&mut self, host: HostRef, code: &'static str, description: String) {
+        let hop = Hop { code, host: self.name(host).into(), description };
         if !self.findings.ruled_out.contains(&hop) {
             self.findings.ruled_out.push(hop);
         }

@@ -63,6 +63,29 @@ dhcp_server.wins = ["wins-1", "wins-2", "wins-3"]
 dhcp_server.scopes = [{ subnet = "branch", range = "10.2.0.100..10.2.0.109" }]
 "#;
 
+const FILTER: &str = r#"
+fault = [{ at = "110min", block = { to = "wins", ports = [137] } }]
+host.wins = { on = "head", wins = true }
+host.sql = { on = "head", nbt.servers = ["wins"] }
+host.client = { on = "branch", nbt.servers = ["wins"] }
+"#;
+
+const NO_FORWARDER: &str = r#"
+host.dns-a = { on = "head", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
+host.dns-b = { on = "branch", profile = "w2019", dns_server.zones = [{ name = "branch.example" }] }
+host.sql = { on = "head", profile = "w2019", boot = "2min", dns = { servers = ["dns-a"], domain = "corp.example" } }
+host.client = { on = "branch", profile = "w10", boot = "2min", dns = { servers = ["dns-b"], domain = "corp.example" } }
+"#;
+
+const ANONYMOUS_REFUSED: &str = r#"
+domain.corp = "CORP"
+host.wins = { on = "head", wins = true }
+host.pdc = { on = "head", profile = "w2k", nbt = { servers = ["wins"], domain = "corp", role = "pdc" }, browser.restrict_anonymous = true }
+host.sql = { on = "head", nbt = { servers = ["wins"], domain = "corp" }, browser.maintain_server_list = "no" }
+host.master = { on = "branch", nbt = { servers = ["wins"], domain = "corp", role = "server" }, browser = true }
+expect = [{ goal = "SQL is listed", in_browse_list = { hosts = "sql", at = "master" }, within = "90min" }]
+"#;
+
 const HEALTHY: &str = r#"
 host.wins = { on = "head", wins = true }
 host.sql = { on = "head", nbt.servers = ["wins"] }
@@ -103,6 +126,58 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         );
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_contains(&body, kept);
+    }
+}
+
+/// Returns scenarios, each with a hop on the path to its cause that a careless reduction loses.
+fn scenarios_with_hops() -> [(String, &'static str); 4] {
+    let network = SITES.split("expect =").next().expect("a network");
+    [
+        (format!("{SITES}{LOOKUP}{OTHER_SCOPE}"), "client asks wins for SQL<20>"),
+        (format!("{SITES}{LOOKUP}{FILTER}"), "client asks wins for SQL<20>"),
+        (format!("{SITES}{LOOKUP}{NO_FORWARDER}"), "client asked dns-b for sql.corp.example"),
+        (format!("{network}{ANONYMOUS_REFUSED}"), "master is the master browser of"),
+    ]
+}
+
+#[test]
+fn the_path_of_a_cause_shows_who_asked() {
+    for (scenario, hop) in scenarios_with_hops() {
+        let (_folder, file) = temp_file("s.toml", &scenario);
+        assert_contains(&first_cause(arg(&file))["path"].to_string(), &[hop]);
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+fn a_shrunk_scenario_stops_at_the_same_hop() {
+    for (scenario, hop) in scenarios_with_hops() {
+        let (folder, big) = temp_file("big.toml", &scenario);
+        let small = folder.path().join("small.toml");
+        expect_code(0, &["shrink", arg(&big), "--budget", "1h", "--out", arg(&small)]);
+        let text = read_file(&small);
+        let [before, after] = [&big, &small].map(|file| first_cause(arg(file)));
+        assert_eq!((&before["code"], &before["host"]), (&after["code"], &after["host"]), "{text}");
+        assert!(after["path"].to_string().contains(hop), "{text}");
+        assert!(!text.contains("idle") && !text.contains("Dropped"), "{text}");
+    }
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "shrinking needs hundreds of runs; use --release")]
+fn shrink_says_whether_it_kept_a_second_cause() {
+    let b_node = OTHER_SCOPE.replace(r#""branch","#, r#""branch", nbt.node_type = "B","#);
+    // No host holds the name, and no reduction can change that.
+    let no_holder = FILTER.replace("host.sql", "host.other");
+    let lookup = LOOKUP.replace("sql", "SQL#20");
+    for (hosts, expected) in [
+        (b_node, &["scope LAB", "# Dropped from the original: With ", "B-node"][..]),
+        (no_holder, &["filter", "# Cause: Without "]),
+    ] {
+        let (_folder, file) = temp_file("s.toml", &format!("{SITES}{lookup}{hosts}"));
+        let output = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]);
+        assert_contains(&output.stdout, expected);
+        assert_eq!(output.stdout.contains("# Dropped"), output.stderr.contains("  dropped "));
     }
 }
 

@@ -31,7 +31,11 @@ impl Investigator for TimeInvestigator {
         let mut idle = plan.host_refs().filter(|host| !self.synchronized.contains(host));
         let client = idle.find_map(|host| Some((host, service(host)?.config.server?)));
         let Some((from, to)) = client else { return };
-        inquiry.passed(from, format!("{} is configured to poll {to}", inquiry.name(from)));
+        inquiry.passed(
+            from,
+            "ntp.server-configured",
+            format!("{} is configured to poll {to}", inquiry.name(from)),
+        );
 
         // winstorm itself explains hosts that are down and packets that are lost.
         let (port, since, until) = (Port::Udp(PORT), SimTime::ZERO, inquiry.at);

@@ -163,7 +163,11 @@ fn ask_first_questions(
                 for &host in hosts {
                     if inquiry.ask(&HostUnavailable(host)).is_none() {
                         let name = inquiry.name(host);
-                        inquiry.passed(host, format!("{name} runs, but has not logged event {id}"));
+                        inquiry.passed(
+                            host,
+                            "host.running",
+                            format!("{name} runs, but has not logged event {id}"),
+                        );
                     }
                 }
             }

@@ -23,24 +23,28 @@ pub(super) fn is_same_cause(now: &Findings, then: &Findings, original: &Plan) ->
         && (!then.causes.is_empty() || roles(now) == roles(then))
 }
 
+/// Returns `true` if both causes have the same code, at hosts with the same role.
+pub(super) fn is_same_reason(a: &Cause, b: &Cause) -> bool {
+    (a.code, role_of(&a.host)) == (b.code, role_of(&b.host))
+}
+
+/// Returns the causes that `why` has `explained` only by changing the scenario, because the
+/// `visible` causes hide them. A setting that was merely found by trial is no further cause.
+pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Cause> {
+    let is_hidden = |it: &&Cause| {
+        !it.code.starts_with("trial.") && !visible.iter().any(|other| is_same_reason(it, other))
+    };
+    explained.causes.iter().filter(is_hidden).cloned().collect()
+}
+
 fn keeps(new: &Cause, old: &Cause, original: &Plan) -> bool {
     let key = |path: &str| path.rsplit('.').next().map(str::to_string);
     let mut written = old.settings.iter().filter(|setting| {
         setting.origin.iter().any(|it| matches!(it, Origin::File { .. } | Origin::CommandLine))
     });
     // One reason, such as a host that is down, can stop a path at different stages.
-    let stages = |cause: &Cause| {
-        let is_plain = |word: &&str| {
-            word.bytes().all(|c| c.is_ascii_lowercase())
-                && word.len() > 3
-                && original.host(word).is_none()
-        };
-        let hops = cause.path.iter().map(|hop| hop.description.split(' ').filter(is_plain));
-        SortedSet::from_iter(hops.map(String::from_iter))
-    };
-    let reached = stages(new);
-    stages(old).iter().all(|stage| reached.contains(stage))
-        && (new.code, role_of(&new.host)) == (old.code, role_of(&old.host))
+    old.path.iter().all(|old| new.path.iter().any(|new| new.code == old.code))
+        && is_same_reason(new, old)
         && roles_in(&new.summary, original) == roles_in(&old.summary, original)
         && written.all(|old| {
             new.settings

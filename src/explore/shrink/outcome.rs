@@ -72,6 +72,9 @@ pub struct ShrunkScenario {
     /// The causes of the shrunk scenario's failure, which are also those of the original. Empty if
     /// the investigators found none.
     pub causes: Vec<Cause>,
+    /// The further causes of the original that `why` finds only after it has removed the first, and
+    /// that were not found in the shrunk scenario.
+    pub dropped_causes: Vec<Cause>,
     /// Whether a cause, a control or an invariant shows that the shrunk scenario fails for the
     /// original reason.
     pub is_verified: bool,
@@ -141,8 +144,10 @@ impl ShrunkScenario {
         }
         let fails = format!("Violates {} {}.", self.fingerprint, self.describe_seeds());
         let causes = self.causes.iter().map(|cause| format!("Cause: {}", cause.summary));
+        let dropped = self.dropped_causes.iter();
+        let dropped = dropped.map(|cause| format!("Dropped from the original: {}", cause.summary));
         let doubt = self.doubt().map(|doubt| format!("Warning: {doubt}."));
-        let lines = [origin, fails].into_iter().chain(causes).chain(doubt);
+        let lines = [origin, fails].into_iter().chain(causes).chain(dropped).chain(doubt);
         let head = String::from_iter(lines.map(|text| comment(&escape_controls(&text)) + "\n"));
         let pretty = head.clone() + &pretty_toml_of(&scenario);
         if pretty.lines().count() <= SCREEN_LINES { pretty } else { head + &toml_of(&scenario) }

@@ -4,6 +4,7 @@
 //! with every seed. Finally it is tidied, as far as it keeps failing.
 
 use super::candidate::{Counterexample, PropertyKind};
+use super::causes::{hidden_causes, is_same_reason};
 use super::cuts::{
     far_fewer_actions, fewer_actions, fewer_hosts, fewer_keys, fewer_observers, fewer_subnets,
     fewer_tables, fewer_workloads, merged_hosts, plainer_names, shorter_texts,
@@ -21,11 +22,12 @@ use super::times::{earlier_ends, rounder_times, shorter_pauses};
 use super::trial::{ControlRun, OTHER_SEEDS, Trial};
 use crate::diagnosis::Diagnosis;
 use crate::pool::in_order;
+use std::cell::LazyCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{ExpectationResult, RunResult};
+use winstorm_scenario::metrics::{Cause, ExpectationResult, RunResult};
 
 /// The percentage of the shrinking budget by which the first phase, which makes the scenario small,
 /// must end. Cheap reductions that are sure to help are exempt, and may use nearly the whole
@@ -86,8 +88,14 @@ pub fn shrink(
     trial.findings = trial.investigate(&first)?;
     let is_over = || trial.is_over();
     let diagnosis = Diagnosis::new(plan, result, failure, &is_over);
-    let fix = || diagnosis.and_then(|it| it.why().ok()).map_or(Vec::new(), |it| it.findings.fix);
-    trial.controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
+    let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
+    let fix = || explained.as_ref().map_or(Vec::new(), |it| it.fix.clone());
+    let controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
+    let hidden = match &trial.findings.causes[..] {
+        [] => Vec::new(),
+        visible => explained.as_ref().map_or(Vec::new(), |it| hidden_causes(it, visible)),
+    };
+    trial.controls = controls;
     trial.choose_witnesses(&first)?;
     if !trial.can_verify() && first.property == PropertyKind::Liveness {
         return Err(ShrinkError::NothingHappens(failure.title()));
@@ -109,7 +117,7 @@ pub fn shrink(
     match search.best.scenario.has_same_content(&first.scenario) {
         true if search.is_cut_short => Err(ShrinkError::NoTime),
         true => Err(ShrinkError::Smallest(failure.title())),
-        false => Ok(finish(search, &first)),
+        false => Ok(finish(search, &first, hidden)),
     }
 }
 
@@ -197,7 +205,8 @@ fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
 
 /// Builds the final result and tests it with seeds that the search did not use. A `seed` key is
 /// written into the scenario only if the default seed does not reproduce the failure.
-fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
+/// `hidden` lists the causes of the original that the search did not have to preserve.
+fn finish(search: Shrinker<'_>, first: &Counterexample, mut hidden: Vec<Cause>) -> ShrunkScenario {
     let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
     trial.stop_at = ALL;
     let unseeded = trial.reproduce(&best.scenario, &best.plan, best.plan.seed, &best).ok();
@@ -212,7 +221,15 @@ fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
     let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
     scenario.set("title", NodeForm::Text(title.clone()));
     // The original's description is the fallback, in case the budget has run out.
-    let causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
+    let mut causes = trial.investigate(&best).unwrap_or_else(|_| trial.findings.clone()).causes;
+    if !hidden.is_empty()
+        && let Some(explained) = trial.explain(&best)
+    {
+        let mut kept = hidden_causes(&explained, &causes);
+        kept.retain(|new| hidden.iter().any(|old| is_same_reason(new, old)));
+        hidden.retain(|old| !kept.iter().any(|new| is_same_reason(new, old)));
+        causes.extend(kept);
+    }
     let mut seeds = (0, 0);
     let fails = |job| trial.fails_with(&best, FRESH_SEEDS.start + job).ok();
     in_order(threads, FRESH_SEEDS.end - FRESH_SEEDS.start, fails, |_, fails| {
@@ -221,6 +238,7 @@ fn finish(search: Shrinker<'_>, first: &Counterexample) -> ShrunkScenario {
     ShrunkScenario {
         warnings: warnings(&trial, first, &best, is_cut_short),
         causes,
+        dropped_causes: hidden,
         is_verified: trial.can_verify() || best.property == PropertyKind::Invariant,
         before: ScenarioSize::of(first),
         after: ScenarioSize::of(&best),

@@ -193,6 +193,14 @@ impl Trial<'_> {
         diagnosis.map_or(Ok(Findings::default()), |it| it.causes().map_err(|_| Rejection::Stopped))
     }
 
+    /// Returns what `why` finds for `it`, which takes many runs, or `None` if the budget runs out.
+    pub(super) fn explain(&self, it: &Counterexample) -> Option<Findings> {
+        let (result, failure) = &**it.run.as_ref().expect("the counterexample has been run");
+        let is_over = || self.is_over();
+        let diagnosis = Diagnosis::new(&it.plan, result, &result.expectations[*failure], &is_over);
+        Some(diagnosis?.why().ok()?.findings)
+    }
+
     /// Checks that `it` has the cause of the original failure.
     fn check_cause(&self, it: &Counterexample) -> Result<(), Rejection> {
         // An invariant or a control identifies a failure whose cause is unknown well enough.

@@ -113,11 +113,18 @@ impl RegistryInvestigator {
             // Only the plugin that wrote a value could say why it is gone.
             let Some(had) = good().next_back() else { return never_written(host, test, inquiry) };
             let (on, at) = (inquiry.name(had.host), had.at);
-            return inquiry
-                .passed(had.host, format!("{on} had the expected state of {what} at {at}"));
+            return inquiry.passed(
+                had.host,
+                "registry.had-state",
+                format!("{on} had the expected state of {what} at {at}"),
+            );
         };
         let (on, at) = (inquiry.name(source.host), source.at);
-        inquiry.passed(source.host, format!("{on} had the expected state of {what} at {at}"));
+        inquiry.passed(
+            source.host,
+            "registry.had-state",
+            format!("{on} had the expected state of {what} at {at}"),
+        );
 
         let matters = |it: &Change| it.host == host || last.writer != Writer::Setup;
         let mut undone = changes.iter().filter(|it| it.holds != wanted && it.at >= at);

@@ -116,7 +116,11 @@ impl History {
             inquiry.stopped(host, CauseKind::Setting, "host.overloaded", summary).blame(setting);
         } else if host != from {
             let sender = inquiry.name(from);
-            inquiry.passed(host, format!("{name} is running, and {sender} can reach it"));
+            inquiry.passed(
+                host,
+                "host.reachable",
+                format!("{name} is running, and {sender} can reach it"),
+            );
         }
     }
 

@@ -40,6 +40,9 @@ pub enum CauseKind {
 /// A part of the path by which a name, lease, value or role should have arrived.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Hop {
+    /// A stable identifier of the stage of the path, in the form `protocol.stage`, such as
+    /// `nbt.server-asked`. A shrunk scenario passes through every stage that the original does.
+    pub code: &'static str,
     /// The name of the host.
     pub host: String,
     /// A sentence that states what worked, such as `hub has had SQL<20> since 01:00:32`.

@@ -47,6 +47,9 @@ impl<'a> Case<'a, '_> {
                 ElectorateFilter { group: Some(electorate.group), subnet: Some(electorate.subnet) };
             return self.masters(filter, 1);
         }
+        let subnet = &self.plan.subnets[electorate.subnet.index()].name;
+        let hop = format!("{} is the master browser of {subnet}", self.name(master.host));
+        self.inquiry.passed(master.host, "browser.master-elected", hop);
         if self.is_full(master, entry.0).is_some() {
             return Some(());
         }
@@ -83,7 +86,11 @@ impl<'a> Case<'a, '_> {
 
     fn has(&mut self, browser: Browser<'_>, (_, name): Entry) {
         let (host, role) = (self.name(browser.host), describe_role(browser.status));
-        self.inquiry.passed(browser.host, format!("the {role} {host} lists {}", name.text()));
+        self.inquiry.passed(
+            browser.host,
+            "browser.listed",
+            format!("the {role} {host} lists {}", name.text()),
+        );
     }
 
     /// Returns the domain master browser of an electorate's domain.
@@ -127,7 +134,7 @@ impl<'a> Case<'a, '_> {
         if self.apart(host, own, reader).is_some() {
             return Some(());
         }
-        self.inquiry.passed(host, format!("{server} announces itself"));
+        self.inquiry.passed(host, "browser.announced", format!("{server} announces itself"));
         let Some(master) = self.master_of(own) else { return self.no_master(own) };
         let (other, limit) = (self.name(master.host), self.profile(master.host).comment_max);
         if profile.comment.len() > limit.into() {

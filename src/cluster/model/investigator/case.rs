@@ -62,8 +62,8 @@ impl<'a, 'i> Case<'a, 'i> {
         self.report(node, CauseKind::Event, code, summary, [])
     }
 
-    pub(super) fn passed(&mut self, node: NodeId, description: String) {
-        self.inquiry.passed(self.plan.host(node), description);
+    pub(super) fn passed(&mut self, node: NodeId, code: &'static str, description: String) {
+        self.inquiry.passed(self.plan.host(node), code, description);
     }
 
     pub(super) fn name(&self, node: NodeId) -> &'a str {

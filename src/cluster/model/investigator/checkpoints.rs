@@ -49,7 +49,11 @@ impl Case<'_, '_> {
             return self.no_checkpoint(value, source, target);
         };
         let config = resource(id, self.site, self.world)?;
-        self.passed(source, format!("{} has a checkpoint of {key}", config.name));
+        self.passed(
+            source,
+            "cluster.has-checkpoint",
+            format!("{} has a checkpoint of {key}", config.name),
+        );
 
         let since = value.written_at.unwrap_or(SimTime::ZERO);
         let later = history.on(target).filter(|it| it.at >= since);
@@ -65,6 +69,7 @@ impl Case<'_, '_> {
             }
             self.passed(
                 source,
+                "cluster.checkpoint-saved",
                 format!("{} saved the change to the checkpoint", self.name(source)),
             );
         }

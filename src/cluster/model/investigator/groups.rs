@@ -51,7 +51,7 @@ impl Case<'_, '_> {
             if self.is_on(owner) && self.unavailable(owner).is_some() {
                 return Some(());
             }
-            self.passed(owner, format!("{name} owns {what}"));
+            self.passed(owner, "cluster.group-owned", format!("{name} owns {what}"));
             if service(self.plan.host(owner).id(), self.world)?.resources_of(group).next().is_none()
             {
                 let summary = format!("The cluster counts {what} as offline: it has no resources.");
@@ -140,7 +140,17 @@ impl Case<'_, '_> {
         let is_declined = matches!(longest, Phase::Declined(_));
         for (&phase, &spent) in &phases {
             if phase != longest && !spent.time.is_zero() && !is_declined {
-                self.passed(spent.node, self.describe_phase(phase, spent));
+                let code = match phase {
+                    Phase::NoCluster => "cluster.formed",
+                    Phase::Detection => "cluster.failure-detected",
+                    Phase::Regroup => "cluster.regrouped",
+                    Phase::Arbitration => "cluster.quorum-arbitrated",
+                    Phase::Declined(_) => "cluster.group-kept-offline",
+                    Phase::Resource(_, ResourceState::OnlinePending) => "cluster.resource-started",
+                    Phase::Resource(_, ResourceState::OfflinePending) => "cluster.resource-stopped",
+                    Phase::Resource(..) => "cluster.resource-restarted",
+                };
+                self.passed(spent.node, code, self.describe_phase(phase, spent));
             }
         }
         let effect = self.describe_phase(longest, spent);

@@ -31,7 +31,11 @@ impl<'a> Case<'a, '_> {
             return Some(());
         }
         let (name, what) = (self.name(wanted), self.group_name(group));
-        self.passed(wanted, format!("{name} is a member and a possible owner of {what}"));
+        self.passed(
+            wanted,
+            "cluster.possible-owner",
+            format!("{name} is a member and a possible owner of {what}"),
+        );
         let Some(owner) =
             self.site.owner(group).filter(|_| group_online(group, self.site, self.world))
         else {

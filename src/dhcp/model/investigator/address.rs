@@ -292,8 +292,11 @@ impl Case<'_, '_> {
             cause.settings.extend(lease);
             cause.candidates.extend(fix);
         } else {
-            self.inquiry
-                .passed(server, format!("{} has an active scope for {who}", self.name(server)));
+            self.inquiry.passed(
+                server,
+                "dhcp.scope-active",
+                format!("{} has an active scope for {who}", self.name(server)),
+            );
         }
         is_stopped
     }

@@ -226,9 +226,12 @@ impl Case<'_, '_> {
         let (server, _) = self.responder(lookup, query)?;
         let hop =
             format!("{} asked {} for {}", self.name(lookup.client), self.name(server), query.name);
-        self.inquiry.passed(lookup.client, hop);
+        self.inquiry.passed(lookup.client, "dns.server-asked", hop);
         let trail = self.trail(lookup, query)?;
-        trail.hops.iter().for_each(|(host, hop)| self.inquiry.passed(*host, hop.clone()));
+        trail
+            .hops
+            .iter()
+            .for_each(|(host, code, hop)| self.inquiry.passed(*host, code, hop.clone()));
         Some(trail)
     }
 

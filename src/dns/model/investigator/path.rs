@@ -31,8 +31,8 @@ pub(super) struct Trail {
     pub cached: Option<(HostRef, SimTime)>,
     /// The first server whose preferred forwarder did not respond, and that forwarder.
     pub skipped: Option<(HostRef, Ipv4Addr)>,
-    /// The hops that worked, each with its server.
-    pub hops: Vec<(HostRef, String)>,
+    /// The hops that worked, each with its server, code and description.
+    pub hops: Vec<(HostRef, &'static str, String)>,
 }
 
 /// The place where a [`Trail`] ends.
@@ -73,7 +73,11 @@ impl Case<'_, '_> {
                 Source::Local(answer) => End::Record(answer.addresses),
                 Source::Wins(_) => End::Wins,
                 Source::Alias(to) => {
-                    trail.hops.push((server, format!("{who} has {name} as an alias of {to}")));
+                    trail.hops.push((
+                        server,
+                        "dns.alias-followed",
+                        format!("{who} has {name} as an alias of {to}"),
+                    ));
                     trail.alias.get_or_insert((server, name));
                     (trail.name, previous, is_target) = (to.clone(), None, true);
                     continue;
@@ -90,7 +94,7 @@ impl Case<'_, '_> {
                                 trail.skipped.get_or_insert((server, first));
                             }
                             let hop = format!("{who} forwards {name} to {}", self.name(next));
-                            trail.hops.push((server, hop));
+                            trail.hops.push((server, "dns.forwarded", hop));
                             (trail.server, previous, is_target) = (next, Some(server), false);
                             continue;
                         }

@@ -345,7 +345,11 @@ impl Case<'_, '_> {
         } else if !self.lost_in_wipe(server, name, state) {
             let until = self.inquiry.at;
             let period = (SimTime(until.0.saturating_sub(RETRY_PERIOD.0)), until);
-            self.inquiry.passed(host, format!("{} tries to register {name}", self.name(host)));
+            self.inquiry.passed(
+                host,
+                "dns.update-attempted",
+                format!("{} tries to register {name}", self.name(host)),
+            );
             if self.unreachable_server((host, SERVERS), to, name, period) {
                 return;
             }

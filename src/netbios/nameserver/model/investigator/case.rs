@@ -133,8 +133,13 @@ impl<'a, 'i> Case<'a, 'i> {
     }
 
     /// Records a hop that works, and returns `false`.
-    pub(super) fn passed(&mut self, host: HostRef, description: String) -> bool {
-        self.inquiry.passed(host, description);
+    pub(super) fn passed(
+        &mut self,
+        host: HostRef,
+        code: &'static str,
+        description: String,
+    ) -> bool {
+        self.inquiry.passed(host, code, description);
         false
     }
 

@@ -132,8 +132,8 @@ impl<'a> Case<'a, '_> {
         let (own, owner) = (self.plan.server_name(server), self.server_label(record.owner.0));
         if let Some(better) = elsewhere.find(|it| is_good(Some(it))) {
             self.not_replicated(&better, server)
-        } else if record.is_static() {
-            self.static_mapping(server, &record, &format!("{own} has"))
+        } else if self.static_mapping(server, &record, "") {
+            true
         } else {
             let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
             let summary = format!(
@@ -153,12 +153,8 @@ impl<'a> Case<'a, '_> {
         address: Ipv4Addr,
     ) -> bool {
         let (own, name) = (self.plan.server_name(server), record.name);
-        if record.is_static() {
-            return self.static_mapping(
-                server,
-                record,
-                &format!("{own} lacks {address}, because it has"),
-            );
+        if self.static_mapping(server, record, &format!("{own} lacks {address}")) {
+            return true;
         } else if let Some(holder) =
             self.holders(name).into_iter().find(|it| it.nbt.has_address(address))
         {

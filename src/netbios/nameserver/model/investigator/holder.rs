@@ -135,7 +135,7 @@ impl Case<'_, '_> {
             || self.plan.facts::<NameAssignment>().any(|(at, it)| it.name == name && at <= self.at)
             || self.history.servers.values().any(|past| past.removals.contains_key(&name))
         {
-            return self.passed(asker, format!("no host currently holds {name}"));
+            return self.passed(asker, "nbt.name-free", format!("no host currently holds {name}"));
         }
         let mut held = self.plan.held_names();
         held.remove(&name);
@@ -195,8 +195,8 @@ impl Case<'_, '_> {
             return self.report(settings.into_iter().fold(cause, |cause, it| cause.blame(it)));
         };
         let refusal = format!("{} refused {name} to {who} at {at}", self.plan.server_name(server));
-        if record.is_static() {
-            return self.static_mapping(server, record, &format!("{refusal}, because it has"));
+        if self.static_mapping(server, record, &refusal) {
+            return true;
         }
         let (kind, addresses) = (keyword_of(record.kind), self.describe(record.addresses()));
         let summary = match record.kind.is_group() {

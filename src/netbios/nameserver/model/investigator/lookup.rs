@@ -28,6 +28,13 @@ pub(super) struct Attempt<'a> {
     pub started: Option<SimTime>,
 }
 
+/// Returns the start and the end of the period in which `nbt` asks no server, if it includes `at`.
+fn suspension(nbt: &NbtClient, at: SimTime) -> Option<(SimTime, SimTime)> {
+    let end = nbt.servers_suspended_until();
+    let start = SimTime(end.0.saturating_sub(nbt.config().profile.wins_down.0));
+    (start < at && at < end).then_some((start, end))
+}
+
 impl<'a> Case<'a, '_> {
     pub(super) fn attempt(
         &self,
@@ -131,6 +138,16 @@ impl<'a> Case<'a, '_> {
         })
     }
 
+    /// Records the hop in which the client asks `server`, unless it had suspended its servers.
+    fn asks(&mut self, Attempt { client, nbt, name, started }: Attempt<'_>, server: Ipv4Addr) {
+        let since = started.unwrap_or(self.at);
+        if nbt.servers_suspended_until() != SimTime::MAX && suspension(nbt, since).is_none() {
+            let hop =
+                format!("{} asks {} for {name}", self.name(client), self.server_label(server));
+            self.passed(client, "nbt.server-asked", hop);
+        }
+    }
+
     /// Reports why the attempt yields no address.
     fn not_found(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
@@ -156,10 +173,12 @@ impl<'a> Case<'a, '_> {
             .plan
             .wins_servers()
             .find(|&it| self.active_record(it, name, &config.scope).is_some());
-        let has_servers = !self.servers_of(attempt).is_empty();
+        let server = self.servers_of(attempt).first().copied();
+        let has_servers = server.is_some();
         match (holders.first(), all.first()) {
             _ if knows.is_some() => {}
             (None, Some(other)) => {
+                server.inspect(|&it| self.asks(attempt, it));
                 return self.other_scope(
                     name,
                     (other.host, &other.nbt.config().scope),
@@ -168,6 +187,7 @@ impl<'a> Case<'a, '_> {
             }
             (None, None) if !has_servers => return self.no_holder(client, name),
             (Some(&holder), _) if holder.state == NameState::Conflict => {
+                server.inspect(|&it| self.asks(attempt, it));
                 return self.not_registered(holder);
             }
             _ => {}
@@ -178,7 +198,11 @@ impl<'a> Case<'a, '_> {
             if !has_servers && self.broadcast_unanswered(attempt, holder) {
                 return true;
             } else if started.is_none() || !has_servers {
-                return self.passed(client, format!("{who} can resolve {name} by broadcast"));
+                return self.passed(
+                    client,
+                    "nbt.broadcast-works",
+                    format!("{who} can resolve {name} by broadcast"),
+                );
             }
         }
         if has_servers && nbt.servers_suspended_until() != SimTime::MAX {
@@ -230,7 +254,11 @@ impl<'a> Case<'a, '_> {
         let broadcasts = nbt.node_type() != NodeType::P;
         if let Some(proxy) = self.proxy_of(attempt) {
             let agent = self.name(proxy);
-            self.passed(client, format!("{who} relies on the WINS proxy {agent}"));
+            self.passed(
+                client,
+                "nbt.proxy-used",
+                format!("{who} relies on the WINS proxy {agent}"),
+            );
             return self.netbt_down(proxy, &format!("{who} needs {agent} as its WINS proxy."))
                 || self.attempt(proxy, name, None).is_some_and(|attempt| self.not_found(attempt));
         }
@@ -307,7 +335,7 @@ impl<'a> Case<'a, '_> {
         let mut found = false;
         if let Some((server, false)) = first.and_then(|first| responses[first]) {
             let own = self.plan.server_name(server);
-            self.passed(client, format!("{who} asks {own} for {name}"));
+            self.asks(attempt, self.plan.server_address(server));
             match self.answering_record(attempt) {
                 Some((other, record)) if other == server => {
                     let at = self.had_since(server, &record).map_or(clock(self.at), clock);
@@ -333,8 +361,6 @@ impl<'a> Case<'a, '_> {
                 _ => found = self.missing_record(server, name, &config.scope),
             }
         }
-        let resumes = nbt.servers_suspended_until();
-        let suspended = SimTime(resumes.0.saturating_sub(profile.wins_down.0));
         // If a server has the name, only its response can have been lost.
         let source = first.filter(|&first| matches!(responses[first], Some((_, true))));
         for &address in &servers[source.map_or(0..first.unwrap_or(servers.len()), |it| it..it + 1)]
@@ -344,6 +370,7 @@ impl<'a> Case<'a, '_> {
                 "{who} gets no answer for {name} from {only}{}.",
                 self.server_label(address)
             );
+            self.asks(attempt, address);
             found |= self.server_silent(client, address, since, &consequence);
         }
         if found {
@@ -380,7 +407,7 @@ impl<'a> Case<'a, '_> {
                 self.wrong_servers(client, "nbt.no-secondary", summary, both);
             }
             return true;
-        } else if suspended < since && resumes > since {
+        } else if let Some((suspended, resumes)) = suspension(nbt, since) {
             let summary = format!(
                 "{who} asks no WINS server until {}, because none of them had answered at {}.",
                 clock(resumes),
@@ -404,7 +431,7 @@ impl<'a> Case<'a, '_> {
             );
         }
         match first {
-            Some(_) => self.passed(client, format!("{who} reaches {own}")),
+            Some(_) => self.passed(client, "nbt.server-reached", format!("{who} reaches {own}")),
             None => {
                 let summary = format!(
                     "The queries of {who} for {name} did not reach the WINS service on {own}."

@@ -40,7 +40,11 @@ impl Case<'_, '_> {
         if self.server_down(server, "") {
             return true;
         } else if self.active_record(server, name, scope).is_some() {
-            return self.passed(server, format!("{own} has an active record of {name}"));
+            return self.passed(
+                server,
+                "wins.has-record",
+                format!("{own} has an active record of {name}"),
+            );
         } else if name.suffix() == Suffix::LOCAL_MASTER {
             let summary = format!("WINS never stores {name}, which is valid on one subnet only.");
             return self.report(reason(server, Setting, "wins.local-master-name", summary));
@@ -111,7 +115,7 @@ impl Case<'_, '_> {
         };
         let Some(registrar) = self.server_at(address) else { return false };
         let (who, own) = (self.name(host), self.plan.server_name(registrar));
-        self.passed(host, format!("{who} has registered {name} with {own}"));
+        self.passed(host, "nbt.registered", format!("{who} has registered {name} with {own}"));
         if self.wins(registrar).is_none() {
             return self.stranded(name, registrar, server);
         }
@@ -122,11 +126,12 @@ impl Case<'_, '_> {
             Some(record) if has_holder(&record) => {
                 registrar != server && self.not_replicated(&record, server)
             }
-            Some(record) if record.is_static() => {
-                let opening = format!("{own} ignores the registration by {who}, because it has");
-                self.static_mapping(registrar, &record, &opening)
+            Some(record) => {
+                let effect = format!("{own} ignores the registration by {who}");
+                self.static_mapping(registrar, &record, &effect)
+                    || self.list_full(registrar, &record)
+                    || self.duplicate(name)
             }
-            Some(record) => self.list_full(registrar, &record) || self.duplicate(name),
             None => self.lost_record(holder, registrar),
         }
     }
@@ -245,14 +250,21 @@ impl Case<'_, '_> {
         self.ask_or_report(&question, cause(Timer, "wins.expired", text))
     }
 
-    /// Reports the static `record` of `server`. `opening` is the start of the sentence, up to
-    /// "has".
+    /// Reports that the `record` of `server` is static, if it is. `effect` is a clause about
+    /// `server` that states what the record causes, or is empty if the record itself is unwanted.
     pub(super) fn static_mapping(
         &mut self,
         server: HostRef,
         record: &NameRecord,
-        opening: &str,
+        effect: &str,
     ) -> bool {
+        if !record.is_static() {
+            return false;
+        }
+        let opening = match effect {
+            "" => format!("{} has", self.plan.server_name(server)),
+            _ => format!("{effect}, because it has"),
+        };
         let (name, owner) = (record.name, self.server_at(record.owner.0).unwrap_or(server));
         let added = self.operated(owner, |action| match action {
             OperatorAction::AddStatic(mapping) => mapping.name.base() == name.base(),
@@ -298,8 +310,8 @@ impl Case<'_, '_> {
         address: Ipv4Addr,
     ) -> bool {
         let (own, name) = (self.plan.server_name(server), record.name);
-        if record.is_static() {
-            return self.static_mapping(server, record, &format!("{own} has"));
+        if self.static_mapping(server, record, "") {
+            return true;
         }
         let mut holders = self.holders(name);
         holders.retain(|it| it.nbt.config().scope == record.scope);
@@ -313,6 +325,7 @@ impl Case<'_, '_> {
             (None, Some(&holder)) => {
                 self.passed(
                     server,
+                    "wins.has-old-address",
                     format!("{own} still has the old address {address} for {name}"),
                 );
                 self.undelivered(holder, server)
@@ -383,8 +396,8 @@ impl Case<'_, '_> {
         };
         let wall = self.world.host(self.node(server).id()).wall(self.at);
         let subject = format!("The record of {name} on {own}");
-        if record.is_static() {
-            return self.static_mapping(server, record, &format!("{own} has"));
+        if self.static_mapping(server, record, "") {
+            return true;
         } else if record.stamp <= wall {
             let overdue = SimDuration(wall.0 - record.stamp.0);
             if self

@@ -95,7 +95,11 @@ impl<'a> Case<'a, '_> {
             _ => name.to_string(),
         };
         let (source, own) = (self.plan.server_name(from), self.plan.server_name(to));
-        self.passed(from, format!("{source} has had {subject} since {}", clock(since)));
+        self.passed(
+            from,
+            "wins.source-has-record",
+            format!("{source} has had {subject} since {}", clock(since)),
+        );
         let failure = self.past(to).and_then(|it| it.failures.get(&self.plan.server_address(from)));
         let wait = Wait { from, to, since, until: None, failure: failure.copied() };
         let consequence = format!("{own} cannot pull {subject} from {source}.");
@@ -344,8 +348,8 @@ impl<'a> Case<'a, '_> {
                     .report(cause.suggest(start.map(|path| format!("{path}={}", known.next()))));
             }
             Some(stored) if stored.is_static() => {
-                let opening = format!("{own} rejected the replica from {owner}, because it has");
-                return self.static_mapping(to, &stored, &opening);
+                let effect = format!("{own} rejected the replica from {owner}");
+                return self.static_mapping(to, &stored, &effect);
             }
             Some(stored) if self.list_full(to, &stored) || self.duplicate(name) => return true,
             Some(stored) => {
