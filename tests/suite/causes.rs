@@ -426,3 +426,26 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
     let merged = Impact::worst_of(shards.iter()).unwrap();
     assert_eq!(merged.needs[0].cause().map(|it| &*it.code), Some("host.shut-down"));
 }
+
+#[test]
+fn an_option_that_changes_a_workload_is_undone() {
+    let workload =
+        "workload.day.lookups = { hosts = 'pc', names = ['files'], every = '1min', from = '4min' }";
+    let found = findings(&format!("{SITES}{workload}"), &["workload.day.lookups.names=['absent']"]);
+    assert_eq!(found.fix, ["workload.day.lookups.names=[\"files\"]"]);
+}
+
+#[test]
+fn an_overload_precedes_the_registration_that_it_prevented() {
+    let set = "host.wins-new.profile=nt40-sp3";
+    let why = output_of(0, &["why", "scenarios/kb/Q184693.toml", "--set", set]);
+    assert!(why.contains("cause\n  wins-new is overloaded"), "{why}");
+}
+
+#[test]
+fn a_fix_that_leaves_the_cause_alone_is_labeled() {
+    for (trial, is_workaround) in [(10, true), (12, false), (13, true)] {
+        let why = output_of(0, &["why", &format!("results/blind-trials/3/{trial}.toml")]);
+        assert_eq!(why.contains("workaround"), is_workaround, "{why}");
+    }
+}

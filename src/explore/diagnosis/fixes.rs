@@ -114,7 +114,10 @@ impl<'a> Trials<'a> {
                 fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?.or(fix);
             }
         }
-        if let Some(Fix { overrides, effect }) = fix {
+        if let Some(Fix { overrides, mut effect }) = fix {
+            if evades(&overrides, causes, diagnosis.plan) {
+                effect += " (a workaround, which does not correct the cause at its origin)";
+            }
             (findings.fix, findings.fix_effect) = (overrides, effect);
         } else if self.untried > 0 {
             let count = pluralize(self.untried as u64, "change");
@@ -202,11 +205,8 @@ impl<'a> Trials<'a> {
         let (diagnosis, faults) = (self.diagnosis, &self.diagnosis.result.faults);
         let mut known = 0;
         for _ in 1..DEPTH_MAX {
-            let is_obstacle =
-                |it: &&Cause| ["host.", "network."].iter().any(|p| it.code.starts_with(p));
             let is_blamed = |&index: &usize| {
-                let words = format!("the fault `{}`", faults[index].name);
-                causes.iter().filter(is_obstacle).any(|it| it.summary.contains(&words))
+                causes.iter().any(|it| it.fault.as_ref() == Some(&faults[index].name))
             };
             let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
             if skipped.len() == known || self.left < 2 {
@@ -336,6 +336,30 @@ fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
         || changed.any(|(path, _)| has_any(path, &FIXTURES) && blamed().all(|it| it.path != path))
 }
 
+/// Returns whether the fix `overrides` leaves the origin of the diagnosed causes alone: if it
+/// reconfigures a whole template of hosts at which no cause lies, or if it removes a setting of the
+/// file that only a trial blames.
+fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
+    let (by_trial, diagnosed): (Vec<_>, Vec<_>) =
+        causes.iter().partition(|it| it.code.starts_with("trial."));
+    let changed =
+        Vec::from_iter(overrides.iter().filter_map(|it| Some(keys_of(it.split_once('=')?.0))));
+    let is_changed = |cause: &&Cause| {
+        let mut blamed = cause.settings.iter().map(|it| keys_of(&it.path));
+        blamed.any(|keys| changed.iter().any(|it| it.get(2..) == keys.get(2..)))
+    };
+    let is_bystander = |keys: &Vec<String>| {
+        let [top, name, ..] = &keys[..] else { return false };
+        let is_member = |host| plan.group_of(host).template == *name;
+        let mut origins = diagnosed.iter().filter_map(|it| plan.host(&it.host));
+        top == "host" && plan.host(name).is_none() && !origins.any(is_member)
+    };
+    diagnosed.iter().any(|it| it.fault.is_none())
+        && !diagnosed.iter().any(is_changed)
+        && !plan.source.overrides().iter().any(|old| is_replaced(old, overrides))
+        && (by_trial.iter().any(is_changed) || changed.iter().all(is_bystander))
+}
+
 /// Marks `cause` as a finding of a run that differs from the user's run by `condition`.
 fn mark_as_hypothetical(cause: &mut Cause, condition: &str) {
     cause.summary = format!("{condition}, another cause remains: {}", cause.summary);
@@ -436,7 +460,10 @@ impl Diagnosis<'_> {
     /// Returns the changes that undo each `--set` option, latest first, and then all of them.
     fn reversals(&self) -> Vec<Change> {
         let options = self.plan.source.overrides().iter().filter_map(|old| {
-            let path = Some(old.split_once('=')?.0).filter(|path| !is_experiment(path))?;
+            // An option that changes the load is as likely a cause as one that changes a host.
+            let is_load = |path: &str| path.starts_with("workload.");
+            let path =
+                Some(old.split_once('=')?.0).filter(|it| is_load(it) || !is_experiment(it))?;
             Some((old, path, self.plan.inverse_of(old)?))
         });
         let options = Vec::from_iter(options);

@@ -159,10 +159,10 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     let steps = inquiry.view.plan.steps.iter();
     let steps = steps.filter(|it| fits(it.at) && it.action.performed_by.contains(&host));
     let step = steps.filter(|it| it.action.completion_check(inquiry.view.world).is_some());
-    let by = match (fault, step.max_by_key(|it| it.at)) {
-        (Some(fault), step) if step.is_none_or(|step| step.at < fault.from) => {
-            format!(" because of the fault `{}`", fault.label)
-        }
+    let step = step.max_by_key(|it| it.at);
+    let fault = fault.filter(|fault| step.is_none_or(|step| step.at < fault.from));
+    let by = match (fault, step) {
+        (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),
         _ => String::new(),
     };
@@ -173,7 +173,8 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     };
     let summary =
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
-    inquiry.stopped(host, CauseKind::Event, code, summary);
+    inquiry.stopped(host, CauseKind::Event, code, summary).fault =
+        fault.map(|it| it.label.to_string());
 }
 
 /// Explains why a host had not yet come up for the first time.
@@ -194,11 +195,13 @@ fn explain_late_start(host: HostRef, inquiry: &mut Inquiry<'_>) {
             ("host.boots-later", format!("{name} is still off: it is powered on {when}."))
         }
         _ if is_off => {
-            let summary = match inquiry.faults().rfind(held_off) {
+            let fault = inquiry.faults().rfind(held_off);
+            let summary = match fault {
                 Some(fault) => format!("{name} is kept off by {}.", inquiry.describe_fault(fault)),
                 None => format!("{name} has not been powered on yet."),
             };
-            inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary);
+            inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
+                fault.map(|it| it.label.to_string());
             return;
         }
         _ => {

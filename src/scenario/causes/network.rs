@@ -124,7 +124,8 @@ impl<'a> Route<'a> {
         inquiry: &mut Inquiry<'_>,
     ) {
         let summary = format!("Packets {} {fate}: {}.", self.text, inquiry.describe_fault(by));
-        inquiry.stopped(self.question.from, CauseKind::Event, code, summary);
+        let cause = inquiry.stopped(self.question.from, CauseKind::Event, code, summary);
+        cause.fault = Some(by.label.to_string());
     }
 
     /// Explains how a partition or filter stops the packets or their replies, if it does.

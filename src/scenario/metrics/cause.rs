@@ -19,6 +19,9 @@ pub struct Cause {
     pub path: Vec<Hop>,
     /// The settings that are to blame.
     pub settings: Vec<BlamedSetting>,
+    /// The label of the fault that stopped a host or a packet, if one did.
+    #[serde(skip)]
+    pub fault: Option<String>,
     /// Changes that might remove the cause, best first. Each is a list of `path=value` overrides.
     /// A candidate is a guess, so it is shown only after a run has confirmed it.
     #[serde(skip)]
@@ -114,7 +117,7 @@ impl Cause {
     /// Creates a cause without a path, settings or candidates.
     pub fn new(code: &'static str, kind: CauseKind, host: String, summary: String) -> Cause {
         let (path, settings, candidates) = Default::default();
-        Cause { code, kind, host, summary, path, settings, candidates }
+        Cause { code, kind, host, summary, path, settings, fault: None, candidates }
     }
 
     /// Adds a setting that is to blame.

@@ -62,8 +62,13 @@ impl Case<'_, '_> {
                 Some(value) => format!("set {what} on {whom} to {value}"),
                 None => format!("removed {what} from {whom}"),
             };
+            let steps = self.plan.steps.iter().filter(|it| it.at == changed);
+            let step = match Vec::from_iter(steps)[..] {
+                [step] => format!("The step `{}`", step.label),
+                _ => "A step".into(),
+            };
             let summary = format!(
-                "A step {change} at {}, and the lease of {who} reflects that.",
+                "{step} {change} at {}, and the lease of {who} reflects that.",
                 clock(changed)
             );
             self.inquiry.stopped(server, CauseKind::Event, "dhcp.option-changed", summary);

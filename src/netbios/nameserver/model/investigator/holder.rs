@@ -20,6 +20,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// How far back to look for the reason why a registration went unanswered. Three tries at each of
 /// two servers and the broadcasts that follow take less time.
 const REGISTRATION_TIME: SimDuration = SimDuration::from_secs(15);
+/// The time for which an overload of the server explains an unanswered registration.
+const OVERLOAD_MEMORY: SimDuration = SimDuration::from_secs(120);
 
 impl Case<'_, '_> {
     /// Reports why NetBT is not running on `host`, if that is so. `consequence` is a sentence.
@@ -225,13 +227,20 @@ impl Case<'_, '_> {
         let fallback = self.history.fallbacks.get(&host).copied();
         let until = fallback.unwrap_or(self.at);
         let since = SimTime(until.0.saturating_sub(REGISTRATION_TIME.0));
-        let question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
+        let mut question = Unreachable { until, ..self.unreachable(host, servers[0], since) };
         let next = nbt.timers_of(&name).1;
         let is_waiting = next > self.at + REGISTRATION_TIME && next != SimTime::MAX;
         if fallback.is_none() && !is_waiting {
             return self.ask(&question, &consequence) || self.still_registering(holder);
         }
-        let started = self.server_at(servers[0]).and_then(|it| self.past(it)).map(|it| it.started);
+        let past = self.server_at(servers[0]).and_then(|it| self.past(it));
+        // The attempt may be older than `since`, because the time of each attempt is not recorded.
+        if let Some(at) =
+            past.and_then(|it| it.queue_full).filter(|&at| at + OVERLOAD_MEMORY >= since)
+        {
+            question.since = since.min(at);
+        }
+        let started = past.map(|it| it.started);
         let late = started.filter(|&at| at > since).map_or(String::new(), |at| {
             format!(" (WINS started on {} at {})", self.server_label(servers[0]), clock(at))
         });
