@@ -431,8 +431,16 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
 fn an_option_that_changes_a_workload_is_undone() {
     let workload =
         "workload.day.lookups = { hosts = 'pc', names = ['files'], every = '1min', from = '4min' }";
-    let found = findings(&format!("{SITES}{workload}"), &["workload.day.lookups.names=['absent']"]);
-    assert_eq!(found.fix, ["workload.day.lookups.names=[\"files\"]"]);
+    let quiet = "expect=[{ always = 'quiet', metric = { name = 'net.packets', at_most = 300 } }]";
+    let found = findings(
+        &format!("{SITES}{workload}"),
+        &[
+            quiet,
+            "workload.day.lookups.names=['FILES#20', 'ABSENT#20']",
+            "workload.day.lookups.every=1s",
+        ],
+    );
+    assert_eq!(found.fix, ["workload.day.lookups.every=\"1min\""]);
 }
 
 #[test]

@@ -413,7 +413,11 @@ impl Diagnosis<'_> {
             && before.iter().zip(&after).all(|(before, after)| before <= after)
             && self.plan.hosts.len() <= plan.hosts.len();
         // A change may shift the lookups of a workload, and with them their number.
-        let keeps_lookups = result.evaluated_lookups * 10 >= self.result.evaluated_lookups * 9;
+        // If the change restores the workload of the file, that workload sets the number.
+        let [old, new] = [&**self.plan, plan].map(|it| it.source.get("workload").map(write_value));
+        let least = self.result.evaluated_lookups;
+        let least = if old == new { least } else { least.min(1) };
+        let keeps_lookups = result.evaluated_lookups * 10 >= least * 9;
         let is_no_worse = |now: &ExpectationResult| {
             let earlier = self.result.expectations.iter().filter(|it| it.name == now.name);
             now.verdict <= earlier.map(|it| it.verdict).max().unwrap_or(Verdict::Pass)
