@@ -199,6 +199,25 @@ impl Driver {
                 self.occurrences[index].cut_off = cut_off;
             }
         }
+        while let Some(host) = self.action_state.delayed_boots.pop() {
+            self.attribute_delayed_boot(host, now, world);
+        }
+    }
+
+    /// Ensures that one of the faults that keep `host` from booting counts as having had an effect,
+    /// even if the host was already off when that fault began.
+    fn attribute_delayed_boot(&mut self, host: HostRef, now: SimTime, world: &World) {
+        let is_active = |it: &Occurrence| it.prevents_boot && it.until > Some(now);
+        let holds = |it: &Occurrence| is_active(it) && it.hosts.contains(&host);
+        let all = &mut self.occurrences;
+        // The first test avoids searching the hosts of a large fault for each of them.
+        if all.iter().any(|it| is_active(it) && !it.took_effect())
+            && !all.iter().any(|it| it.took_effect() && holds(it))
+            && let Some(first) = all.iter_mut().find(|it| holds(it))
+        {
+            first.no_effect_reason = None;
+            first.silences_hosts(world);
+        }
     }
 
     /// Returns whether `event` is suppressed in this run.

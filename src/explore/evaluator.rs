@@ -12,6 +12,7 @@ use super::tallies::{
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
@@ -120,7 +121,9 @@ impl Evaluator {
                     let is_goal = matches!(mode, Mode::Goal { .. });
                     count(tally, (host, at), (ended.lookup.answer, is_goal), intervals, counted)
                 }
-                (Tracking::Signal(signal), ConditionEvaluation::Lookup(test)) => {
+                (Tracking::Signal(signal), ConditionEvaluation::Lookup(test))
+                    if ended.lookup.answer != LookupResult::ClientDown =>
+                {
                     test(ended).into_iter().for_each(|good| signal.pulse(at, good));
                     signal.may_cite(at)
                 }

@@ -112,6 +112,9 @@ pub(super) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
         _ => "",
     };
     let description = match found {
+        [] if lookup.answer == LookupResult::ClientDown => {
+            format!("{NOT_RESOLVED} {name} because the client itself is down")
+        }
         [] => format!("{NOT_RESOLVED} {name} after {took}"),
         all => format!("resolves {name} to {} in {took}{flaw}", abbreviate_list(all.iter())),
     };

@@ -96,7 +96,7 @@ impl LaneRecorder {
             LookupResult::Right => None,
             LookupResult::Failed => Some("lookup failed"),
             LookupResult::Stale | LookupResult::Wrong => Some("lookup returned a wrong address"),
-            LookupResult::Ghost | LookupResult::RightlyAbsent => return,
+            LookupResult::Ghost | LookupResult::RightlyAbsent | LookupResult::ClientDown => return,
         };
         if own.set("lookups", failure.map(|text| (LaneTone::Troubled, text.into()))) {
             self.outdated.push(client);

@@ -14,6 +14,7 @@ use super::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
     CompletedLookup, EventFormatter, HostRef, Occurrence, Oracle, OracleSink, Plan, View,
 };
@@ -87,6 +88,9 @@ impl RunObservers {
     ) {
         for host_event in world.events.iter() {
             let (at, host) = (host_event.at, HostRef(host_event.host.0));
+            if matches!(host_event.kind, HostEventKind::Up) {
+                driver.action_state.host_came_up(host);
+            }
             let formatters = self.formatters.iter_mut();
             for annotation in formatters.filter_map(|it| it.describe(&host_event, world)) {
                 self.timeline.trace(at, ActorId(host.0), || annotation);
@@ -197,7 +201,14 @@ impl OracleSink for ObserverSink<'_> {
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
         let (occurrences, actions) = (&self.driver.occurrences[..], &self.driver.action_state);
-        self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
+        if ended.lookup.answer != LookupResult::ClientDown {
+            self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
+        } else if actions.is_down_by_fault(HostRef(ended.lookup.client), self.world) {
+            self.metrics.lookups.record(&ended.lookup);
+        } else {
+            // The client was shut down on purpose, so it no longer needs the answer.
+            return;
+        }
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
         self.lanes.looked_up(&ended.lookup);

@@ -47,7 +47,11 @@ impl Probes {
                     state.right += u64::from(lookup.answer == LookupResult::Right);
                     state.evaluated += 1;
                 }
-                ProbeSource::Lookup(host, wanted, _) if *host == client && wanted == name => {
+                ProbeSource::Lookup(host, wanted, _)
+                    if *host == client
+                        && wanted == name
+                        && lookup.answer != LookupResult::ClientDown =>
+                {
                     let took = lookup.ended.since(lookup.started).as_secs_f64();
                     state.lines[0].1.push((lookup.ended.as_secs_f64(), took));
                 }

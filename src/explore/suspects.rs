@@ -44,7 +44,7 @@ impl Harm {
             }
             LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => Some(Harm::Failed),
             LookupResult::Ghost => Some(Harm::HostDown),
-            LookupResult::RightlyAbsent => None,
+            LookupResult::RightlyAbsent | LookupResult::ClientDown => None,
         }
     }
 }
@@ -58,7 +58,7 @@ pub(super) enum Involvement {
     Direct,
 }
 
-/// A fault occurrence that took effect.
+/// A fault occurrence that took effect, or still may.
 struct Suspect {
     index: usize,
     /// The end of the occurrence, or `SimTime::MAX` if it never ends.
@@ -116,7 +116,9 @@ impl Suspects {
         let answered = self.answered.get(lookup.client as usize).copied().unwrap_or(0);
         let rank = |suspect: &Suspect| {
             let is_active = lookup.started < suspect.end;
-            if !is_active && answered > seconds(suspect.end) {
+            if !is_active && answered > seconds(suspect.end)
+                || !run.occurrences[suspect.index].took_effect()
+            {
                 return None;
             }
             let involvement = self.involvement(suspect, lookup, harm, run)?;
@@ -135,10 +137,17 @@ impl Suspects {
         while let Some(new) = occurrences.get(self.begun).filter(has_begun) {
             self.begun += 1;
             let end = end_of(new, &self.plan);
-            if !new.took_effect() || lookup.started.since(end.min(lookup.started)) > AFTERMATH_MAX {
+            if !(new.took_effect() || new.prevents_boot)
+                || lookup.started.since(end.min(lookup.started)) > AFTERMATH_MAX
+            {
                 continue;
             }
-            self.recent.retain(|it| occurrences[it.index].fault != new.fault || it.end > new.from);
+            self.recent.retain(|it| {
+                let old = &occurrences[it.index];
+                old.fault != new.fault
+                    || it.end > new.from
+                    || old.took_effect() && !new.took_effect()
+            });
             if self.recent.len() == SUSPECTS_MAX {
                 self.recent.remove(0);
             }

@@ -23,6 +23,8 @@ pub(super) struct CountedLookups {
     hits: u64,
     /// The total number of lookups counted, including those in `hits`.
     pub(super) all: u64,
+    /// The number of lookups in `all` that the client missed because it was down.
+    missed: u64,
     /// The time at which the condition last changed between satisfied and not satisfied. For an
     /// unmet goal, the time of the last lookup that counted against it.
     pub(super) changed_at: Option<SimTime>,
@@ -63,7 +65,8 @@ pub(super) fn count(
     counted: &mut [CountedLookups],
 ) -> bool {
     let mut has_changed = false;
-    if client.index_in(&tally.hosts).is_none() {
+    let is_missed = answer == LookupResult::ClientDown;
+    if client.index_in(&tally.hosts).is_none() || is_missed && !tally.includes_missed {
         return false;
     }
     let end = intervals.partition_point(|&(from, _)| from <= at);
@@ -78,6 +81,7 @@ pub(super) fn count(
             let hit = u64::from((tally.counts)(answer));
             counted.hits += hit;
             counted.all += 1;
+            counted.missed += u64::from(is_missed);
             let holds = counted.holds(tally);
             let fails_again = is_goal && !holds && !(tally.holds)(hit, 1);
             if held != Some(holds) || fails_again {
@@ -108,7 +112,16 @@ pub(super) fn evaluate_tallies(
     }
     let text = |t: &CountedLookups| {
         let share = with_unit(t.hits as f64 * 100.0 / t.all as f64, "%");
-        format!("{} of {} {} ({share})", grouped(t.hits), pluralize(t.all, "lookup"), tally.outcome)
+        let missed = match t.missed {
+            0 => String::new(),
+            n => format!("; {} missed because the client was down", grouped(n)),
+        };
+        format!(
+            "{} of {} {} ({share}{missed})",
+            grouped(t.hits),
+            pluralize(t.all, "lookup"),
+            tally.outcome
+        )
     };
     if matches!(mode, Mode::Goal { .. }) && all.iter().all(|((_, until), _)| *until > end) {
         return (Verdict::Inconclusive, "the run ended before the deadline".into());
@@ -128,7 +141,8 @@ pub(super) fn evaluate_tallies(
         (_, None, _) => {
             let (hits, all) =
                 seen.iter().fold((0, 0), |sum, (_, t)| (sum.0 + t.hits, sum.1 + t.all));
-            (Verdict::Pass, text(&CountedLookups { hits, all, ..Default::default() }))
+            let missed = seen.iter().map(|(_, t)| t.missed).sum();
+            (Verdict::Pass, text(&CountedLookups { hits, all, missed, changed_at: None }))
         }
     }
 }

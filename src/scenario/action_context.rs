@@ -50,6 +50,10 @@ pub struct ActionState {
     held: SortedMap<(HostRef, &'static str, u32), u32>,
     /// Hosts to boot once no fault keeps them powered off.
     to_boot: SortedSet<HostRef>,
+    /// Hosts that a fault has stopped or kept from booting, and that have not come up since.
+    stopped: SortedSet<HostRef>,
+    /// Hosts that would have booted during the current event if no fault had kept them off.
+    pub delayed_boots: Vec<HostRef>,
     /// Links and routers that a fault has taken down at some point in the run.
     broken: SortedMap<Carrier, CarrierOutages>,
 }
@@ -110,8 +114,21 @@ impl ActionContext<'_> {
     /// Undoes one call to `keep_down`. If no other fault keeps `host` off and a boot is pending,
     /// the host boots.
     pub fn release_down(&mut self, host: HostRef) {
-        if self.hold(host, DOWN, 0, false) && self.state.to_boot.remove(&host) {
+        self.hold(host, DOWN, 0, false);
+        if self.state.to_boot.remove(&host) {
             self.boot(host);
+        }
+    }
+
+    /// Stops `host` on behalf of a fault.
+    pub(super) fn stop_by_fault(&mut self, host: HostRef, how: StopKind) {
+        let state = self.world.host(host.id()).state();
+        if !matches!(state, HostState::Off | HostState::ShuttingDown) {
+            self.state.stopped.insert(host);
+        }
+        match how {
+            StopKind::ShutDown => self.world.shut_down(host.id(), self.sched),
+            how => self.world.kill(host.id(), how, self.sched),
         }
     }
 
@@ -119,6 +136,8 @@ impl ActionContext<'_> {
     pub fn boot(&mut self, host: HostRef) {
         if self.held(host, DOWN).next().is_some() {
             self.state.to_boot.insert(host);
+            self.state.stopped.insert(host);
+            self.state.delayed_boots.push(host);
             return;
         }
         let id = host.id();
@@ -280,8 +299,21 @@ impl ActionState {
             deferred: SortedMap::new(),
             held: SortedMap::new(),
             to_boot: SortedSet::new(),
+            stopped: SortedSet::new(),
+            delayed_boots: Vec::new(),
             broken: SortedMap::new(),
         }
+    }
+
+    /// Returns `true` if `host` is paused, or if a fault has stopped it or kept it from booting and
+    /// it has not come up since.
+    pub fn is_down_by_fault(&self, host: HostRef, world: &World) -> bool {
+        self.stopped.contains(&host) || world.host(host.id()).state() == HostState::Paused
+    }
+
+    /// Records that `host` has finished booting.
+    pub fn host_came_up(&mut self, host: HostRef) {
+        self.stopped.remove(&host);
     }
 
     /// Removes and returns the step that issued `request`, if a step did.

@@ -101,6 +101,8 @@ pub struct Tally {
     pub window: Option<SimDuration>,
     /// Returns `true` if a lookup with the given result counts against the limit.
     pub counts: fn(LookupResult) -> bool,
+    /// Whether the total includes lookups with the result [`LookupResult::ClientDown`].
+    pub includes_missed: bool,
     /// Returns `true` if the limit is met. The first argument is the number of lookups whose
     /// outcome counts against the limit. The second is the total number of lookups counted.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,

@@ -51,6 +51,9 @@ pub struct Occurrence {
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,
+    /// Whether the occurrence keeps its hosts from booting until it ends. If so, it can take effect
+    /// later even if the hosts were already off.
+    pub prevents_boot: bool,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(super) sent: Option<CounterSpan>,
     pub(super) rules: Vec<RuleId>,
@@ -94,6 +97,7 @@ impl Occurrence {
             hosts,
             cut_off: Vec::new(),
             no_effect_reason: None,
+            prevents_boot: false,
             sent: None,
             rules: Vec::new(),
             broken: Vec::new(),

@@ -31,6 +31,43 @@ fn find<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
 }
 
 #[test]
+fn an_outage_of_the_client_does_not_hide_an_outage_of_the_server() {
+    for how in ["crash", "pause", "reboot"] {
+        let [short, long] = ["1min", "39min"].map(|lasts| {
+            let faults = format!(
+                "{{ at = '20min', lasts = '{lasts}', {how} = 'pc' }},
+                 {{ at = '30min', lasts = '10min', crash = 'wb' }}"
+            );
+            sites(&faults, ALL_SUCCEED)
+        });
+        assert_eq!((verdict(&short, "it"), verdict(&long, "it")), (Fail, Fail));
+        assert!(figure(&long, "lookup.success") < figure(&short, "lookup.success"));
+        assert!(figure(&long, "lookup.client_down") >= 39.0);
+        assert_eq!(figure(&long, "lookup.failed"), 0.0);
+        assert_contains(&long.expectations[0].detail, &["missed because the client was down"]);
+    }
+}
+
+#[test]
+fn a_client_that_is_off_on_purpose_misses_no_lookups() {
+    let step = "step = [{ at = '30min', shut_down = 'pc' }]";
+    let faults = "{ at = '5min', lasts = '1min', crash = 'pc' },
+                  { at = '40min', lasts = '10min', crash = 'pc' }";
+    let result = sites(faults, &format!("{ALL_SUCCEED}{step}"));
+    assert_eq!((verdict(&result, "it"), figure(&result, "lookup.client_down")), (Pass, 0.0));
+}
+
+#[test]
+fn a_crash_that_prolongs_an_outage_is_charged_with_the_extension() {
+    let faults = "{ label = 'first', at = '30min', lasts = '10min', crash = 'wb' },
+                  { label = 'second', at = '35min', lasts = '35min', crash = 'wb' }";
+    let result = sites(faults, "");
+    assert!(!result.faults[1].had_no_effect);
+    assert!(figure(&result, "fault.first.failed_lookups") <= 11.0);
+    assert!(figure(&result, "fault.second.failed_lookups") >= 29.0);
+}
+
+#[test]
 fn an_outage_of_the_owner_does_not_hide_an_outage_of_the_server() {
     let with_owner_down = |lasts| {
         let faults = format!(

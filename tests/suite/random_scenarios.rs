@@ -118,6 +118,31 @@ fn a_longer_outage_of_the_owner_of_a_name_does_not_improve_lookup_success() {
 }
 
 #[test]
+fn a_longer_outage_of_clients_improves_no_metric() {
+    let mut coverage = Coverage::default();
+    for mut random in generators(16) {
+        let (at, outage) = (random.between(SETTLED_S, 600), random.outage());
+        let how = random.pick(&["crash", "pause", "power_cut"]);
+        let clients = format!("{how} = '{}'", random.pick(&["pc-1", "pc-*"]));
+        let text = |lasts| {
+            random.network.clone()
+                + &fault("clients", at - 30, lasts, &clients)
+                + &fault("out", at + 60, Some(400), &outage)
+        };
+        let results = [Some(20), Some(600), None].map(|lasts| run(&text(lasts)));
+        // The runs differ in the timing of single lookups and packets.
+        let few_lookups = 200.0 / harm(&results[0], "lookup.count");
+        for (name, slack) in [(SUCCESS, few_lookups), (DOWNTIME, 5.0)] {
+            let harms = results.each_ref().map(|it| harm(it, name));
+            let is_sorted = harms.is_sorted_by(|a, b| a - slack <= *b);
+            assert!(is_sorted, "{name}: {harms:?} in\n{}", text(None));
+            coverage.count(name, harms[0] > slack);
+        }
+    }
+    coverage.assert_at_least(2);
+}
+
+#[test]
 fn a_paused_server_counts_as_down() {
     let mut coverage = Coverage::default();
     for mut random in generators(24) {

@@ -9,7 +9,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::impact::{ImpactCause, NOTICED_NS};
 use winstorm_scenario::metrics::lookups::LookupResult::{
-    self, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
+    self, ClientDown, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
 };
 use winstorm_scenario::metrics::{
     Cause, CauseKind, ExpectationKind, Findings, RunResult, Violation,
@@ -183,7 +183,7 @@ fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
     let is_wanted = expect.kind.keyword() != ExpectationKind::Never;
     Box::new(move |ended| {
         let severity = match &expect.condition.evaluation {
-            ConditionEvaluation::Lookup(test) if is_wanted => {
+            ConditionEvaluation::Lookup(test) if is_wanted && ended.lookup.answer != ClientDown => {
                 (test(ended) == Some(false)).then_some(SimDuration::ZERO)
             }
             ConditionEvaluation::Tally(tally) if is_wanted => {
@@ -216,7 +216,9 @@ fn severity_for(
     let definition = metric.definition.filter(|_| is_too_bad(metric, is_wanted) == Some(true))?;
     let is = |results: &[LookupResult]| results.contains(&ended.lookup.answer);
     let worsens = match definition.name {
-        "lookup.time" => return Some(ended.lookup.ended.since(ended.lookup.started)),
+        "lookup.time" if !is(&[ClientDown]) => {
+            return Some(ended.lookup.ended.since(ended.lookup.started));
+        }
         "lookup.slow" | "impact.slowed" => is(&[Right]) && is_slow(ended),
         "lookup.failed" | "fault.LABEL.failed_lookups" => is(&[Failed]),
         "lookup.stale" => is(&[Stale, Ghost]),
@@ -224,6 +226,7 @@ fn severity_for(
         "lookup.host_down" => is(&[Ghost]),
         "loss.stale_answers" | "fault.LABEL.stale_answers" => is(&[Stale, Wrong, Ghost]),
         "lookup.absent" => is(&[RightlyAbsent]),
+        "lookup.client_down" => is(&[ClientDown]),
         "lookup.success" => !is(&[Right]),
         "lookup.within_1s" => !is(&[Right]) || is_slow(ended),
         "impact.cut_off" => is(&[Failed, Stale, Wrong]),

@@ -58,14 +58,12 @@ fn outage(
     let description = builder.describer().clause(&hosts, predicate);
     let fault = Fault::new(description, move |hit, context| {
         hit.silences_hosts(context.world);
+        hit.prevents_boot = hit.until.is_some();
         for &host in &hit.hosts {
-            if hit.until.is_some() {
+            if hit.prevents_boot {
                 context.keep_down(host);
             }
-            match how {
-                StopKind::ShutDown => context.world.shut_down(host.id(), context.sched),
-                how => context.world.kill(host.id(), how, context.sched),
-            }
+            context.stop_by_fault(host, how);
         }
         Undo::by(|hit, context| hit.hosts.iter().for_each(|&host| context.release_down(host)))
     });

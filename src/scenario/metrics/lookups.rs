@@ -11,7 +11,7 @@ metrics! {
     SUCCESS = latest "lookup.success", "Lookups answered correctly",
         "%", More, has_lookups, Headline,
         "The percentage of all lookups that got a correct answer, however late. A lookup of a host \
-         that is down or paused has no correct answer.";
+         that is down or paused has no correct answer, nor has a lookup in `lookup.client_down`.";
     PROMPT = latest "lookup.within_1s", "Lookups answered within 1 s",
         "%", More, has_lookups, Headline,
         "The percentage of all lookups that got a correct answer within 1 s.";
@@ -32,6 +32,10 @@ metrics! {
         "lookups", Less, has_lookups, Cost,
         "The number of lookups that got no response or a negative response while the name's owner \
          was down or paused.";
+    MISSED = "lookup.client_down", "Lookups missed because the client was down",
+        "lookups", Less, has_lookups, Cost,
+        "The number of lookups that a client could not start or finish because a fault had stopped \
+         or paused it. They lower `lookup.success`, but are not part of `lookup.count`.";
     SLOW = "lookup.slow", "Lookups slower than 1 s", "lookups", Less, has_lookups, Cost,
         "The number of lookups that got a correct answer after more than 1 s.";
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
@@ -70,6 +74,9 @@ pub enum LookupResult {
     /// The lookup returned no address, and the host that holds the name is down. The lookup did
     /// not succeed, but name resolution need not be to blame.
     RightlyAbsent,
+    /// The client could not start or finish the lookup, because a fault had stopped or paused it.
+    /// Such a lookup affects only success rates.
+    ClientDown,
 }
 
 /// The possible outcomes of a lookup while the name's owner is running.
@@ -77,7 +84,7 @@ pub const EVALUATED_RESULTS: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
 /// The number of [`LookupResult`] variants.
-const RESULT_KINDS: usize = 6;
+const RESULT_KINDS: usize = 7;
 
 /// A completed lookup.
 #[derive(Copy, Clone, Debug)]
@@ -204,7 +211,9 @@ impl Lookups {
         window.slow += u32::from(slow);
         self.totals[lookup.answer as usize] += 1;
         self.slow += u64::from(slow);
-        self.time.record_duration(took);
+        if lookup.answer != LookupResult::ClientDown {
+            self.time.record_duration(took);
+        }
         let pair = (lookup.client, lookup.target);
         let (since, until) = match lookup.answer {
             LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
@@ -233,6 +242,7 @@ impl Lookups {
                 let open = self.unresolved.remove(&pair)?;
                 (open.since, open.last)
             }
+            LookupResult::ClientDown => return None,
         };
         self.outages.record_duration(until.since(since));
         Some(Outage { since, until, is_over: true })
@@ -277,18 +287,18 @@ impl Lookups {
         self.totals[answer as usize]
     }
 
-    /// Returns the total number of lookups.
+    /// Returns the number of completed lookups.
     pub fn count(&self) -> u64 {
-        self.totals.iter().sum()
+        self.totals.iter().sum::<u64>() - self.total(LookupResult::ClientDown)
     }
 
     /// Returns the number of correct answers, including slow ones, and the number of lookups that
-    /// completed or were overdue at the end.
+    /// completed, were missed or were overdue at the end.
     ///
-    /// Lookups of a host that is down are not excluded. They might have failed for another reason
-    /// too, so a longer outage of that host would improve the ratio.
+    /// Lookups of or by a host that is down are not excluded. They might have failed for another
+    /// reason too, so a longer outage of that host would improve the ratio.
     pub fn success(&self) -> (u64, u64) {
-        (self.total(LookupResult::Right), self.count() + self.overdue)
+        (self.total(LookupResult::Right), self.totals.iter().sum::<u64>() + self.overdue)
     }
 
     /// Appends the lookup metrics to `out`.
@@ -297,6 +307,7 @@ impl Lookups {
         if evaluated > 0 {
             out.push(SUCCESS.count(&[], percent(right, evaluated)));
             out.push(PROMPT.count(&[], percent(right - self.slow, evaluated)));
+            out.push(MISSED.count(&[], self.total(LookupResult::ClientDown) as f64));
         }
         let all = self.count();
         out.push(COUNT.count(&[], all as f64));

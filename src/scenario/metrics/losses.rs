@@ -77,7 +77,7 @@ impl Losses {
                     self.count(lookup.client, since, lookup.ended);
                 }
             }
-            LookupResult::Ghost | LookupResult::RightlyAbsent => {}
+            LookupResult::Ghost | LookupResult::RightlyAbsent | LookupResult::ClientDown => {}
         }
     }
 

@@ -82,7 +82,7 @@ impl Case<'_, '_> {
         let lookup = Lookup { client, failed, attempt, resolver, label, sources };
         match failed.result {
             LookupResult::Right if self.inquiry.is_wanted => self.slow(&lookup),
-            LookupResult::Right => {}
+            LookupResult::Right | LookupResult::ClientDown => {}
             LookupResult::Failed | LookupResult::RightlyAbsent => self.not_found(&lookup),
             LookupResult::Stale | LookupResult::Wrong | LookupResult::Ghost => self.wrong(&lookup),
         }

@@ -60,7 +60,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
         key(
             "lookup_success",
             Table(&LOOKUP_SUCCESS),
-            "At least a given percentage of lookups succeeds. A lookup of a host that is down does not.",
+            "At least a given percentage of lookups succeeds. A lookup of a host that is down does \
+             not, nor does one that a client misses because a fault has stopped or paused it.",
         ),
         "Users consider the network to be working if nearly every lookup succeeds.",
         |builder, table| {
@@ -81,6 +82,7 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
                 hosts,
                 window,
                 counts: |answer| answer == LookupResult::Right,
+                includes_missed: true,
                 holds: Box::new(move |hits, all| at_least.is_reached(hits, all)),
                 is_final: at_least.numerator >= at_least.denominator,
                 outcome: "succeeded",
@@ -416,6 +418,7 @@ fn answer_limit(
         hosts,
         window: None,
         counts,
+        includes_missed: false,
         holds: Box::new(move |hits, all| match at_most {
             Amount::Count(n) => hits <= n,
             Amount::Share(Odds { numerator, denominator }) => {

@@ -19,6 +19,8 @@ pub const EVENTS: [LogEntry; 2] = [
 pub enum NbtProtocolEvent {
     /// A lookup has started. The fields are its request number and the name to look up.
     LookupStarted(u32, LookupTarget),
+    /// A lookup was due, but a fault had stopped or paused the host.
+    LookupMissed(LookupTarget),
     /// A lookup has completed.
     Resolved {
         /// The request number.

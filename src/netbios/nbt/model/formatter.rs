@@ -42,8 +42,8 @@ impl EventFormatter for NbtFormatter {
             NbtProtocolEvent::ServerSwitched { from, to } => {
                 (Decision, format!("switches from WINS server {} to {}", who(from), who(to)), None)
             }
-            // This event is reported later, once it is known whether the answer is correct.
-            NbtProtocolEvent::Resolved { .. } => return None,
+            // These events are reported later, with the outcome of the lookup.
+            NbtProtocolEvent::Resolved { .. } | NbtProtocolEvent::LookupMissed(_) => return None,
         };
         Some(Annotation::new(kind, description, name.iter().map(ToString::to_string).collect()))
     }

@@ -283,6 +283,10 @@ pub(super) fn look_up(
     use_cache: bool,
 ) {
     if context.world.host(client.id()).state() != HostState::On {
+        if context.state.is_down_by_fault(client, context.world) {
+            let missed = NbtProtocolEvent::LookupMissed(target);
+            context.world.events.emit(context.now(), client.id(), missed);
+        }
         return;
     }
     let request = context.next_request();

@@ -15,6 +15,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::ExpectationResult;
+use winstorm_scenario::metrics::lookups::LookupResult::ClientDown;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, World};
@@ -58,7 +59,16 @@ impl Oracle for NbtOracle {
                 self.update_all(self.held.names_of(host), world, out);
             }
             (HostEventKind::Down(_), _) => {
-                self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true).for_each(drop);
+                let own = self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true);
+                for (_, asked) in Vec::from_iter(own) {
+                    out.lookup_completed(&self.unanswered(
+                        host,
+                        asked,
+                        host_event.at,
+                        ClientDown,
+                        world,
+                    ));
+                }
                 for name in self.held.names_of(host) {
                     self.held.release(host, name);
                     self.update_known(&name, world, out);
@@ -97,13 +107,18 @@ impl Oracle for NbtOracle {
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
-        for (&(host, _), &(asked, started)) in &self.asked {
-            let (client, answer) = (world.host(host.id()), LookupResult::Failed);
-            if client.is_running() {
-                let (site, target) = (client.subnet().0, self.truth.number(&asked));
-                let lookup = Lookup { client: host.0, site, target, started, ended, answer };
-                let (name, method) = (asked.name, LookupOutcome::DnsNotAsked);
-                out.lookup_unfinished(&CompletedLookup { lookup, name, found: &[], method });
+        for (&(host, _), &asked) in &self.asked {
+            match world.host(host.id()).is_running() {
+                true => out.lookup_unfinished(&self.unanswered(
+                    host,
+                    asked,
+                    ended,
+                    LookupResult::Failed,
+                    world,
+                )),
+                false => {
+                    out.lookup_completed(&self.unanswered(host, asked, ended, ClientDown, world))
+                }
             }
         }
         for host in self.plan.host_refs() {
@@ -131,7 +146,9 @@ impl Oracle for NbtOracle {
             NbtProtocolEvent::ServerSwitched { to, .. } => {
                 format!("{host} switches to WINS server {to}")
             }
-            NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. } => return None,
+            NbtProtocolEvent::LookupStarted(..)
+            | NbtProtocolEvent::LookupMissed(_)
+            | NbtProtocolEvent::Resolved { .. } => return None,
         })
     }
 }
@@ -149,8 +166,11 @@ impl NbtOracle {
             NbtProtocolEvent::LookupStarted(request, target) => {
                 _ = self.asked.insert((host, request), (target, at))
             }
+            NbtProtocolEvent::LookupMissed(target) => {
+                out.lookup_completed(&self.unanswered(host, (target, at), at, ClientDown, world))
+            }
             NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
-                // A lookup is forgotten when its host goes down.
+                // A lookup ends when its host goes down.
                 let Some((asked, _)) = self.asked.remove(&(host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
@@ -189,6 +209,20 @@ impl NbtOracle {
                 world.host(hit.id()).address() == from || server == Some(from)
             }),
         }
+    }
+
+    /// Describes a lookup by `host` that has no answer at the time `ended`.
+    fn unanswered(
+        &self,
+        host: HostRef,
+        (asked, started): (LookupTarget, SimTime),
+        ended: SimTime,
+        answer: LookupResult,
+        world: &World,
+    ) -> CompletedLookup<'static> {
+        let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
+        let lookup = Lookup { client: host.0, site, target, started, ended, answer };
+        CompletedLookup { lookup, name: asked.name, found: &[], method: LookupOutcome::DnsNotAsked }
     }
 
     fn update_all(&mut self, names: Vec<NetbiosName>, world: &World, out: &mut dyn OracleSink) {

@@ -50,6 +50,13 @@ impl<'a> Case<'a, '_> {
     pub(super) fn failed_lookup(&mut self, lookup: &FailedLookup) -> bool {
         use LookupOutcome::{Broadcast, Lmhosts, Wins};
         let &FailedLookup { client, name, started, result, ref found, method } = lookup;
+        if result == LookupResult::ClientDown {
+            let Some(cause) = self.inquiry.ask(&winstorm_scenario::HostUnavailable(client)) else {
+                return false;
+            };
+            cause.summary += &format!(" It missed a lookup of {name}.");
+            return true;
+        }
         let is_direct = self.plan.part_of_group::<ResolverHook>(client).is_none();
         if !is_direct && !matches!(method, Wins | Broadcast | Lmhosts) {
             return false;
