@@ -118,7 +118,7 @@ fn a_longer_outage_of_the_owner_of_a_name_does_not_improve_lookup_success() {
 }
 
 #[test]
-fn a_longer_outage_of_clients_improves_no_metric() {
+fn a_longer_outage_of_clients_improves_neither_lookup_success_nor_downtime() {
     let mut coverage = Coverage::default();
     for mut random in generators(16) {
         let (at, outage) = (random.between(SETTLED_S, 600), random.outage());
