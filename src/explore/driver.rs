@@ -215,7 +215,7 @@ impl Driver {
             && !all.iter().any(|it| it.took_effect() && holds(it))
             && let Some(first) = all.iter_mut().find(|it| holds(it))
         {
-            first.no_effect_reason = None;
+            (first.no_effect_reason, first.effective_from) = (None, Some(now));
             first.silences_hosts(world);
         }
     }

@@ -118,6 +118,7 @@ impl Timeline {
             until: o.until.unwrap_or(last).min(end).as_secs_f64(),
             hit,
             had_no_effect: o.no_effect_reason.is_some(),
+            effective_from: o.effective_from,
             ..FaultSpan::default()
         }
     }

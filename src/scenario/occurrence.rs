@@ -54,6 +54,8 @@ pub struct Occurrence {
     /// Whether the occurrence keeps its hosts from booting until it ends. If so, it can take effect
     /// later even if the hosts were already off.
     pub prevents_boot: bool,
+    /// The time at which the occurrence took effect, if that was after its start.
+    pub effective_from: Option<SimTime>,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
     pub(super) sent: Option<CounterSpan>,
     pub(super) rules: Vec<RuleId>,
@@ -98,6 +100,7 @@ impl Occurrence {
             cut_off: Vec::new(),
             no_effect_reason: None,
             prevents_boot: false,
+            effective_from: None,
             sent: None,
             rules: Vec::new(),
             broken: Vec::new(),

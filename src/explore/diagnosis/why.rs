@@ -279,8 +279,8 @@ impl Diagnosis<'_> {
             let may_be = if is_fault { touches() } else { hits };
             let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
             let is_open = same.is_some_and(|it| it.verdict == Verdict::Inconclusive);
-            let had_no_effect =
-                matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect);
+            let had_no_effect = matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect
+                    || self.result.faults[n].effective_from > Some(self.violation.at));
             let guess = if may_be && !had_no_effect { TOUCHING } else { UNRELATED };
             let needed = NEEDED + 2 * i32::from(is_fault && hits);
             let this = if is_fault { "this fault" } else { "this step" };

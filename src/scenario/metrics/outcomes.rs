@@ -195,6 +195,9 @@ pub struct FaultSpan {
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,
+    /// The time at which the fault first kept a host from booting, if it had no effect until then.
+    #[serde(skip)]
+    pub effective_from: Option<winstorm_base::SimTime>,
     /// Whether another fault may have caused some of the damage that is charged to this one.
     #[serde(skip)]
     pub is_shared: bool,
