@@ -104,6 +104,9 @@ impl Timeline {
         let hosts = || describe_hosts(&self.plan, &o.hosts);
         let hit = match (hits_hosts, o.no_effect_reason) {
             (false, why) => why.unwrap_or_default().into(),
+            (true, None) if o.effective_from.is_some() => {
+                format!("{}, already off at first", hosts())
+            }
             (true, None) => hosts(),
             (true, Some(why)) => format!("{}, {why}", hosts()),
         };
