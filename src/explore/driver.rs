@@ -207,7 +207,9 @@ impl Driver {
     /// Ensures that one of the faults that keep `host` from booting counts as having had an effect,
     /// even if the host was already off when that fault began.
     fn attribute_delayed_boot(&mut self, host: HostRef, now: SimTime, world: &World) {
-        let is_active = |it: &Occurrence| it.prevents_boot && it.until > Some(now);
+        let is_indefinite = self.action_state.is_down_indefinitely(host);
+        let is_active =
+            |it: &Occurrence| it.prevents_boot && it.until.map_or(is_indefinite, |end| end > now);
         let holds = |it: &Occurrence| is_active(it) && it.hosts.contains(&host);
         let all = &mut self.occurrences;
         // The first test avoids searching the hosts of a large fault for each of them.

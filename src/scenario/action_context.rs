@@ -13,6 +13,8 @@ use winstorm_sim::{HostState, StopKind, World, kind};
 
 /// The key under which [`ActionContext::hold`] records that a fault is keeping a host powered off.
 pub(crate) const DOWN: &str = "down";
+/// The instance of [`DOWN`] that faults without an end hold.
+const INDEFINITE: u32 = 1;
 
 /// The event loop's actors that receive the events of a plan's faults, workloads and steps.
 #[derive(Clone, Debug)]
@@ -120,6 +122,18 @@ impl ActionContext<'_> {
         }
     }
 
+    /// Prevents `host` from booting until [`ActionContext::power_on`] is called, for a fault that
+    /// never ends.
+    pub(super) fn keep_down_indefinitely(&mut self, host: HostRef) {
+        self.hold(host, DOWN, INDEFINITE, true);
+    }
+
+    /// Boots `host` on behalf of an operator, even if a fault that never ends has stopped it.
+    pub fn power_on(&mut self, host: HostRef) {
+        self.state.held.remove(&(host, DOWN, INDEFINITE));
+        self.boot(host);
+    }
+
     /// Stops `host` on behalf of a fault.
     pub(super) fn stop_by_fault(&mut self, host: HostRef, how: StopKind) {
         let state = self.world.host(host.id()).state();
@@ -147,6 +161,7 @@ impl ActionContext<'_> {
         }
         let range = self.plan.group_of(host).boot_takes;
         let takes = self.world.boot_time(self.plan.name_of(host), id, range);
+        self.state.to_boot.remove(&host);
         self.world.boot(id, takes, self.sched);
     }
 
@@ -309,6 +324,11 @@ impl ActionState {
     /// it has not come up since.
     pub fn is_down_by_fault(&self, host: HostRef, world: &World) -> bool {
         self.stopped.contains(&host) || world.host(host.id()).state() == HostState::Paused
+    }
+
+    /// Returns `true` if a fault that never ends keeps `host` from booting.
+    pub fn is_down_indefinitely(&self, host: HostRef) -> bool {
+        self.held.contains_key(&(host, DOWN, INDEFINITE))
     }
 
     /// Records that `host` has finished booting.

@@ -68,6 +68,22 @@ fn a_crash_that_prolongs_an_outage_is_charged_with_the_extension() {
 }
 
 #[test]
+fn a_crash_without_an_end_keeps_a_host_down_that_was_already_off() {
+    let success = |second: &str, rest: &str| {
+        let faults = format!(
+            "{{ at = '30min', lasts = '10min', crash = 'wb' }}, {{ at = '35min', {second} }}"
+        );
+        let result = sites(&faults, rest);
+        assert!(!result.faults[1].had_no_effect);
+        figure(&result, "lookup.success")
+    };
+    let (late, endless) =
+        (success("lasts = '80min', crash = 'wb'", ""), success("crash = 'wb'", ""));
+    assert!(endless <= late, "{endless} % against {late} %");
+    assert!(success("crash = 'wb'", "step = [{ at = '60min', boot = 'wb' }]") > late);
+}
+
+#[test]
 fn an_outage_of_the_owner_does_not_hide_an_outage_of_the_server() {
     let with_owner_down = |lasts| {
         let faults = format!(

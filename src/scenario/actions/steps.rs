@@ -43,7 +43,7 @@ pub(super) static STEPS: &[Keyword<Step>] = &[
             let description = format!("{} powered on", builder.describer().hosts(&hosts));
             let why_not = |host, world: &World| is_on(host, world).then_some("is already on");
             let step =
-                Step::at_each(&hosts, description, why_not, |host, context| context.boot(host));
+                Step::at_each(&hosts, description, why_not, |host, context| context.power_on(host));
             Some(step.with_fact(Boots(hosts)))
         },
     ),

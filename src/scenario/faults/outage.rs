@@ -58,10 +58,11 @@ fn outage(
     let description = builder.describer().clause(&hosts, predicate);
     let fault = Fault::new(description, move |hit, context| {
         hit.silences_hosts(context.world);
-        hit.prevents_boot = hit.until.is_some();
+        hit.prevents_boot = true;
         for &host in &hit.hosts {
-            if hit.prevents_boot {
-                context.keep_down(host);
+            match hit.until {
+                Some(_) => context.keep_down(host),
+                None => context.keep_down_indefinitely(host),
             }
             context.stop_by_fault(host, how);
         }
