@@ -10,7 +10,7 @@ use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::lookups::{LookupResult, Outage};
+use winstorm_scenario::metrics::lookups::{Lookup, LookupResult, Outage};
 use winstorm_scenario::metrics::{FaultSpan, Metric, faults};
 use winstorm_scenario::{CompletedLookup, Occurrence, Plan};
 use winstorm_wire::name_calls::LookupOutcome;
@@ -30,6 +30,7 @@ struct Damage {
     not_recovered: u64,
     failed: u64,
     stale: u64,
+    missed: u64,
 }
 
 /// The values by which any fault occurrence is ranked, even one without metrics.
@@ -147,6 +148,15 @@ impl Damages {
         }
     }
 
+    /// Records a lookup that its client missed because it was down.
+    pub(super) fn missed(&mut self, lookup: &Lookup, run: FaultView<'_>) {
+        let causes = self.suspects.of_missed(lookup, run);
+        for &index in &causes {
+            self.charges[index].is_shared |= causes.len() > 1;
+            self.measured.get_mut(index).into_iter().for_each(|damage| damage.missed += 1);
+        }
+    }
+
     /// Records the outage of a client and target that is still in progress at the end of the run.
     pub(super) fn still_failing(&mut self, pair: (u32, u32), outage: Outage) {
         if let Some(episode) = self.episodes.remove(&pair) {
@@ -194,6 +204,9 @@ impl Damages {
             out.push(faults::NOT_RECOVERED.count(&of, damage.not_recovered as f64));
             out.push(faults::FAILED_LOOKUPS.count(&of, damage.failed as f64));
             out.push(faults::STALE_ANSWERS.count(&of, damage.stale as f64));
+        }
+        if lookups || damage.missed > 0 {
+            out.push(faults::MISSED_LOOKUPS.count(&of, damage.missed as f64));
         }
     }
 

@@ -199,17 +199,48 @@ impl Driver {
                 self.occurrences[index].cut_off = cut_off;
             }
         }
+        if event.payload & !kind::INDEX == kind::STEP {
+            self.note_repairs(now);
+        }
         while let Some(host) = self.action_state.delayed_boots.pop() {
-            self.attribute_delayed_boot(host, now, world);
+            self.attribute_delayed_effect(host, true, now, world);
         }
     }
 
-    /// Ensures that one of the faults that keep `host` from booting counts as having had an effect,
-    /// even if the host was already off when that fault began.
-    fn attribute_delayed_boot(&mut self, host: HostRef, now: SimTime, world: &World) {
-        let is_indefinite = self.action_state.is_down_indefinitely(host);
-        let is_active =
-            |it: &Occurrence| it.prevents_boot && it.until.map_or(is_indefinite, |end| end > now);
+    /// Pauses the hosts that have just come up during a pause that began while they were down.
+    #[cold]
+    pub(super) fn apply_delayed_pauses(&mut self, world: &mut World, sched: &mut Kernel) {
+        while let Some(host) = self.action_state.delayed_pauses.pop() {
+            world.pause(host.id(), sched);
+            self.attribute_delayed_effect(host, false, sched.now(), world);
+        }
+    }
+
+    /// Records the end of each outage without `lasts` whose hosts a step has powered on again.
+    fn note_repairs(&mut self, now: SimTime) {
+        for it in &mut self.occurrences {
+            if it.prevents_boot
+                && it.until.or(it.repaired_at).is_none()
+                && !it.hosts.iter().any(|&host| self.action_state.is_down_indefinitely(host))
+            {
+                it.repaired_at = Some(now);
+            }
+        }
+    }
+
+    /// Ensures that one of the faults that keep `host` from booting (if `is_boot`) or pause it counts
+    /// as having had an effect, even if the host was already off when that fault began.
+    fn attribute_delayed_effect(
+        &mut self,
+        host: HostRef,
+        is_boot: bool,
+        now: SimTime,
+        world: &World,
+    ) {
+        let is_active = |it: &Occurrence| {
+            let has_ended = it.until.or(it.repaired_at).is_some_and(|end| end <= now);
+            it.stops_hosts && it.prevents_boot == is_boot && !has_ended
+        };
         let holds = |it: &Occurrence| is_active(it) && it.hosts.contains(&host);
         let all = &mut self.occurrences;
         // The first test avoids searching the hosts of a large fault for each of them.
@@ -218,7 +249,9 @@ impl Driver {
             && let Some(first) = all.iter_mut().find(|it| holds(it))
         {
             (first.no_effect_reason, first.effective_from) = (None, Some(now));
-            first.silences_hosts(world);
+            if is_boot {
+                first.silences_hosts(world);
+            }
         }
     }
 

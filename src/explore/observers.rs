@@ -201,14 +201,13 @@ impl OracleSink for ObserverSink<'_> {
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
         let (occurrences, actions) = (&self.driver.occurrences[..], &self.driver.action_state);
-        if ended.lookup.answer != LookupResult::ClientDown {
-            self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
-        } else if actions.is_down_by_fault(HostRef(ended.lookup.client), self.world) {
-            self.metrics.lookups.record(&ended.lookup);
-        } else {
+        if ended.lookup.answer == LookupResult::ClientDown
+            && !actions.is_down_by_fault(HostRef(ended.lookup.client), self.world)
+        {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
         }
+        self.metrics.looked_up(ended, FaultView { occurrences, actions, world: self.world });
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
         self.lanes.looked_up(&ended.lookup);

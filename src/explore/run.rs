@@ -94,6 +94,11 @@ impl kernel::Actors for RunState {
         if happened || worked.is_some() {
             self.observers.dispatch_events(now, worked, &mut self.driver, &self.world);
             self.world.events.clear();
+            if !self.driver.action_state.delayed_pauses.is_empty() {
+                self.driver.apply_delayed_pauses(&mut self.world, kernel);
+                self.observers.dispatch_events(now, None, &mut self.driver, &self.world);
+                self.world.events.clear();
+            }
         }
         if happened || is_step {
             self.observers.evaluator.start_goal_clocks(now, &self.world);

@@ -95,6 +95,10 @@ impl RunMetrics {
 
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>, run: FaultView<'_>) {
         let lookup = &ended.lookup;
+        if lookup.answer == LookupResult::ClientDown {
+            self.lookups.record(lookup);
+            return self.damage.missed(lookup, run);
+        }
         if let Some(impact) = &mut self.impact {
             impact.looked_up(&self.plan, ended);
         }

@@ -130,6 +130,23 @@ impl Suspects {
         (indices, best.map(|(involvement, end)| (involvement, end == SimTime::MAX)))
     }
 
+    /// Returns the indices of the occurrences that keep the client of the missed `lookup` down, or
+    /// else of those that stopped it last.
+    pub(super) fn of_missed(&mut self, lookup: &Lookup, run: FaultView<'_>) -> Vec<usize> {
+        self.advance(lookup, run.occurrences);
+        let stopping = self.recent.iter().filter(|it| {
+            let occurrence = &run.occurrences[it.index];
+            occurrence.stops_hosts
+                && occurrence.took_effect()
+                && it.hosts.contains(&HostRef(lookup.client))
+        });
+        let end = |it: &Suspect| {
+            run.occurrences[it.index].repaired_at.unwrap_or(it.end).min(lookup.ended)
+        };
+        let last = stopping.clone().map(end).max();
+        stopping.filter(|it| Some(end(it)) == last).map(|it| it.index).collect()
+    }
+
     /// Adds the occurrences that have begun, and drops those that ended long ago or have recurred.
     fn advance(&mut self, lookup: &Lookup, occurrences: &[Occurrence]) {
         self.recent.retain(|it| lookup.started.since(it.end.min(lookup.started)) <= AFTERMATH_MAX);
@@ -137,7 +154,7 @@ impl Suspects {
         while let Some(new) = occurrences.get(self.begun).filter(has_begun) {
             self.begun += 1;
             let end = end_of(new, &self.plan);
-            if !(new.took_effect() || new.prevents_boot)
+            if !(new.took_effect() || new.stops_hosts)
                 || lookup.started.since(end.min(lookup.started)) > AFTERMATH_MAX
             {
                 continue;

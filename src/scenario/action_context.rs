@@ -54,6 +54,10 @@ pub struct ActionState {
     to_boot: SortedSet<HostRef>,
     /// Hosts that a fault has stopped or kept from booting, and that have not come up since.
     stopped: SortedSet<HostRef>,
+    /// Hosts to pause when they come up, because they were not running when a pause began.
+    pub(crate) to_pause: SortedSet<HostRef>,
+    /// Hosts that came up during the current event and must now be paused.
+    pub delayed_pauses: Vec<HostRef>,
     /// Hosts that would have booted during the current event if no fault had kept them off.
     pub delayed_boots: Vec<HostRef>,
     /// Links and routers that a fault has taken down at some point in the run.
@@ -316,6 +320,8 @@ impl ActionState {
             to_boot: SortedSet::new(),
             stopped: SortedSet::new(),
             delayed_boots: Vec::new(),
+            delayed_pauses: Vec::new(),
+            to_pause: SortedSet::new(),
             broken: SortedMap::new(),
         }
     }
@@ -334,6 +340,7 @@ impl ActionState {
     /// Records that `host` has finished booting.
     pub fn host_came_up(&mut self, host: HostRef) {
         self.stopped.remove(&host);
+        self.delayed_pauses.extend(self.to_pause.remove(&host).then_some(host));
     }
 
     /// Removes and returns the step that issued `request`, if a step did.

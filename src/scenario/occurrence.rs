@@ -54,6 +54,10 @@ pub struct Occurrence {
     /// Whether the occurrence keeps its hosts from booting until it ends. If so, it can take effect
     /// later even if the hosts were already off.
     pub prevents_boot: bool,
+    /// Whether the occurrence powers its hosts off or pauses them.
+    pub stops_hosts: bool,
+    /// For an occurrence without an end, the time at which a step had powered all its hosts on.
+    pub repaired_at: Option<SimTime>,
     /// The time at which the occurrence took effect, if that was after its start.
     pub effective_from: Option<SimTime>,
     /// The count of all packets sent on the network; `None` until the occurrence begins.
@@ -100,6 +104,8 @@ impl Occurrence {
             cut_off: Vec::new(),
             no_effect_reason: None,
             prevents_boot: false,
+            stops_hosts: false,
+            repaired_at: None,
             effective_from: None,
             sent: None,
             rules: Vec::new(),

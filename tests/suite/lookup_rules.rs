@@ -84,6 +84,29 @@ fn a_crash_without_an_end_keeps_a_host_down_that_was_already_off() {
 }
 
 #[test]
+fn a_pause_that_begins_during_a_crash_applies_when_the_host_comes_up() {
+    let after_crash_of = |lasts| {
+        let faults = format!(
+            "{{ label = 'off', at = '30min', lasts = '{lasts}', crash = 'pc' }},
+             {{ label = 'frozen', at = '40min', pause = 'pc' }}"
+        );
+        sites(&faults, "")
+    };
+    let (short, long) = (after_crash_of("5min"), after_crash_of("30min"));
+    assert!(figure(&long, "lookup.success") <= figure(&short, "lookup.success"));
+    assert!(!long.faults[1].had_no_effect);
+    let missed = ["off", "frozen"].map(|it| figure(&long, &format!("fault.{it}.missed_lookups")));
+    assert!(missed[0] >= 30.0 && missed[1] >= 50.0, "{missed:?}");
+    assert_eq!(missed[0] + missed[1], figure(&long, "lookup.client_down"));
+}
+
+#[test]
+fn a_boot_step_ends_a_crash_that_has_no_duration() {
+    let result = sites("{ at = '30min', crash = 'wb' }", "step = [{ at = '40min', boot = 'wb' }]");
+    assert_eq!(result.faults[0].until, 2400.0);
+}
+
+#[test]
 fn an_outage_of_the_owner_does_not_hide_an_outage_of_the_server() {
     let with_owner_down = |lasts| {
         let faults = format!(

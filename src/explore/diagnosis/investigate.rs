@@ -226,7 +226,7 @@ fn severity_for(
         "lookup.host_down" => is(&[Ghost]),
         "loss.stale_answers" | "fault.LABEL.stale_answers" => is(&[Stale, Wrong, Ghost]),
         "lookup.absent" => is(&[RightlyAbsent]),
-        "lookup.client_down" => is(&[ClientDown]),
+        "lookup.client_down" | "fault.LABEL.missed_lookups" => is(&[ClientDown]),
         "lookup.success" => !is(&[Right]),
         "lookup.within_1s" => !is(&[Right]) || is_slow(ended),
         "impact.cut_off" => is(&[Failed, Stale, Wrong]),

@@ -97,7 +97,9 @@ pub fn printed_name(text: &str) -> &str {
 
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     let (title, what) = (capitalize(&metric.name), metric.name.clone());
-    let mut chart = Chart::strips(&metric.name, title, what, &metric.unit);
+    // The name of the file does not depend on a caveat.
+    let name = metric.name.strip_suffix(&super::stats::caveat_mark(sweep, &metric.metrics));
+    let mut chart = Chart::strips(name.unwrap_or(&metric.name), title, what, &metric.unit);
     let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
     chart.subtitle = subtitle(sweep) + dots;
     for (c, label) in metric.distinct_settings(sweep) {

@@ -4,8 +4,8 @@ use super::{network, services};
 use crate::amounts::{clock, drawn};
 use crate::metrics::{CauseKind, Origin};
 use crate::{
-    Boot, CrashedService, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress, Plan,
-    Port, UnexpectedEvent, Unreachable, View,
+    Boot, CrashedService, HostRef, HostUnavailable, Inquiry, Investigator, MissingAddress,
+    Occurrence, Plan, Port, UnexpectedEvent, Unreachable, View,
 };
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -144,6 +144,20 @@ impl History {
 }
 
 fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
+    let delays_boot = |it: &&Occurrence| {
+        it.prevents_boot
+            && it
+                .effective_from
+                .is_some_and(|at| outage.from < at && at <= inquiry.at.min(outage.until))
+            && it.hosts.contains(&host)
+    };
+    if let Some(fault) = inquiry.faults().rfind(delays_boot) {
+        let summary =
+            format!("{} is kept off by {}.", inquiry.name(host), inquiry.describe_fault(fault));
+        inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
+            Some(fault.label.to_string());
+        return;
+    }
     let (code, verb) = match outage.how {
         None => ("host.paused", "was paused"),
         Some(StopKind::ShutDown) => ("host.shut-down", "was shut down"),
@@ -154,7 +168,12 @@ fn explain_outage(host: HostRef, outage: &Outage, inquiry: &mut Inquiry<'_>) {
     // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
     let is_delayed = outage.how == Some(StopKind::ShutDown);
     let fits = |at: SimTime| at == outage.from || is_delayed && at < outage.from;
-    let fault = inquiry.faults().rfind(|it| fits(it.from) && it.hosts.contains(&host));
+    // A pause that began while the host was down starts when the host comes up.
+    let is_pending = |it: &Occurrence| {
+        outage.how.is_none() && it.stops_hosts && !it.prevents_boot && it.from < outage.from
+    };
+    let fault =
+        inquiry.faults().rfind(|it| (fits(it.from) || is_pending(it)) && it.hosts.contains(&host));
     let fault = fault.filter(|it| it.until.is_none_or(|until| until >= outage.from));
     let steps = inquiry.view.plan.steps.iter();
     let steps = steps.filter(|it| fits(it.at) && it.action.performed_by.contains(&host));

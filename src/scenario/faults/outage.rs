@@ -58,7 +58,7 @@ fn outage(
     let description = builder.describer().clause(&hosts, predicate);
     let fault = Fault::new(description, move |hit, context| {
         hit.silences_hosts(context.world);
-        hit.prevents_boot = true;
+        (hit.prevents_boot, hit.stops_hosts) = (true, true);
         for &host in &hit.hosts {
             match hit.until {
                 Some(_) => context.keep_down(host),

@@ -1,25 +1,43 @@
 //! The `pause` fault: a host freezes, and later resumes where it stopped.
 
 use super::*;
+use crate::ActionContext;
+use winstorm_sim::HostState;
 
 const PAUSED: &str = "paused";
 
 pub(super) const PAUSE: Keyword<Fault> = keyword(
-    key("pause", Hosts, "Pauses hosts, which later resume with their state intact."),
+    key(
+        "pause",
+        Hosts,
+        "Pauses hosts, which later resume with their state intact. A host that is off or booting \
+         is paused when it comes up.",
+    ),
     "A virtual machine is snapshotted or migrated, or a server swaps so heavily that it stops \
      responding. The computer is unaware of the pause, but its peers may have timed out in the \
      meantime.",
     |builder, entry| {
         let hosts = builder.target(&entry.node)?;
         let description = builder.describer().clause(&hosts, ["is paused", "are paused"]);
-        let fault = Fault::for_each_host(hosts, description, |host, begins, context| {
-            if context.hold(host, PAUSED, 0, begins) {
-                match begins {
-                    true => context.world.pause(host.id(), context.sched),
-                    false => context.world.resume(host.id(), context.sched),
-                }
-            }
+        let fault = Fault::new(description, |hit, context| {
+            hit.stops_hosts = true;
+            hit.for_each_host(context, pause_or_resume)
         });
-        Some(fault.needs_power())
+        Some(Fault { hosts: Some(hosts), ..fault }.needs_power())
     },
 );
+
+fn pause_or_resume(host: HostRef, begins: bool, context: &mut ActionContext<'_>) {
+    if !context.hold(host, PAUSED, 0, begins) {
+        return;
+    }
+    let state = context.world.host(host.id()).state();
+    if !begins {
+        context.state.to_pause.remove(&host);
+        context.world.resume(host.id(), context.sched);
+    } else if matches!(state, HostState::On | HostState::Paused) {
+        context.world.pause(host.id(), context.sched);
+    } else {
+        context.state.to_pause.insert(host);
+    }
+}

@@ -29,6 +29,10 @@ metrics! {
         "lookups", Less, has_lookups, Headline,
         "The number of lookups that failed because of the fault, while it lasted or before the \
          client recovered.";
+    MISSED_LOOKUPS = "fault.LABEL.missed_lookups", "Lookups missed by stopped clients",
+        "lookups", Less, has_lookups, Cost,
+        "The number of lookups that clients could not start or finish because the fault had \
+         stopped or paused them.";
     STALE_ANSWERS = "fault.LABEL.stale_answers", "Stale or wrong answers",
         "answers", Less, has_lookups, Cost,
         "The number of answers whose address did not lead to a running owner of the name, \
