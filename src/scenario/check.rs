@@ -109,7 +109,10 @@ fn unknown_key(
             .note(format!("`{}`: {}", same.name, same.doc)),
         (None, Some(AliasTarget::Elsewhere(same, tables))) => {
             let tables = listed(None, tables.into_iter(), TABLES_LISTED);
-            diagnostic.hint(format!("did you mean `{same}`? it is a key of {tables}"))
+            diagnostic.hint(match same == key {
+                true => format!("this is a key of {tables}"),
+                false => format!("did you mean `{same}`? it is a key of {tables}"),
+            })
         }
         _ => diagnostic.suggest(near),
     };

@@ -17,7 +17,7 @@ metrics! {
     ADDRESS_TIME = each "dhcp.address_time", "Time to get an address", "s", Less, always, Headline,
         "The time from when a host started or lost its address until a DHCP server gave it one. \
          If the host never got an address, the time until it went down or the run ended.";
-    WITHOUT = latest "dhcp.hosts_without_address", "Hosts without an address at the end",
+    WITHOUT = latest "dhcp.hosts_without_address", "Hosts without a lease at the end",
         "hosts", Less, always, Cost,
         "The number of hosts that were running at the end of the run and had no address from a \
          DHCP server.";
