@@ -92,6 +92,18 @@ host.sql = { on = "head", nbt.servers = ["wins"] }
 host.client = { on = "branch", nbt.servers = ["wins"] }
 "#;
 
+/// The client lists only one of the two servers of its zone.
+const ONE_DNS_SERVER: &str = r#"
+host."dns-{1..2}" = { on = "head", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
+host.sql = { on = "head", profile = "w2019", boot = "2min", dns = { servers = ["dns-1", "dns-2"], domain = "corp.example" } }
+host.client = { on = "branch", profile = "w10", boot = "2min", dns = { servers = ["dns-1"], domain = "corp.example" } }
+"#;
+
+const RETIREMENT: &str = r#"step = [
+    { at = "1h", shut_down = "dns-1" },
+    { at = "2h", lookup = { host = "client", name = "sql" } },
+]"#;
+
 const HARMFUL_STEP: &str = r#"step = [
     { at = "1h", delete_record = { server = "wins", name = "SQL#20" } },
     { at = "2h", lookup = { host = "client", name = "sql" } },
@@ -111,6 +123,7 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         (LOOKUP, THIRD_SERVER, &["wins-3", "power_cut"]),
         ("", NOT_PULLED_YET, &["hub", "spoke"]),
         (HARMFUL_STEP, HEALTHY, &["delete_record"]),
+        (RETIREMENT, ONE_DNS_SERVER, &["shut_down", "dns-2", "router"]),
     ] {
         let (folder, big) = temp_file("big.toml", &format!("{SITES}{steps}{hosts}"));
         let small = folder.path().join("small.toml");

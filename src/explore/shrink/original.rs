@@ -12,6 +12,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::ConditionEvaluation::Metric;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
+use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep};
 
@@ -157,6 +158,9 @@ pub(super) fn controls_of(
         return Ok(controls);
     }
     let mut others = Vec::from_iter((!it.drawn.faults.is_empty()).then_some(ControlRun::NoFaults));
+    // A known cause alone does not show that a step is still what makes the run fail.
+    let has_event = trial.findings.causes.iter().any(|it| it.kind == CauseKind::Event);
+    others.extend((has_event && !it.plan.steps.is_empty()).then_some(ControlRun::NoSteps));
     if controls.is_empty() {
         let expect =
             it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.violated);

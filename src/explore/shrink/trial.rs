@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
-use winstorm_scenario::{DrawnActions, Plan, Undo};
+use winstorm_scenario::{Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
 
 /// The number of seeds tried when looking for a seed with which the scenario passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
@@ -33,6 +33,8 @@ pub(super) enum ControlRun {
     Corrected(String),
     /// The faults that come from the original scenario are disabled.
     NoFaults,
+    /// The steps are disabled, except those that look up names or power hosts on.
+    NoSteps,
     /// Every goal in the scenario gets this many additional nanoseconds to be reached.
     MoreTime(u64),
     /// The scenario runs with a different seed. This check is used only while the scenario still
@@ -91,6 +93,7 @@ impl ControlRun {
         match self {
             ControlRun::Corrected(change) => change.clone(),
             ControlRun::NoFaults => "without its faults".to_string(),
+            ControlRun::NoSteps => "without the operator's changes".to_string(),
             ControlRun::MoreTime(_) => "with a later deadline".to_string(),
             ControlRun::OtherSeed => "with another seed".to_string(),
         }
@@ -298,7 +301,7 @@ impl Trial<'_> {
         let reseeded = Counterexample { seed, ..it.clone() };
         let mut is_witness = self.fails_with(it, seed)?;
         for control in &self.controls {
-            let is_cure = matches!(control, ControlRun::Corrected(_) | ControlRun::NoFaults);
+            let is_cure = !matches!(control, ControlRun::MoreTime(_) | ControlRun::OtherSeed);
             is_witness = is_witness && (!is_cure || self.passes(&reseeded, control)?);
         }
         Ok(is_witness)
@@ -324,7 +327,9 @@ impl Trial<'_> {
         let plan = self.load(&mut match control {
             ControlRun::Corrected(_) => it.scenario.control(),
             ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),
-            ControlRun::NoFaults | ControlRun::OtherSeed => it.scenario.clone(),
+            ControlRun::NoFaults | ControlRun::NoSteps | ControlRun::OtherSeed => {
+                it.scenario.clone()
+            }
         });
         let Ok(mut plan) = plan else { return Ok(false) };
         // Keep the times of the faults, because expectations refer to them.
@@ -332,6 +337,14 @@ impl Trial<'_> {
             plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(BACKGROUND_LOSS_LABEL));
         for fault in faults.filter(|_| *control == ControlRun::NoFaults) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
+        }
+        for step in plan.steps.iter_mut().filter(|_| *control == ControlRun::NoSteps) {
+            let facts = &step.action.facts;
+            if facts.of::<PerformsLookups>().next().is_none()
+                && facts.of::<Boots>().next().is_none()
+            {
+                step.action = Step::new(String::new(), |_| {});
+            }
         }
         let seeds =
             if *control == ControlRun::OtherSeed { 1..=OTHER_SEEDS } else { it.seed..=it.seed };

@@ -382,8 +382,20 @@ impl Case<'_, '_> {
     }
 
     pub(super) fn silent_servers(&mut self, lookup: &Lookup<'_>, query: &Query) {
-        if let Some(&first) = lookup.resolver.servers().first() {
-            self.silent_server(lookup.client, first, &query.name, lookup.period(query));
+        let [first, ref others @ ..] = lookup.resolver.servers()[..] else { return };
+        self.silent_server(lookup.client, first, &query.name, lookup.period(query));
+        let is_up = |host: HostRef| self.world.host(host.id()).is_up();
+        let can_answer = |&it: &HostRef| is_up(it) && self.zone_of(it, &query.name).is_some();
+        if let Some(down) = self.server_at(first).filter(|&it| others.is_empty() && !is_up(it))
+            && let Some(spare) = self.servers().into_iter().find(can_answer)
+        {
+            let [who, down, spare] = [lookup.client, down, spare].map(|it| self.name(it));
+            let summary = format!(
+                "{who} has no second DNS server, although {spare} also has the zone of {}.",
+                query.name
+            );
+            let blame = Blame::key(SERVERS).wanted(Some(quoted_list([down, spare])));
+            self.blame(lookup.client, "dns.no-second-server", summary, blame);
         }
     }
 }
