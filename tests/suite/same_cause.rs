@@ -139,6 +139,8 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         );
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_contains(&body, kept);
+        let settled = !body.contains("at = \"30s\"") && !body.contains("at = \"1min\", lookup");
+        assert!(settled || steps == HARMFUL_STEP || steps == RETIREMENT, "{text}");
     }
 }
 

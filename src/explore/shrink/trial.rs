@@ -15,15 +15,18 @@ use crate::run::{RunOptions, run};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm_base::{SimTime, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, Findings, RunResult, Verdict};
-use winstorm_scenario::{Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
+use winstorm_scenario::{Boot, Boots, DrawnActions, PerformsLookups, Plan, Step, Undo};
 
 /// The number of seeds tried when looking for a seed with which the scenario passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
 
 /// The number of seeds with which a failure is tested to be permanent; see [`Trial::witnesses`].
 const WITNESS_SEEDS: u64 = 4;
+
+/// The time that a host may need from power-on until it has registered all its names.
+const SETTLING_TIME: SimDuration = SimDuration::from_secs(90);
 
 /// A change to a failing scenario, such as removing its faults, that makes the scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,6 +63,8 @@ pub(super) enum Rejection {
     AnotherCause(String),
     #[error("changes a configuration, and no correction can show that the cause is the same")]
     Reconfigured,
+    #[error("fails while the hosts are still starting")]
+    Unsettled,
     #[error("fails with too few seeds")]
     TooFewSeeds,
     #[error("trivial failure: it does not pass {0}")]
@@ -249,9 +254,12 @@ impl Trial<'_> {
         it: &Counterexample,
         before: &Counterexample,
     ) -> Result<(), Rejection> {
+        let is_setting = self.findings.causes.iter().any(|it| it.kind != CauseKind::Event);
+        if is_setting && fails_while_settling(it) && !fails_while_settling(before) {
+            return Err(Rejection::Unsettled);
+        }
         // A failure that occurs with any seed is probably a misconfiguration.
         if !self.witnesses.is_empty() && self.correction().is_none() {
-            let is_setting = self.findings.causes.iter().any(|it| it.kind != CauseKind::Event);
             // At an earlier time, the network may also not have settled yet.
             let is_earlier = is_setting && it.violated_at < before.violated_at;
             if is_earlier || !has_same_configuration(&it.scenario, &before.scenario, is_setting) {
@@ -362,6 +370,19 @@ impl Trial<'_> {
         }
         Ok(false)
     }
+}
+
+/// Returns `true` if `it` fails so soon after a host is powered on that the failure might end by
+/// itself, whatever the configuration is.
+fn fails_while_settling(it: &Counterexample) -> bool {
+    it.plan.hosts.iter().any(|host| {
+        let (first, last) = match host.boot {
+            Boot::Unspecified => (SimTime::ZERO, SimTime::ZERO),
+            Boot::Between { low, high } => (low, high),
+            Boot::ByWorkload(_) | Boot::Off => return false,
+        };
+        (first..last + SETTLING_TIME).contains(&it.violated_at)
+    })
 }
 
 /// Returns the words of a failure message, excluding words that contain digits.

@@ -71,7 +71,8 @@ impl<'a> Case<'a, '_> {
             return false;
         }
         let Some(attempt) = self.attempt(client, name, Some(started)) else {
-            return self.netbt_down(client, &format!("It cannot look up {name}."));
+            return self
+                .netbt_down(client, &format!("{} cannot look up {name}.", self.name(client)));
         };
         let Some(&first) = found.first() else {
             return self.inquiry.is_wanted && self.not_found(attempt);
@@ -88,7 +89,10 @@ impl<'a> Case<'a, '_> {
 
     /// Reports why `client` would not get the right address for `name` now.
     pub(super) fn unresolved_name(&mut self, client: HostRef, name: NetbiosName) -> bool {
-        if self.netbt_down(client, &format!("It cannot look up {name} through NetBIOS.")) {
+        if self.netbt_down(
+            client,
+            &format!("{} cannot look up {name} through NetBIOS.", self.name(client)),
+        ) {
             return true;
         }
         let Some(attempt) = self.attempt(client, name, None) else { return false };
@@ -159,7 +163,7 @@ impl<'a> Case<'a, '_> {
     fn not_found(&mut self, attempt: Attempt<'a>) -> bool {
         let Attempt { client, nbt, name, started } = attempt;
         let (who, config) = (self.name(client), nbt.config());
-        if self.host_down(client, &format!("It cannot look up {name}.")) {
+        if self.host_down(client, &format!("{} cannot look up {name}.", self.name(client))) {
             return true;
         } else if self.in_lmhosts(attempt, None) {
             let has = format!("The LMHOSTS file of {who} has {name}");
