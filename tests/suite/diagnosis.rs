@@ -214,7 +214,7 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
         OUTAGE,
         r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
-    assert_contains_all(&ask(0, &["why"], &never), &["the same failure occurs without any faults"]);
+    assert_contains_all(&ask(0, &["why"], &never), &["also fails this check without any faults"]);
     assert_contains_all(&ask(1, &["diff"], &never), &["found no passing run", "100 other seeds"]);
     assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["inevitable from the start"]);
     assert_contains_all(

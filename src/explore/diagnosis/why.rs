@@ -325,7 +325,10 @@ impl Diagnosis<'_> {
         } else if !has_faults && !self.result.faults.is_empty() {
             warnings.push("no fault had started when the failure occurred".into());
         } else if fails_without_faults {
-            warnings.push("the same failure occurs without any faults".into());
+            warnings.push(
+                "the run also fails this check without any faults, possibly for another reason"
+                    .into(),
+            );
         }
         if all.len() > trials {
             let n = all.len();
