@@ -40,8 +40,15 @@ pub struct WorldPlan {
 
 /// The protocol-specific data of a plan. Values are looked up by their Rust type, and each type can
 /// have several values.
-#[derive(Default, Debug)]
+#[derive(Default)]
 pub struct Parts(Vec<(TypeId, Box<dyn PlanPart>)>);
+
+// The plan digest hashes this text, so it omits the type IDs, which differ between builds.
+impl Debug for Parts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Parts").field(&Vec::from_iter(self.0.iter().map(|it| &it.1))).finish()
+    }
+}
 
 /// Protocol-specific data that can be stored in a plan.
 pub trait PlanPart: Any + Debug + Send + Sync {}
