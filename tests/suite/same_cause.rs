@@ -139,8 +139,9 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
         );
         let body = String::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_contains(&body, kept);
-        let settled = !body.contains("at = \"30s\"") && !body.contains("at = \"1min\", lookup");
-        assert!(settled || steps == HARMFUL_STEP || steps == RETIREMENT, "{text}");
+        // The lookup of a misconfigured network is not moved into the start of the hosts.
+        let duration = text.lines().find(|it| it.starts_with("duration")).expect("a duration");
+        assert!(steps != LOOKUP || duration.contains("min"), "{text}");
     }
 }
 
