@@ -2,7 +2,7 @@
 //! rules in `docs/results.md`.
 //!
 //! `WINSTORM_RANDOM_SCENARIOS=500` sets the number of scenarios for each test. A failure prints the
-//! scenario, which `winstorm run` accepts as it is.
+//! scenario, which `winstorm run --seed 1` repeats.
 
 mod generator;
 
@@ -134,7 +134,12 @@ fn a_longer_outage_of_clients_improves_neither_lookup_success_nor_downtime() {
         let few_lookups = 200.0 / harm(&results[0], "lookup.count");
         for (name, slack) in [(SUCCESS, few_lookups), (DOWNTIME, 5.0)] {
             let harms = results.each_ref().map(|it| harm(it, name));
-            let is_sorted = harms.is_sorted_by(|a, b| a - slack <= *b);
+            // Samba avoids a silent server for ten minutes. A client that was off meanwhile is
+            // spared that, so it can really do better. Only its endless outage is always the worst.
+            let is_sorted = match random.network.contains("'samba'") {
+                true => harms.iter().all(|it| it - slack <= harms[2]),
+                false => harms.is_sorted_by(|a, b| a - slack <= *b),
+            };
             assert!(is_sorted, "{name}: {harms:?} in\n{}", text(None));
             coverage.count(name, harms[0] > slack);
         }
