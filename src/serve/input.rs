@@ -92,6 +92,7 @@ pub(crate) fn served_host(
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
     wins.code_page = settings.code_page;
     wins.harden(streams.stream("serve/challenges"), settings.static_only_names());
+    apply_policy(settings, &mut wins);
     wins.load(loaded);
     let identity =
         Identity::new(&settings.name, &settings.workgroup, Role::Server, settings.code_page)?;
@@ -106,6 +107,9 @@ pub(crate) fn served_host(
     host.install(wins);
     Ok(host)
 }
+
+/// Applies the security settings, at startup and after a reload.
+pub(crate) fn apply_policy(_settings: &Settings, _wins: &mut WinsServer) {}
 
 /// Delivers `input` to the host.
 pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {

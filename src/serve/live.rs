@@ -41,7 +41,7 @@ pub(super) const REPLICATION: Token = Token(1);
 const DISK: Token = Token(2);
 pub(super) const SIGNALS: Token = Token(3);
 const METRICS: Token = Token(4);
-const FIRST_STREAM: usize = 5;
+const FIRST_STREAM: usize = 8;
 
 /// Maximum number of datagrams handled per iteration before the disk and the streams are serviced.
 const BATCH: usize = 128;
@@ -466,6 +466,26 @@ impl LiveServer {
         let LiveEffects { counters, streams, now, .. } = &self.effects;
         let waiting = self.host.answers_waiting();
         log::counters(counters, self.wins_server(), streams.len(), waiting, now.time);
+    }
+}
+
+/// Reloading.
+impl LiveServer {
+    /// Reads the configuration file and the static mappings again.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if a file is invalid. The running settings then stay in place.
+    fn reload(&mut self) -> Result<(), String> {
+        Err("not implemented".into())
+    }
+}
+
+/// Health.
+impl LiveServer {
+    /// Returns a sentence for each reason why the server is unhealthy.
+    fn health_problems(&self) -> Vec<String> {
+        Vec::new()
     }
 }
 

@@ -1,0 +1,1 @@
+//! Tests of `winstorm admin` and the control socket.

@@ -1,0 +1,1 @@
+//! Tests of failing disks, backups, scavenging and monitoring.

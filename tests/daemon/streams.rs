@@ -1,0 +1,1 @@
+//! Tests of the limits on connections, the log and the hook.
