@@ -43,6 +43,8 @@ mod run_selection;
 mod schema;
 #[cfg_attr(windows, path = "serve_unsupported.rs")]
 mod serve;
+#[cfg(unix)]
+mod serve_config;
 mod share;
 mod show;
 mod shrink;

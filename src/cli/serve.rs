@@ -1,7 +1,8 @@
 //! `winstorm serve`: runs a WINS server or a browser for real clients.
 
-use super::exit::{Exit, print, report_fatal};
+use super::exit::{Exit, print, report_fatal, report_invalid_input};
 use super::files::{PathArgument, ensure_distinct, ensure_new_database};
+use super::serve_config::WinsArguments;
 use clap::{Args, Subcommand};
 use std::fmt::Display;
 use std::fs;
@@ -11,7 +12,8 @@ use std::path::Path;
 use winstorm_netbios::wins::{SalvageReport, identify, is_database, salvage};
 use winstorm_serve::{
     BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
-    has_recording_magic, journal_path, serve, serve_browser, start_log,
+    check_options, drop_privileges, has_recording_magic, journal_path, serve, serve_browser,
+    start_log,
 };
 
 #[derive(Args, Debug)]
@@ -24,14 +26,14 @@ pub(super) struct ServeArguments {
 #[derive(Subcommand, Debug)]
 enum ServedProtocol {
     /// Run a WINS server, with name service on UDP port 137 and replication on TCP port 42.
-    Wins(Box<LiveOptions>),
+    Wins(WinsArguments),
     /// Run a browser that takes part in elections and maintains a subnet's browse list (ports 137 to 139).
     Browser(BrowserOptions),
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
     match &arguments.service {
-        ServedProtocol::Wins(options) => wins(options),
+        ServedProtocol::Wins(arguments) => wins(arguments),
         ServedProtocol::Browser(options) => {
             start_log(options.log, options.quiet, options.verbose);
             serve_exit_code(serve_browser(options))
@@ -39,14 +41,21 @@ pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
     }
 }
 
-fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
+fn wins(arguments: &WinsArguments) -> Result<Exit, Exit> {
+    let options = &arguments.load().map_err(report_invalid_input)?;
     start_log(options.log, options.quiet, options.verbose);
     check_files(options)?;
+    if arguments.check_config {
+        check_options(options).map_err(|error| usage_error!("{error}"))?;
+        return print("The configuration is valid.\n").map(|()| Exit::Success);
+    }
     if let Some(target) = &options.salvage {
+        serve_exit_code(drop_privileges(options))?;
         let adopted = options.settings.adopt.then_some(options.settings.listen);
         return salvage_database(&options.store, target, adopted);
     }
-    serve_exit_code(serve(options))
+    let arguments = arguments.clone();
+    serve_exit_code(serve(options, Box::new(move || arguments.load())))
 }
 
 fn serve_exit_code(served: Result<(), ServeError>) -> Result<Exit, Exit> {

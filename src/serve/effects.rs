@@ -5,10 +5,10 @@ use super::commit::Committer;
 use super::counters::LiveCounters;
 use super::hook::{Hook, HookCall};
 use super::input::{HostInput, feed};
+use super::listeners::NameSockets;
 use super::log::{EventLog, LogLimiter};
 use super::record::Recorder;
 use super::streams::StreamTable;
-use mio::net::UdpSocket;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
@@ -26,7 +26,7 @@ pub(super) const DELETIONS_SHOWN: usize = 20;
 pub(super) struct LiveEffects {
     /// The code page in which names are logged.
     pub(super) code_page: CodePage,
-    pub(super) socket: UdpSocket,
+    pub(super) socket: NameSockets,
     pub(super) address: Ipv4Addr,
     /// The name service port used by this server and its partners.
     pub(super) name_port: u16,

@@ -12,10 +12,20 @@ use winstorm_base::{Now, RngFactory, SimDuration};
 use winstorm_netbios::nameserver::{Effects, NameHost};
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
 use winstorm_netbios::wins::{
-    LoadedStore, OperatorAction, StreamId, WinsConfig, WinsInput, WinsServer,
+    LoadedStore, OperatorAction, StaticMapping, StaticType, StreamId, WinsConfig, WinsInput,
+    WinsServer,
 };
-use winstorm_wire::NameError;
 use winstorm_wire::name_service::NodeType;
+use winstorm_wire::{NameError, NetbiosName};
+
+/// The types of static mappings, indexed by their numbers in a recording.
+const STATIC_TYPES: [StaticType; 5] = [
+    StaticType::Unique,
+    StaticType::Group,
+    StaticType::DomainName,
+    StaticType::InternetGroup,
+    StaticType::Multihomed,
+];
 
 /// An input to the served host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -74,6 +84,16 @@ pub(crate) enum HostInput<'a> {
         /// The text of an LMHOSTS file.
         text: &'a [u8],
     },
+    /// A reload has changed the settings.
+    Settings {
+        /// The new [`Settings`] as JSON.
+        json: &'a [u8],
+    },
+    /// A reload has found a new or changed static mapping.
+    Mapping {
+        /// The result of [`encode_mapping`].
+        bytes: &'a [u8],
+    },
 }
 
 /// Creates a host, not yet started, from the contents of its database. The host's NetBT client uses
@@ -126,6 +146,17 @@ pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut
         HostInput::Deadline => return host.on_deadline(now, fx),
         HostInput::Commit => return host.commit(),
         HostInput::Durable { next, .. } => return host.made_durable(next, now, fx),
+        HostInput::Settings { json } => {
+            // Only a forged recording can contain invalid settings.
+            let Ok(settings) = serde_json::from_slice::<Settings>(json) else { return };
+            let (Ok(config), Some(wins)) = (settings.config(), host.wins_mut()) else { return };
+            apply_policy(&settings, wins);
+            return host.handle_wins(WinsInput::Reconfigure(&config), now, fx);
+        }
+        HostInput::Mapping { bytes } => {
+            let Some(mapping) = decode_mapping(bytes) else { return };
+            WinsInput::Operator(OperatorAction::AddStatic(mapping))
+        }
         HostInput::Start => WinsInput::Start,
         HostInput::Stop => WinsInput::Stop,
         HostInput::StreamOpened { stream, peer } => WinsInput::StreamOpened { stream, peer },
@@ -139,6 +170,24 @@ pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut
         }
     };
     host.handle_wins(input, now, fx);
+}
+
+/// Encodes a mapping without a scope as `name(16) type(1) exact(1) address(4)..`.
+pub(crate) fn encode_mapping(mapping: &StaticMapping) -> Vec<u8> {
+    let kind = STATIC_TYPES.iter().position(|&kind| kind == mapping.kind);
+    let mut bytes = mapping.name.as_bytes().to_vec();
+    bytes.extend([kind.expect("every type is listed") as u8, mapping.exact.into()]);
+    bytes.extend(mapping.addresses.iter().flat_map(Ipv4Addr::octets));
+    bytes
+}
+
+fn decode_mapping(bytes: &[u8]) -> Option<StaticMapping> {
+    let (&name, rest) = bytes.split_first_chunk()?;
+    let (&[kind, exact], rest) = rest.split_first_chunk()?;
+    let addresses = rest.as_chunks::<4>().0.iter().map(|&octets| octets.into()).collect();
+    let kind = *STATIC_TYPES.get(usize::from(kind))?;
+    let mapping = StaticMapping::new(NetbiosName::from_bytes(name), kind, addresses);
+    Some(StaticMapping { exact: exact != 0, ..mapping })
 }
 
 #[cfg(test)]

@@ -7,6 +7,9 @@
 //! | `input` | the inputs of the served host |
 //! | `live` | the event loop: one thread polls every socket |
 //! | `options`, `startup` | startup options, and the resources opened at startup |
+//! | `listeners` | the sockets of all listen addresses |
+//! | `privileges`, `systemd` | `--user` and file modes, and notifications to the service manager |
+//! | `static_files` | compares the database with the files of static mappings |
 //! | `effects` | performs the host's outputs with real I/O |
 //! | `commit`, `store_file` | the database thread and its locked file |
 //! | `sockets`, `streams`, `flood` | UDP 137, TCP 42, and their limits |
@@ -57,6 +60,8 @@ mod hook;
 mod input;
 mod interfaces;
 #[cfg(unix)]
+mod listeners;
+#[cfg(unix)]
 mod live;
 #[cfg(unix)]
 mod log;
@@ -66,6 +71,8 @@ mod metrics;
 mod options;
 pub mod partner;
 mod platform;
+#[cfg(unix)]
+mod privileges;
 mod record;
 mod replay;
 mod restore;
@@ -76,9 +83,13 @@ mod settings;
 mod sockets;
 #[cfg(unix)]
 mod startup;
+#[cfg(unix)]
+mod static_files;
 mod store_file;
 mod streams;
 pub mod survey;
+#[cfg(unix)]
+mod systemd;
 #[cfg(unix)]
 mod takeover;
 mod tap;
@@ -94,10 +105,14 @@ pub use live::serve;
 #[cfg(unix)]
 pub use log::{LogFormat, start as start_log};
 #[cfg(unix)]
-pub use options::{LiveOptions, ServeError};
+pub use options::{LiveOptions, OptionLoader, ServeError};
 pub use platform::file_number;
+#[cfg(unix)]
+pub use privileges::drop_privileges;
 pub use record::{Recording, RecordingError, has_recording_magic};
 pub use replay::{ReplayDifference, ReplayReport, ReplayVerdict, replay, replay_tapped};
 pub use restore::restore;
 pub use settings::{CountOrNever, Settings};
+#[cfg(unix)]
+pub use startup::check_options;
 pub use store_file::{StoreFile, backup_temp_path, folder_of, journal_path};

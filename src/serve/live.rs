@@ -6,6 +6,8 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+mod reload;
+
 use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
 use super::commit::Committer;
@@ -15,7 +17,7 @@ use super::flood::{DEFAULT_RATE, RateLimiter};
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
 use super::log::{EventLog, LogLimiter};
-use super::options::{LiveOptions, ServeError};
+use super::options::{LiveOptions, OptionLoader, ServeError};
 use super::record::Recorder;
 use super::scrape::MetricsPort;
 use super::settings::Settings;
@@ -23,12 +25,14 @@ use super::startup::{
     SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
     read_statics,
 };
+use super::static_files::StaticFiles;
 use super::streams::StreamTable;
-use super::{log, metrics, sockets, takeover};
+use super::{listeners, log, metrics, privileges, takeover};
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
+use reload::Reloader;
 use std::io::{self, ErrorKind};
-use std::net::{SocketAddr, SocketAddrV4};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -58,20 +62,17 @@ const HOUSEKEEPING: SimDuration = SimDuration::from_secs(1);
 /// Time that a graceful shutdown allows streams to send their remaining bytes.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Runs the server until SIGINT or SIGTERM, then stops gracefully with all changes durable.
+/// Runs the server until SIGINT or SIGTERM, then stops gracefully with all changes durable. Each
+/// reload calls `load` for the new options.
 ///
 /// # Errors
 ///
 /// Returns a [`ServeError`] if startup fails or a requested recording or backup cannot be written.
 /// A database write failure stops the service (Q134958).
-pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
-    let mut options = options.clone();
-    if options.backup.is_none() {
-        options.settings.backup_every_ns = None;
-    }
-    let Settings { listen, partners, .. } = &mut options.settings;
-    partners.extend(options.take_over.filter(|old| old != listen && !partners.contains(old)));
-    let mut live = LiveServer::start(&options)?;
+pub fn serve(options: &LiveOptions, load: OptionLoader) -> Result<(), ServeError> {
+    let reloader = Reloader::new(load)
+        .map_err(|error| ServeError::System("cannot set up signals and notifications", error))?;
+    let mut live = LiveServer::start(&options.clone().effective(), reloader)?;
     let outcome = live.run();
     live.finish(outcome)
 }
@@ -82,7 +83,8 @@ struct LiveServer {
     effects: LiveEffects,
     clock: RealClock,
     poll: Poll,
-    listener: TcpListener,
+    listeners: Vec<TcpListener>,
+    reloader: Reloader,
     metrics: Option<MetricsPort>,
     signals: SignalFlags,
     rate_limiter: RateLimiter,
@@ -110,9 +112,10 @@ struct LiveServer {
 /// Methods for starting the server. The settings are validated, and the files and sockets opened,
 /// before the server begins to run.
 impl LiveServer {
-    fn start(options: &LiveOptions) -> Result<LiveServer, ServeError> {
+    fn start(options: &LiveOptions, reloader: Reloader) -> Result<LiveServer, ServeError> {
         let settings = &options.settings;
-        let config = settings.config().map_err(ServeError::Settings)?;
+        let config = options.config().map_err(ServeError::Settings)?;
+        privileges::lower(options)?;
         let statics = read_statics(&options.statics, settings.code_page)?;
         let hook = options.on_change.as_deref().map(Hook::start).transpose().map_err(|error| {
             ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
@@ -127,19 +130,18 @@ impl LiveServer {
         if let Some(old) = options.take_over {
             takeover::prepare(old, options, &config.profile)?;
         }
-        let [names, partners] = [settings.name_port, settings.replication_port]
-            .map(|port| SocketAddrV4::new(settings.listen, port));
-        let mut socket = sockets::name_socket(names).map_err(ServeError::Socket)?;
-        let mut listener = sockets::replication_socket(partners).map_err(ServeError::Socket)?;
+        let (mut socket, mut listeners) = privileges::as_root(|| listeners::bind(options))?;
+        privileges::give_up_root(options)?;
         let (store, recorder) = open_store(options, &config)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
+        privileges::restrict_files(options);
         back_up_restored(options, &store)?;
         let version = config.profile.version;
         let host = served_host(settings, config, loaded)
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
         let system_error = |what| move |error| ServeError::System(what, error);
-        let (poll, signals) = create_poll(&mut socket, &mut listener)
+        let (poll, signals) = create_poll(&mut socket, &mut listeners)
             .map_err(system_error("cannot create an event queue"))?;
         let registry =
             poll.registry().try_clone().map_err(system_error("cannot set up the event queue"))?;
@@ -177,7 +179,8 @@ impl LiveServer {
             effects,
             clock,
             poll,
-            listener,
+            listeners,
+            reloader,
             metrics,
             signals,
             rate_limiter: RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some()),
@@ -214,12 +217,15 @@ impl LiveServer {
         }
         self.commit_and_wait()?;
         self.input(HostInput::Boot);
+        let version = self.wins_server().core().profile.version;
+        let mut files = StaticFiles::parse(&statics, settings.code_page, version);
         for text in statics {
             if !is_imported(&text, self.wins_server()) {
                 self.input(HostInput::Statics { text: &text });
             }
         }
         self.commit_and_wait()?;
+        while !files.log_unlisted(self.wins_server(), &self.options) {}
         let (name, listen) = (&settings.name, settings.listen);
         let (names, replication) = (settings.name_port, settings.replication_port);
         tracing::info!(
@@ -235,7 +241,9 @@ impl LiveServer {
             );
         }
         self.warn_of_statics(settings);
-        if !listen.is_loopback() {
+        let others = &self.options.other_addresses;
+        others.iter().for_each(|address| tracing::info!("also listening at {address}"));
+        if let Some(listen) = [listen].iter().chain(others).find(|it| !it.is_loopback()) {
             tracing::warn!(
                 "{listen} is reachable from other computers; WINS has no authentication, so \
                  anyone who can reach it can register names"
@@ -319,6 +327,7 @@ impl LiveServer {
         if self.effects.now.time >= self.next_housekeeping {
             self.housekeeping();
         }
+        self.continue_reload();
         self.poll_commit(false)?;
         self.commit_if_due();
         self.back_up(false);
@@ -343,8 +352,8 @@ impl LiveServer {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
             return Duration::ZERO;
         }
-        let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
-        let at = deadlines.fold(self.next_housekeeping, SimTime::min);
+        let deadlines = [self.host.next_deadline(), self.lazy_due, self.reload_deadline()];
+        let at = deadlines.into_iter().flatten().fold(self.next_housekeeping, SimTime::min);
         Duration::from_nanos(at.since(self.update_clock().time).0)
     }
 
@@ -385,7 +394,8 @@ impl LiveServer {
             let partners = wins.map_or(&[][..], |wins| wins.replication().partners());
             let is_partner = |peer| partners.iter().any(|partner| partner.address == peer);
             let now = self.effects.now.time;
-            match self.effects.streams.accept(&self.listener, is_partner, now) {
+            let streams = &mut self.effects.streams;
+            match self.listeners.iter().find_map(|it| streams.accept(it, is_partner, now)) {
                 None => return,
                 Some((peer, Ok(stream))) => {
                     self.effects.counters.accepted += 1;
@@ -466,18 +476,6 @@ impl LiveServer {
         let LiveEffects { counters, streams, now, .. } = &self.effects;
         let waiting = self.host.answers_waiting();
         log::counters(counters, self.wins_server(), streams.len(), waiting, now.time);
-    }
-}
-
-/// Reloading.
-impl LiveServer {
-    /// Reads the configuration file and the static mappings again.
-    ///
-    /// # Errors
-    ///
-    /// Returns the reason if a file is invalid. The running settings then stay in place.
-    fn reload(&mut self) -> Result<(), String> {
-        Err("not implemented".into())
     }
 }
 
@@ -576,6 +574,9 @@ impl LiveServer {
 
     /// Stops the service, writing all changes to disk and closing the streams.
     fn finish(mut self, outcome: Result<(), ServeError>) -> Result<(), ServeError> {
+        if let Some(notifier) = &self.reloader.notifier {
+            notifier.stopping();
+        }
         let outcome = outcome.and_then(|()| {
             tracing::info!("stopping");
             self.input(HostInput::Stop);

@@ -5,13 +5,15 @@ use super::flood::DEFAULT_RATE;
 use super::log::LogFormat;
 use super::settings::Settings;
 use clap::Args;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use thiserror::Error;
 use winstorm_base::SimDuration;
 use winstorm_base::parse::parse_duration;
-use winstorm_netbios::wins::StoreError;
+use winstorm_netbios::wins::{StoreError, WinsConfig, is_host_address};
 
 /// The options of `winstorm serve wins` that are not part of its settings. `display_order` places
 /// each file option next to the related setting in the help.
@@ -23,6 +25,15 @@ pub struct LiveOptions {
     /// The database file. It is created if neither a database nor a backup exists.
     #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
+    /// The listen addresses after the first.
+    #[arg(skip)]
+    pub other_addresses: Vec<Ipv4Addr>,
+    /// The text of each option's values, by long name. A reload compares these to find the changes.
+    #[arg(skip)]
+    pub values: BTreeMap<String, Vec<OsString>>,
+    /// Run as this user and its primary group. Root is used only to bind the ports.
+    #[arg(long, value_name = "NAME", display_order = 1)]
+    pub user: Option<String>,
     /// Copy the database of this WINS server by pull replication. If --listen is the same address,
     /// wait until this computer has the address, then continue as the same owner. Otherwise, become
     /// the server's partner.
@@ -66,6 +77,43 @@ pub struct LiveOptions {
     /// Serve Prometheus metrics at /metrics on this address and port, such as 127.0.0.1:9137.
     #[arg(long, value_name = "IP:PORT", conflicts_with = "salvage")]
     pub metrics: Option<SocketAddr>,
+}
+
+/// Reads the options again for a reload, or returns the text of all errors in them.
+pub type OptionLoader = Box<dyn Fn() -> Result<LiveOptions, String>>;
+
+impl LiveOptions {
+    /// Returns the options with the settings that `--backup` and `--take-over` imply.
+    pub fn effective(mut self) -> LiveOptions {
+        if self.backup.is_none() {
+            self.settings.backup_every_ns = None;
+        }
+        let Settings { listen, partners, .. } = &mut self.settings;
+        partners.extend(self.take_over.filter(|old| old != listen && !partners.contains(old)));
+        self
+    }
+
+    /// Validates the settings and the listen addresses, and returns the server's configuration.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for every invalid option.
+    pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
+        let config = self.settings.config();
+        let mut errors = config.as_ref().err().cloned().unwrap_or_default();
+        for (at, address) in self.other_addresses.iter().enumerate() {
+            if address.is_unspecified() || !is_host_address(*address) {
+                errors.push(format!("--listen {address} is not a valid host address"));
+            } else if *address == self.settings.listen
+                || self.other_addresses[..at].contains(address)
+            {
+                errors.push(format!("--listen {address} is listed twice"));
+            } else if self.settings.partners.contains(address) {
+                errors.push(format!("--partner {address} is this server's own address"));
+            }
+        }
+        if errors.is_empty() { config } else { Err(errors) }
+    }
 }
 
 fn flood_help() -> String {

@@ -10,7 +10,7 @@ pub(super) use system::{SignalWaker, is_executable};
 mod system {
     use mio::net::UnixStream;
     use mio::{Interest, Registry, Token};
-    use signal_hook::consts::{SIGINT, SIGTERM, SIGUSR1};
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2};
     use std::fs::{File, Metadata};
     use std::io::{self, Read};
     use std::os::unix::fs::{FileExt, MetadataExt};
@@ -47,8 +47,8 @@ mod system {
     pub(crate) struct SignalWaker(UnixStream);
 
     impl SignalWaker {
-        /// Creates a waker that wakes the event loop on SIGINT, SIGTERM and SIGUSR1. SIGUSR1 also
-        /// sets the `counters` flag to `true`.
+        /// Creates a waker that wakes the event loop on SIGHUP, SIGINT, SIGTERM, SIGUSR1 and
+        /// SIGUSR2. SIGUSR1 also sets the `counters` flag to `true`.
         pub(crate) fn new(
             registry: &Registry,
             token: Token,
@@ -57,7 +57,7 @@ mod system {
             let (wakes, sender) = std::os::unix::net::UnixStream::pair()?;
             wakes.set_nonblocking(true)?;
             signal_hook::flag::register(SIGUSR1, counters)?;
-            for signal in [SIGINT, SIGTERM, SIGUSR1] {
+            for signal in [SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2] {
                 signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
             }
             let mut wakes = UnixStream::from_std(wakes);

@@ -9,6 +9,7 @@
 //! payload  datagram: address(4) port(2) length(varint) bytes    stream opened: stream(4) address(4)
 //!          stream data: stream(4) length(varint) bytes          other stream events: stream(4)
 //!          static mappings: length(varint) text                 durable: 1 checkpoint | 2 next(1)
+//!          reloaded settings or mapping: length(varint) bytes
 //!          others: none
 //! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
 //! ```
@@ -63,6 +64,8 @@ const STATICS: u8 = 12;
 const BACKUP_DONE: u8 = 13;
 const BACKUP_FAILED: u8 = 14;
 const BOOT: u8 = 15;
+const SETTINGS: u8 = 20;
+const MAPPING: u8 = 21;
 const END: u8 = 0xFF;
 
 /// The JSON header of a recording.
@@ -271,6 +274,8 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
         HostInput::BackupDone { ok: true } => (BACKUP_DONE, "the end of a backup"),
         HostInput::BackupDone { ok: false } => (BACKUP_FAILED, "the end of a backup"),
         HostInput::Statics { .. } => (STATICS, "an import of static mappings"),
+        HostInput::Settings { .. } => (SETTINGS, "reloaded settings"),
+        HostInput::Mapping { .. } => (MAPPING, "a reloaded static mapping"),
     }
 }
 
@@ -297,6 +302,9 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
         | HostInput::StreamRefused { stream }
         | HostInput::StreamClosed { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),
         HostInput::Statics { text } => push_bytes(text, out),
+        HostInput::Settings { json: bytes } | HostInput::Mapping { bytes } => {
+            push_bytes(bytes, out)
+        }
         HostInput::Durable { checkpoint, next } => {
             out.push(u8::from(checkpoint) | u8::from(next) << 1);
         }

@@ -23,7 +23,8 @@ use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
 /// in nanoseconds.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
 pub struct Settings {
-    /// The IP address to listen on. It also identifies this server to its partners.
+    /// The IP address to listen on. Can be repeated. The first address also identifies this server
+    /// to its partners.
     #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
     pub listen: Ipv4Addr,
     /// This server's NetBIOS name. Defaults to the computer name.

@@ -2,13 +2,17 @@
 //! static mappings.
 
 use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
+use super::hook::Hook;
+use super::listeners::NameSockets;
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
+use super::privileges::find_user;
 use super::record::Recorder;
 use super::restore::{restore, sync_parent_dir, unused_path};
+use super::static_files::is_stored;
 use super::store_file::{StoreFile, journal_path};
-use mio::net::{TcpListener, UdpSocket};
+use mio::net::TcpListener;
 use mio::{Interest, Poll, Registry, Token};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use std::io;
@@ -17,10 +21,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, StoreOptions, WinsConfig,
-    WinsServer, WinsStore, lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+    LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsServer, WinsStore, lmhosts_warnings,
+    mappings_from_lmhosts, parse_lmhosts,
 };
-use winstorm_wire::{CodePage, ScopeId};
+use winstorm_wire::CodePage;
 
 /// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
 const SKIPS_SHOWN: usize = 20;
@@ -46,6 +50,22 @@ impl SignalFlags {
         let waker = SignalWaker::new(registry, token, counters.clone())?;
         Ok(SignalFlags { stop, counters, waker })
     }
+}
+
+/// Implements `--check-config`: checks the options and the files that the server reads. Opens no
+/// socket and no database, so it can run beside the server.
+///
+/// # Errors
+///
+/// Returns the error that would prevent the server from starting.
+pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
+    options.clone().effective().config().map_err(ServeError::Settings)?;
+    find_user(options)?;
+    read_statics(&options.statics, options.settings.code_page)?;
+    if let Some(program) = &options.on_change {
+        Hook::start(program).map_err(|error| ServeError::Hook(program.clone(), error))?;
+    }
+    Ok(())
 }
 
 /// Opens the database and, if requested, starts a recording from its current contents.
@@ -176,15 +196,17 @@ pub(super) fn finish_recording(
     Ok(())
 }
 
-/// Creates an event queue with both sockets and the signals registered.
+/// Creates an event queue with all sockets and the signals registered.
 pub(super) fn create_poll(
-    names: &mut UdpSocket,
-    replication: &mut TcpListener,
+    names: &mut NameSockets,
+    replication: &mut [TcpListener],
 ) -> io::Result<(Poll, SignalFlags)> {
     let poll = Poll::new()?;
     let registry = poll.registry();
-    registry.register(names, NAMES, Interest::READABLE)?;
-    registry.register(replication, REPLICATION, Interest::READABLE)?;
+    names.register(registry, NAMES)?;
+    for listener in replication {
+        registry.register(listener, REPLICATION, Interest::READABLE)?;
+    }
     let signals = SignalFlags::new(registry, SIGNALS)?;
     Ok((poll, signals))
 }
@@ -222,20 +244,6 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
 /// Such a file need not be imported again. Importing it would assign new versions to unchanged
 /// records at every restart.
 pub(super) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
-    let (core, page) = (server.core(), server.code_page);
-    let Ok((entries, _)) = parse_lmhosts(text, page) else { return false };
-    let is_stored = |mapping: &StaticMapping| {
-        // If the list exceeds a record's capacity, only the newest addresses are stored.
-        let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));
-        mapping.names(core.profile.version).all(|name| {
-            core.names.get(&name, &ScopeId::none()).is_some_and(|stored| {
-                stored.is_static()
-                    && stored.owner == core.own
-                    && stored.state == RecordState::Active
-                    && stored.kind == mapping.kind.kind()
-                    && (stored.kind == NameKind::Group || kept().all(|&a| stored.has_address(a)))
-            })
-        })
-    };
-    mappings_from_lmhosts(&entries).iter().all(is_stored)
+    let Ok((entries, _)) = parse_lmhosts(text, server.code_page) else { return false };
+    mappings_from_lmhosts(&entries).iter().all(|mapping| is_stored(mapping, server))
 }

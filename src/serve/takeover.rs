@@ -10,6 +10,7 @@ use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};
 use super::partner::{PullOptions, RECORDS_MAX, pull};
+use super::privileges::as_root;
 use super::settings::Settings;
 use super::store_file::{StoreFile, has_content, journal_path};
 use super::{scrape, sockets};
@@ -167,8 +168,8 @@ fn wait_for_address(
 /// Any other socket error gives `false`, and is reported when the server starts.
 fn is_held_elsewhere(settings: &Settings) -> bool {
     let at = |port| SocketAddrV4::new(settings.listen, port);
-    sockets::tcp(at(settings.replication_port))
-        .and_then(|_| sockets::udp(at(settings.name_port), true))
+    let (tcp, udp) = (at(settings.replication_port), at(settings.name_port));
+    as_root(|| sockets::tcp(tcp).and_then(|_| sockets::udp(udp, true)))
         .is_err_and(|it| matches!(it.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse))
 }
 

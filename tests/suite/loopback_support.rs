@@ -10,7 +10,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::process::Child;
+use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use winstorm_wire::name_service::compose::{Claim, Responder};
@@ -89,7 +89,13 @@ impl Server {
 
     /// Starts a server without waiting for it.
     pub(crate) fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let mut child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
+        let command = winstorm(&Server::arguments(address, &folder.store(), options));
+        Server::from_command(address, command)
+    }
+
+    /// Runs `command`, which must become a server at `address`, without waiting for it.
+    pub(crate) fn from_command(address: Ipv4Addr, mut command: Command) -> Server {
+        let mut child = command.start();
         let log = Arc::new(Mutex::new(Vec::new()));
         let (stderr, lines) = (child.stderr.take().expect("a pipe"), log.clone());
         #[allow(clippy::disallowed_methods)] // the log is read while the server runs
@@ -122,6 +128,16 @@ impl Server {
         self.log.lock().expect("the lock is not poisoned").clone()
     }
 
+    #[allow(dead_code, reason = "used only by tests/daemon")]
+    pub(crate) fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Sends the named signal, such as `HUP`.
+    pub(crate) fn signal(&self, signal: &str) {
+        send_signal(&self.child, signal);
+    }
+
     /// Stops the server with `signal`. Returns its exit code, or `None` if the signal killed it.
     pub(crate) fn stop(mut self, signal: &str) -> Option<i32> {
         send_signal(&self.child, signal);
@@ -134,7 +150,7 @@ impl Server {
     pub(crate) fn counters(&self) -> Value {
         let shown = |log: &[String]| log.iter().filter(|line| line.contains("uptime_s")).count();
         let before = shown(&self.log());
-        send_signal(&self.child, "USR1");
+        self.signal("USR1");
         wait_for("the counters", || shown(&self.log()) > before);
         let line = self.log().into_iter().rfind(|line| line.contains("uptime_s"));
         let line = line.unwrap_or_default();

@@ -208,6 +208,11 @@ impl NameHost {
         self.server.as_ref().map(|server| &server.wins)
     }
 
+    /// Returns the WINS server, so that its security settings can be changed.
+    pub fn wins_mut(&mut self) -> Option<&mut WinsServer> {
+        self.server.as_mut().map(|server| &mut server.wins)
+    }
+
     /// Returns whether any store operation has been submitted that is not yet part of a commit.
     #[inline]
     pub fn is_dirty(&self) -> bool {

@@ -34,6 +34,13 @@ impl Backups {
         }
     }
 
+    /// Schedules the next backup after the interval has changed.
+    pub(super) fn reschedule(&mut self, core: &Core, now: Now) {
+        if !self.under_way {
+            self.schedule(TimerPhase::ZERO, core, now);
+        }
+    }
+
     fn schedule(&mut self, phase: TimerPhase, core: &Core, now: Now) {
         let settings = core.profile.backup.filter(|backup| !backup.every.is_zero());
         self.next = settings.map(|backup| now.time + phase.first_wait(backup.every));

@@ -89,6 +89,8 @@ pub enum WinsInput<'a> {
     },
     /// An administrator performed an action.
     Operator(OperatorAction),
+    /// Replace the profile and the partners of the running server. The address does not change.
+    Reconfigure(&'a super::WinsConfig),
 }
 
 /// An action that an administrator can perform on a WINS server.

@@ -129,7 +129,7 @@ impl StaticMapping {
     /// Splits the mapping into several mappings, each with few enough addresses to fit in one
     /// record. If the mappings are added to the database in order, later addresses replace the
     /// oldest ones (Q140064).
-    pub(super) fn split_to_fit(self) -> Vec<StaticMapping> {
+    pub fn split_to_fit(self) -> Vec<StaticMapping> {
         let addresses = self.addresses.chunks(super::MEMBERS_MAX);
         addresses.map(|part| StaticMapping { addresses: part.to_vec(), ..self.clone() }).collect()
     }

@@ -94,6 +94,11 @@ impl Scavenger {
         earliest(&[chunk, self.resume_at, self.next_pass, self.next_owner_cleanup])
     }
 
+    /// Brings the next pass forward if the scavenging period has become shorter than the wait.
+    pub(super) fn reschedule(&mut self, core: &Core, now: Now) {
+        self.next_pass = self.next_pass.map(|at| at.min(now.time + core.profile.scavenge_period()));
+    }
+
     /// Starts a pass at an administrator's request, or queues it if a pass is in progress.
     pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
         self.request_pass(PassRequest { manual: true, force, verify_only: false }, ctx);

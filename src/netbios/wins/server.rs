@@ -340,6 +340,24 @@ impl WinsServer {
         }
     }
 
+    /// Applies a new configuration. Replication and backups keep their schedules unless their own
+    /// settings have changed.
+    fn reconfigure(&mut self, config: &WinsConfig, now: Now, out: &mut Outbox<WinsOutput>) {
+        let old = std::mem::replace(&mut self.core.profile, config.profile.clone());
+        // Setting the partners also closes the associations of servers that are not partners.
+        if config.partners != self.replication.partners()
+            || config.profile.only_configured_partners != old.only_configured_partners
+        {
+            self.operate(OperatorAction::SetPartners(config.partners.clone()), now, out);
+        } else {
+            self.fit_intervals(out);
+        }
+        if config.profile.backup != old.backup {
+            self.backups.reschedule(&self.core, now);
+        }
+        self.scavenger.reschedule(&self.core, now);
+    }
+
     /// Runs the work that the server's components queued for each other, and reserves more versions
     /// if necessary.
     fn run_deferred_work(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
@@ -384,6 +402,7 @@ impl Machine for WinsServer {
             WinsInput::Durable { ticket } => self.core.durable(ticket),
             WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),
             WinsInput::Operator(action) => self.operate(action, now, out),
+            WinsInput::Reconfigure(config) => self.reconfigure(config, now, out),
         }
         if self.running {
             self.run_deferred_work(now, out);

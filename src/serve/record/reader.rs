@@ -202,6 +202,8 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
         BACKUP_FAILED => HostInput::BackupDone { ok: false },
         BOOT => HostInput::Boot,
         STATICS => HostInput::Statics { text: length_prefixed(r)? },
+        SETTINGS => HostInput::Settings { json: length_prefixed(r)? },
+        MAPPING => HostInput::Mapping { bytes: length_prefixed(r)? },
         _ => return Err(BadEntry::Damaged("unknown input type")),
     })
 }
@@ -266,6 +268,8 @@ mod tests {
             HostInput::BackupDone { ok: true },
             HostInput::BackupDone { ok: false },
             HostInput::Statics { text: b"10.0.0.1 A" },
+            HostInput::Settings { json: b"{}" },
+            HostInput::Mapping { bytes: &[1, 2, 3] },
         ];
         for before in inputs {
             let mut payload = Vec::new();

@@ -1,0 +1,251 @@
+//! Reloads the configuration file and the static mappings, and reports the state to systemd.
+//!
+//! A reload changes nothing until every file has been read and found valid. Large static files are
+//! read on a separate thread, and their mappings are entered a few at a time.
+
+use super::LiveServer;
+use crate::flood::{DEFAULT_RATE, RateLimiter};
+use crate::input::{HostInput, encode_mapping};
+use crate::options::{LiveOptions, OptionLoader};
+use crate::startup::read_statics;
+use crate::static_files::{StaticFiles, is_stored};
+use crate::systemd::Notifier;
+use signal_hook::consts::{SIGHUP, SIGUSR1, SIGUSR2};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{Builder, JoinHandle};
+use std::{fmt, io};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::wins::VERSION_RESERVE;
+
+/// The options that a reload can change. A change of any other option is refused.
+const RELOADABLE: &[&str] = &[
+    "allow-domain-register",
+    "allow-query",
+    "allow-register",
+    "any-partner",
+    "any-partner-writes",
+    "backup-every",
+    "burst-queue",
+    "counters-every",
+    "extinction",
+    "extinction-timeout",
+    "flood-limit",
+    "max-records",
+    "max-records-per-client",
+    "migrate-on",
+    "only-dynamic",
+    "own-address-only",
+    "partner",
+    "pull-interval",
+    "push-after",
+    "query-ttl",
+    "renewal",
+    "static",
+    "verification",
+];
+/// The maximum total size, in bytes, of static files that the event loop reads itself.
+const INLINE_BYTES_MAX: u64 = 128 << 10;
+/// Maximum number of static mappings handled in one iteration of the event loop.
+const MAPPINGS_PER_STEP: usize = 128;
+/// The interval at which a reload that is waiting for its thread or for the disk checks again.
+const POLL_INTERVAL: SimDuration = SimDuration::from_millis(10);
+
+/// The validated result of reading all files.
+type Loaded = (LiveOptions, StaticFiles);
+
+/// The state of reloading.
+pub(super) struct Reloader {
+    load: OptionLoader,
+    /// Set by SIGHUP.
+    requested: Arc<AtomicBool>,
+    /// The thread that is reading large static files.
+    reader: Option<JoinHandle<Result<Loaded, String>>>,
+    /// The comparison of the database with the static files, while it is in progress.
+    statics: Option<StaticFiles>,
+    /// Whether the most recent reload failed.
+    has_failed: bool,
+    pub(super) notifier: Option<Notifier>,
+}
+
+impl Reloader {
+    /// Installs the SIGHUP handler, and keeps SIGUSR1 and SIGUSR2 from terminating a server that is
+    /// still starting.
+    pub(super) fn new(load: OptionLoader) -> io::Result<Reloader> {
+        let requested = Arc::new(AtomicBool::new(false));
+        signal_hook::flag::register(SIGHUP, requested.clone())?;
+        for signal in [SIGUSR1, SIGUSR2] {
+            signal_hook::flag::register(signal, Arc::default())?;
+        }
+        let notifier = Notifier::from_environment()?;
+        Ok(Reloader { load, requested, reader: None, statics: None, has_failed: false, notifier })
+    }
+}
+
+impl fmt::Debug for Reloader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reloader").field("has_failed", &self.has_failed).finish_non_exhaustive()
+    }
+}
+
+impl LiveServer {
+    /// Reads the configuration file and the static mappings again, and logs the outcome.
+    ///
+    /// If the static files are large, returns `Ok` while they are still being read, and only the
+    /// log shows the outcome.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if a file is invalid or a change requires a restart. The running settings
+    /// then stay in place.
+    pub(super) fn reload(&mut self) -> Result<(), String> {
+        if self.reloader.reader.is_some() {
+            return Err("the previous reload is still reading the --static files".into());
+        }
+        if let Some(notifier) = &self.reloader.notifier {
+            notifier.reloading();
+        }
+        self.read_files().transpose().map_or(Ok(()), |loaded| self.finish_reload(loaded))
+    }
+
+    /// Handles SIGHUP, advances a reload in progress, and reports to systemd if a report is due.
+    pub(super) fn continue_reload(&mut self) {
+        // Errors have already been logged, and there is no caller to return them to.
+        if let Some(reader) = self.reloader.reader.take_if(|it| it.is_finished()) {
+            let panicked = |_| Err("the thread that reads the --static files failed".into());
+            let _ = self.finish_reload(reader.join().unwrap_or_else(panicked));
+        }
+        if self.reloader.reader.is_none() && self.reloader.requested.swap(false, Ordering::Relaxed)
+        {
+            let _ = self.reload();
+        }
+        self.compare_statics();
+        if self.next_report().is_some_and(|at| at <= self.effects.now.time) {
+            self.report_status();
+        }
+    }
+
+    /// Returns the time at which [`LiveServer::continue_reload`] has work to do.
+    pub(super) fn reload_deadline(&self) -> Option<SimTime> {
+        let Reloader { reader, statics, .. } = &self.reloader;
+        let now = self.effects.now.time;
+        if statics.as_ref().is_some_and(|it| it.mappings.len() == 0 || self.has_spare_versions()) {
+            Some(now)
+        } else if statics.is_some() || reader.is_some() {
+            Some(now + POLL_INTERVAL)
+        } else {
+            self.next_report()
+        }
+    }
+
+    /// Reads and validates all files. Returns `None` if a thread has been started to finish this.
+    fn read_files(&mut self) -> Result<Option<Loaded>, String> {
+        let mut options = (self.reloader.load)()?.effective();
+        let refused = changed_options(&self.options, &options).into_iter();
+        let refused = refused.filter(|option| !RELOADABLE.contains(option)).map(|option| {
+            let [old, new] = [&self.options, &options].map(|it| shown_value(it, option));
+            format!("changing `{option}` from {old} to {new} requires a restart")
+        });
+        let refused = Vec::from_iter(refused);
+        if !refused.is_empty() {
+            return Err(refused.join("; "));
+        }
+        // The defaults of these two settings can differ each time that the options are parsed.
+        options.settings.seed = self.options.settings.seed;
+        options.settings.name.clone_from(&self.options.settings.name);
+        let version = options.config().map_err(|all| all.join("; "))?.profile.version;
+        // A pipe has no size, and opening it may block.
+        let sizes = options.statics.iter().filter_map(|path| path.metadata().ok());
+        let sizes = sizes.map(|it| if it.is_file() { it.len() } else { u64::MAX });
+        let is_small = sizes.fold(0, u64::saturating_add) <= INLINE_BYTES_MAX;
+        let read = move || {
+            let page = options.settings.code_page;
+            let texts = read_statics(&options.statics, page).map_err(|error| error.to_string())?;
+            Ok((options, StaticFiles::parse(&texts, page, version)))
+        };
+        if is_small {
+            return read().map(Some);
+        }
+        let reader = Builder::new().name("reload".into()).spawn(read);
+        self.reloader.reader = Some(reader.map_err(|why| format!("cannot start a thread: {why}"))?);
+        tracing::info!("reading the --static files in the background");
+        Ok(None)
+    }
+
+    fn finish_reload(&mut self, loaded: Result<Loaded, String>) -> Result<(), String> {
+        let outcome = loaded.map(|(options, statics)| self.apply_reload(options, statics));
+        if let Err(why) = &outcome {
+            tracing::error!("reload failed; the running settings are unchanged: {why}");
+        }
+        self.reloader.has_failed = outcome.is_err();
+        self.report_status();
+        outcome
+    }
+
+    fn apply_reload(&mut self, options: LiveOptions, statics: StaticFiles) {
+        let old = std::mem::replace(&mut self.options, options);
+        if self.options.settings != old.settings {
+            let json = serde_json::to_vec(&self.options.settings).expect("plain values");
+            self.input(HostInput::Settings { json: &json });
+        }
+        let LiveOptions { flood_limit: limit, counters_every: every, .. } = self.options;
+        if limit != old.flood_limit {
+            self.rate_limiter = RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some());
+        }
+        if every != old.counters_every {
+            self.next_counters = self.effects.now.time + every.unwrap_or(SimDuration::MAX);
+        }
+        self.reloader.statics = Some(statics);
+        self.compare_statics();
+        let changed = Vec::from_iter(changed_options(&old, &self.options)).join(",");
+        tracing::info!(changed = (!changed.is_empty()).then_some(changed), "reloaded");
+    }
+
+    /// Performs one step of the comparison of the database with the static files.
+    fn compare_statics(&mut self) {
+        let Some(mut statics) = self.reloader.statics.take() else { return };
+        if self.has_spare_versions() {
+            for mapping in statics.mappings.by_ref().take(MAPPINGS_PER_STEP) {
+                if !is_stored(&mapping, self.wins_server()) {
+                    for part in mapping.split_to_fit() {
+                        self.input(HostInput::Mapping { bytes: &encode_mapping(&part) });
+                    }
+                }
+            }
+        }
+        if statics.mappings.len() > 0 || !statics.log_unlisted(self.wins_server(), &self.options) {
+            self.reloader.statics = Some(statics);
+        }
+    }
+
+    /// Returns `true` if mappings can be entered without using up the version IDs that clients
+    /// need. Otherwise, a commit must reserve more of them first.
+    fn has_spare_versions(&self) -> bool {
+        self.wins_server().core().versions_available() > VERSION_RESERVE / 4
+    }
+
+    fn next_report(&self) -> Option<SimTime> {
+        self.reloader.notifier.as_ref().map(Notifier::next_report)
+    }
+
+    fn report_status(&mut self) {
+        let Some(mut notifier) = self.reloader.notifier.take() else { return };
+        let mut status = vec![format!("serving {} records", self.wins_server().core().names.len())];
+        status.extend(self.health_problems());
+        status.extend(self.reloader.has_failed.then(|| "the last reload failed".into()));
+        notifier.report(&status.join("; "), self.reloader.reader.is_none(), self.effects.now.time);
+        self.reloader.notifier = Some(notifier);
+    }
+}
+
+/// Returns the long names of the options whose values differ.
+fn changed_options<'a>(old: &'a LiveOptions, new: &'a LiveOptions) -> BTreeSet<&'a str> {
+    let all = old.values.keys().chain(new.values.keys()).map(String::as_str);
+    all.filter(|&option| old.values.get(option) != new.values.get(option)).collect()
+}
+
+fn shown_value(options: &LiveOptions, option: &str) -> String {
+    let Some(values) = options.values.get(option) else { return "its default".into() };
+    Vec::from_iter(values.iter().map(|value| value.to_string_lossy())).join(", ")
+}

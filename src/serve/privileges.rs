@@ -1,0 +1,121 @@
+//! Implements `--user`, and keeps the server's files private.
+//!
+//! The server changes its effective user before it touches any file. It returns to root only to
+//! bind its ports, and then gives up root permanently. The two steps are separate because
+//! `--take-over` writes a database long before the ports can be bound.
+
+use super::backups::backup_generations;
+use super::options::{LiveOptions, ServeError};
+use super::store_file::{backup_temp_path, folder_of, journal_path};
+use nix::sys::stat::{Mode, umask};
+use nix::unistd::{Uid, User, geteuid, getuid, seteuid, setgid, setgroups, setuid};
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+/// The most permissive mode that a file of the server may have.
+const FILE_MODE_MAX: u32 = 0o640;
+
+/// Makes new files private, and permanently switches to the user that `--user` names, if any.
+///
+/// # Errors
+///
+/// Returns an error if the user does not exist or the process may not change its user.
+pub fn drop_privileges(options: &LiveOptions) -> Result<(), ServeError> {
+    lower(options)?;
+    give_up_root(options)
+}
+
+/// Looks up the user that `--user` names, by name or by number.
+pub(super) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeError> {
+    let Some(name) = &options.user else { return Ok(None) };
+    let found = match name.parse() {
+        Ok(number) => User::from_uid(Uid::from_raw(number)),
+        Err(_) => User::from_name(name),
+    };
+    let user = found.map_err(|error| ServeError::System("cannot look up --user", error.into()))?;
+    let unknown = || ServeError::Settings(vec![format!("--user {name}: no such user")]);
+    user.map(Some).ok_or_else(unknown)
+}
+
+/// Makes new files private, drops the supplementary groups, and changes the group and the effective
+/// user. [`as_root`] still works afterward.
+pub(super) fn lower(options: &LiveOptions) -> Result<(), ServeError> {
+    let private = Mode::S_IWGRP | Mode::S_IRWXO;
+    umask(umask(private) | private);
+    let Some(user) = find_user(options)? else { return Ok(()) };
+    if getuid().is_root() {
+        let changed =
+            setgroups(&[]).and_then(|()| setgid(user.gid)).and_then(|()| seteuid(user.uid));
+        changed.map_err(cannot_switch)
+    } else if getuid() == user.uid {
+        Ok(())
+    } else {
+        let why = format!("--user {}: only root can switch to another user", user.name);
+        Err(ServeError::Settings(vec![why]))
+    }
+}
+
+/// Runs `bind` with the privileges that the process had at its start. Call this only between
+/// [`lower`] and [`give_up_root`].
+pub(super) fn as_root<T>(bind: impl FnOnce() -> T) -> T {
+    let user = geteuid();
+    let raised = getuid().is_root() && !user.is_root() && seteuid(getuid()).is_ok();
+    let result = bind();
+    if raised {
+        seteuid(user).expect("root can return to the user that it has already been");
+    }
+    result
+}
+
+/// Makes the change of user by [`lower`] permanent, which also clears all capabilities.
+pub(super) fn give_up_root(options: &LiveOptions) -> Result<(), ServeError> {
+    if options.user.is_none() {
+        return Ok(());
+    }
+    let user = geteuid();
+    // Only root's `setuid` changes the real and the saved user ID too.
+    seteuid(getuid()).and_then(|()| setuid(user)).map_err(cannot_switch)
+}
+
+/// Removes excess permissions from the server's existing files, and logs each change.
+///
+/// Call this only after the database has been opened, so that a mistyped path cannot change the
+/// mode of another program's file.
+pub(super) fn restrict_files(options: &LiveOptions) {
+    let mut files = vec![options.store.clone(), journal_path(&options.store)];
+    files.extend(options.record.clone());
+    files.extend(set_aside(&options.store));
+    if let Some(backup) = &options.backup {
+        files.extend(backup_generations(backup));
+        files.push(backup_temp_path(backup));
+        files.extend(set_aside(backup));
+    }
+    for file in files {
+        let Some(found) = fs::metadata(&file).ok().filter(fs::Metadata::is_file) else { continue };
+        let old = found.permissions().mode() & 0o7777;
+        let (new, path) = (old & FILE_MODE_MAX, file.display());
+        if new != old {
+            match fs::set_permissions(&file, Permissions::from_mode(new)) {
+                Ok(()) => tracing::info!("changed the mode of {path} from {old:04o} to {new:04o}"),
+                Err(error) => tracing::warn!("cannot change the mode {old:04o} of {path}: {error}"),
+            }
+        }
+    }
+}
+
+/// Returns the damaged or unidentified copies of `file` that the server has renamed.
+fn set_aside(file: &Path) -> impl Iterator<Item = PathBuf> {
+    let prefix = format!("{}.", file.file_name().unwrap_or_default().display());
+    let is_copy = move |name: &str| {
+        let rest = name.strip_prefix(&prefix).unwrap_or_default();
+        rest.split(['.', '-']).any(|word| word == "damaged" || word == "old")
+    };
+    let entries = fs::read_dir(folder_of(file)).into_iter().flatten().flatten();
+    let files = entries.filter(|it| it.file_type().is_ok_and(|kind| kind.is_file()));
+    files.filter(move |it| is_copy(&it.file_name().to_string_lossy())).map(|it| it.path())
+}
+
+fn cannot_switch(error: nix::Error) -> ServeError {
+    ServeError::System("cannot switch to --user", error.into())
+}
