@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 
-# Runs the server command $2 on 127.0.0.1 in the root $1, restarts it, and then runs the remaining arguments.
+# Runs the server command $2 on 127.0.0.1 in the root $1, restarts and reloads it, and then runs the remaining arguments.
 serves() {
     unshare --net --pid --fork --kill-child --mount-proc="$1/proc" bash -eus "$@" <<'TRY'
 root=$1 command=$2
@@ -24,6 +24,7 @@ start
 chroot "$root" winstorm register KEPT 192.0.2.7 --server 127.0.0.1
 stop
 start
+kill -HUP $!
 chroot "$root" winstorm query KEPT --server 127.0.0.1
 chroot "$root" "$@"
 stop
@@ -44,7 +45,8 @@ complaints=$(chroot "$root" systemd-analyze verify winstorm-wins.service 2>&1)
 # What systemd would do for the unit: a folder, a user, one capability, the settings.
 install -d -o 65534 "$root/var/lib/winstorm"
 user="setpriv --reuid 65534 --no-new-privs --inh-caps +net_bind_service --ambient-caps +net_bind_service"
-set -a; . "$root/etc/default/winstorm-wins"; OPTIONS="--metrics 127.0.0.1:9137"; set +a
+sed -i 's/^#metrics/metrics/' "$root/etc/winstorm/wins.toml"
+chroot "$root" winstorm serve wins --config /etc/winstorm/wins.toml --check-config
 serves "$root" "$user $(sed -n 's/^ExecStart=//p' packaging/winstorm-wins.service)" \
     sh -c 'curl -fsS --noproxy "*" 127.0.0.1:9137/metrics | python3 -c "
 import sys, prometheus_client.parser as parser
@@ -52,7 +54,7 @@ found = {it.name: it for it in parser.text_fd_to_metric_families(sys.stdin)}
 assert found[sys.argv[1]].samples[0].value > 0
 print(*found)" winstorm_wins_records'
 chroot "$root" dpkg --purge winstorm
-[ ! -e "$root/etc/default/winstorm-wins" ]
+[ ! -e "$root/etc/winstorm/wins.toml" ]
 [ -s "$root/var/lib/winstorm/wins.redb" ]
 
 echo "== the container"
