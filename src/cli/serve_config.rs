@@ -71,7 +71,7 @@ impl WinsArguments {
         given.retain(|entry| !self.flags.iter().any(|flag| overrides(flag, entry, &command)));
         given.extend(self.flags.iter().cloned());
         if !given.iter().any(|it| it.long == "store") {
-            if !table.entries.iter().any(|entry| entry.key == "store") {
+            if !table.entries.iter().any(|it| nearest(&it.key, ["store"].into_iter()).is_some()) {
                 let hint = "add `store = \"FILE\"`, the path of the database";
                 errors.refuse(document::span_of(0, 0..0), "`store` is missing", hint);
             }
@@ -86,8 +86,8 @@ impl WinsArguments {
 impl Args for WinsArguments {
     fn augment_args(command: Command) -> Command {
         let config = Arg::new("config").long("config").value_name("FILE").display_order(0).help(
-            "Read options from this TOML file, whose keys are the names of the options. Options \
-             on the command line override the file. SIGHUP reloads it",
+            "Read options from this TOML file, which SIGHUP reloads. Its keys are the names of the \
+             options. Options on the command line override the file",
         );
         let check = Arg::new("check_config")
             .long("check-config")
@@ -219,7 +219,7 @@ fn overrides(flag: &GivenOption, entry: &GivenOption, command: &Command) -> bool
     one == other || (is_mode && (excludes(one, other) || excludes(other, one)))
 }
 
-/// Converts an entry of the file to arguments. Adds every mistake in the entry to `errors`.
+/// Converts an entry of the file to arguments. Adds every error in the entry to `errors`.
 fn read_entry(
     entry: &Entry,
     command: &Command,

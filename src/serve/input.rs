@@ -151,7 +151,8 @@ pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut
             let Ok(settings) = serde_json::from_slice::<Settings>(json) else { return };
             let (Ok(config), Some(wins)) = (settings.config(), host.wins_mut()) else { return };
             apply_policy(&settings, wins);
-            return host.handle_wins(WinsInput::Reconfigure(&config), now, fx);
+            let WinsConfig { profile, partners, .. } = &config;
+            return host.handle_wins(WinsInput::Reconfigure { profile, partners }, now, fx);
         }
         HostInput::Mapping { bytes } => {
             let Some(mapping) = decode_mapping(bytes) else { return };

@@ -4,16 +4,19 @@
 pub use system::file_number;
 pub(super) use system::{EMPTY_FILE, read_exact_at, sync_folder, write_all_at};
 #[cfg(unix)]
-pub(super) use system::{SignalWaker, is_executable};
+pub(super) use system::{SignalWaker, is_executable, local_address, mode, reload_flag, set_mode};
 
 #[cfg(unix)]
 mod system {
     use mio::net::UnixStream;
     use mio::{Interest, Registry, Token};
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2};
-    use std::fs::{File, Metadata};
+    use socket2::SockAddr;
+    use std::ffi::OsString;
+    use std::fs::{File, Metadata, Permissions};
     use std::io::{self, Read};
-    use std::os::unix::fs::{FileExt, MetadataExt};
+    use std::os::unix::ffi::OsStringExt;
+    use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
     use std::path::Path;
     use std::sync::Arc;
     use std::sync::atomic::AtomicBool;
@@ -40,6 +43,35 @@ mod system {
 
     pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
         File::open(folder)?.sync_all()
+    }
+
+    /// Returns the permission bits of a file.
+    pub(crate) fn mode(file: &Metadata) -> u32 {
+        file.mode() & 0o7777
+    }
+
+    pub(crate) fn set_mode(file: &Path, mode: u32) -> io::Result<()> {
+        std::fs::set_permissions(file, Permissions::from_mode(mode))
+    }
+
+    /// Returns the address of a local socket. An initial `@` denotes the abstract namespace.
+    pub(crate) fn local_address(name: OsString) -> io::Result<SockAddr> {
+        let mut name = name.into_vec();
+        if let Some(first @ b'@') = name.first_mut() {
+            *first = 0;
+        }
+        SockAddr::unix(OsString::from_vec(name))
+    }
+
+    /// Returns a flag that SIGHUP sets. Also keeps SIGUSR1 and SIGUSR2 from terminating a server
+    /// that is still starting.
+    pub(crate) fn reload_flag() -> io::Result<Arc<AtomicBool>> {
+        let requested = Arc::new(AtomicBool::new(false));
+        signal_hook::flag::register(SIGHUP, requested.clone())?;
+        for signal in [SIGUSR1, SIGUSR2] {
+            signal_hook::flag::register(signal, Arc::default())?;
+        }
+        Ok(requested)
     }
 
     /// Interrupts polling when a signal arrives.

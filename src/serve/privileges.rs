@@ -6,11 +6,11 @@
 
 use super::backups::backup_generations;
 use super::options::{LiveOptions, ServeError};
+use super::platform::{mode, set_mode};
 use super::store_file::{backup_temp_path, folder_of, journal_path};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{Uid, User, geteuid, getuid, seteuid, setgid, setgroups, setuid};
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The most permissive mode that a file of the server may have.
@@ -93,10 +93,10 @@ pub(super) fn restrict_files(options: &LiveOptions) {
     }
     for file in files {
         let Some(found) = fs::metadata(&file).ok().filter(fs::Metadata::is_file) else { continue };
-        let old = found.permissions().mode() & 0o7777;
+        let old = mode(&found);
         let (new, path) = (old & FILE_MODE_MAX, file.display());
         if new != old {
-            match fs::set_permissions(&file, Permissions::from_mode(new)) {
+            match set_mode(&file, new) {
                 Ok(()) => tracing::info!("changed the mode of {path} from {old:04o} to {new:04o}"),
                 Err(error) => tracing::warn!("cannot change the mode {old:04o} of {path}: {error}"),
             }

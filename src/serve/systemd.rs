@@ -3,11 +3,10 @@
 //! The socket is non-blocking, unlike that of `sd_notify::notify`, so that a busy service manager
 //! cannot stop the event loop.
 
+use super::platform::local_address;
 use sd_notify::NotifyState;
 use socket2::{Domain, SockAddr, Socket, Type};
-use std::ffi::OsString;
 use std::io;
-use std::os::unix::ffi::OsStringExt;
 use winstorm_base::{SimDuration, SimTime};
 
 /// The maximum interval between two reports. A short `WatchdogSec` reduces it.
@@ -26,12 +25,7 @@ impl Notifier {
     /// Returns a notifier, or `None` if no service manager expects notifications.
     pub(super) fn from_environment() -> io::Result<Option<Notifier>> {
         let Some(name) = std::env::var_os("NOTIFY_SOCKET") else { return Ok(None) };
-        let mut name = name.into_vec();
-        // An initial `@` denotes the abstract namespace.
-        if let Some(first @ b'@') = name.first_mut() {
-            *first = 0;
-        }
-        let address = SockAddr::unix(OsString::from_vec(name))?;
+        let address = local_address(name)?;
         let socket = Socket::new(Domain::UNIX, Type::DGRAM, None)?;
         socket.set_nonblocking(true)?;
         let timeout = sd_notify::watchdog_enabled().and_then(|it| it.as_nanos().try_into().ok());

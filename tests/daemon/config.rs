@@ -217,7 +217,7 @@ fn user_drops_root_or_is_refused_without_root() {
         "--listen",
         &listen,
         "--user",
-        "nobody",
+        "daemon",
     ]);
     let mut server = Server::from_command(address(133), command);
     server.wait_for_log("UDP port 137");

@@ -3,6 +3,7 @@
 pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
+use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime};
@@ -89,8 +90,13 @@ pub enum WinsInput<'a> {
     },
     /// An administrator performed an action.
     Operator(OperatorAction),
-    /// Replace the profile and the partners of the running server. The address does not change.
-    Reconfigure(&'a super::WinsConfig),
+    /// Replace the profile and the partners of the running server.
+    Reconfigure {
+        /// The new timers, limits and switches.
+        profile: &'a WinsProfile,
+        /// The new replication partners.
+        partners: &'a [Partner],
+    },
 }
 
 /// An action that an administrator can perform on a WINS server.

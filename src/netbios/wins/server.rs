@@ -342,17 +342,23 @@ impl WinsServer {
 
     /// Applies a new configuration. Replication and backups keep their schedules unless their own
     /// settings have changed.
-    fn reconfigure(&mut self, config: &WinsConfig, now: Now, out: &mut Outbox<WinsOutput>) {
-        let old = std::mem::replace(&mut self.core.profile, config.profile.clone());
+    fn reconfigure(
+        &mut self,
+        profile: &WinsProfile,
+        partners: &[Partner],
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let old = std::mem::replace(&mut self.core.profile, profile.clone());
         // Setting the partners also closes the associations of servers that are not partners.
-        if config.partners != self.replication.partners()
-            || config.profile.only_configured_partners != old.only_configured_partners
+        if partners != self.replication.partners()
+            || profile.only_configured_partners != old.only_configured_partners
         {
-            self.operate(OperatorAction::SetPartners(config.partners.clone()), now, out);
+            self.operate(OperatorAction::SetPartners(partners.to_vec()), now, out);
         } else {
             self.fit_intervals(out);
         }
-        if config.profile.backup != old.backup {
+        if profile.backup != old.backup {
             self.backups.reschedule(&self.core, now);
         }
         self.scavenger.reschedule(&self.core, now);
@@ -402,7 +408,9 @@ impl Machine for WinsServer {
             WinsInput::Durable { ticket } => self.core.durable(ticket),
             WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),
             WinsInput::Operator(action) => self.operate(action, now, out),
-            WinsInput::Reconfigure(config) => self.reconfigure(config, now, out),
+            WinsInput::Reconfigure { profile, partners } => {
+                self.reconfigure(profile, partners, now, out)
+            }
         }
         if self.running {
             self.run_deferred_work(now, out);

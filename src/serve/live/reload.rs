@@ -7,10 +7,10 @@ use super::LiveServer;
 use crate::flood::{DEFAULT_RATE, RateLimiter};
 use crate::input::{HostInput, encode_mapping};
 use crate::options::{LiveOptions, OptionLoader};
+use crate::platform::reload_flag;
 use crate::startup::read_statics;
 use crate::static_files::{StaticFiles, is_stored};
 use crate::systemd::Notifier;
-use signal_hook::consts::{SIGHUP, SIGUSR1, SIGUSR2};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -70,14 +70,9 @@ pub(super) struct Reloader {
 }
 
 impl Reloader {
-    /// Installs the SIGHUP handler, and keeps SIGUSR1 and SIGUSR2 from terminating a server that is
-    /// still starting.
+    /// Installs the SIGHUP handler and connects to the service manager.
     pub(super) fn new(load: OptionLoader) -> io::Result<Reloader> {
-        let requested = Arc::new(AtomicBool::new(false));
-        signal_hook::flag::register(SIGHUP, requested.clone())?;
-        for signal in [SIGUSR1, SIGUSR2] {
-            signal_hook::flag::register(signal, Arc::default())?;
-        }
+        let requested = reload_flag()?;
         let notifier = Notifier::from_environment()?;
         Ok(Reloader { load, requested, reader: None, statics: None, has_failed: false, notifier })
     }
