@@ -74,7 +74,13 @@ pub(super) fn sweep_exit_code(sweep: &Sweep) -> Exit {
 
 /// Writes to standard error with control characters made visible. Write errors are ignored.
 pub(super) fn write_stderr(text: &str) {
-    let (mut out, text) = (std::io::stderr().lock(), escape_controls(text));
+    let text = escape_controls(text);
+    // A server must be able to exit even if its log is not being read.
+    #[cfg(unix)]
+    if winstorm_serve::queue_message(&text) {
+        return;
+    }
+    let mut out = std::io::stderr().lock();
     let text = if needs_ascii(&out) { ascii_symbols(&text).into() } else { text };
     let _ = out.write_all(text.as_bytes());
 }

@@ -11,7 +11,7 @@ use std::path::Path;
 use winstorm_netbios::wins::{SalvageReport, identify, is_database, salvage};
 use winstorm_serve::{
     BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
-    has_recording_magic, journal_path, serve, serve_browser, start_log,
+    flush_log, has_recording_magic, journal_path, serve, serve_browser, start_log,
 };
 
 #[derive(Args, Debug)]
@@ -30,17 +30,23 @@ enum ServedProtocol {
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
-    match &arguments.service {
+    let exit = match &arguments.service {
         ServedProtocol::Wins(options) => wins(options),
         ServedProtocol::Browser(options) => {
-            start_log(options.log, options.quiet, options.verbose);
+            start_log(options.log, options.quiet, options.verbose).map_err(cannot_log)?;
             serve_exit_code(serve_browser(options))
         }
-    }
+    };
+    flush_log();
+    exit
+}
+
+fn cannot_log(error: std::io::Error) -> Exit {
+    report_fatal(format_args!("cannot start the log thread: {error}"))
 }
 
 fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
-    start_log(options.log, options.quiet, options.verbose);
+    start_log(options.log, options.quiet, options.verbose).map_err(cannot_log)?;
     check_files(options)?;
     if let Some(target) = &options.salvage {
         let adopted = options.settings.adopt.then_some(options.settings.listen);

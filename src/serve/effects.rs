@@ -5,7 +5,7 @@ use super::commit::Committer;
 use super::counters::LiveCounters;
 use super::hook::{Hook, HookCall};
 use super::input::{HostInput, feed};
-use super::log::{EventLog, LogLimiter};
+use super::log::{BULK, EventLog};
 use super::record::Recorder;
 use super::streams::StreamTable;
 use mio::net::UdpSocket;
@@ -15,11 +15,15 @@ use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch,
 use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
+use winstorm_netbios::wire::replication::{Message, ReplicationBody};
 use winstorm_wire::name_service::PORT;
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// Maximum number of records logged as deleted at startup. Further records are only counted.
 pub(super) const DELETIONS_SHOWN: usize = 20;
+/// An upper bound on the length of a name records request, in bytes. Longer messages need not be
+/// decoded to tell that they are something else.
+const RECORDS_REQUEST_LEN_MAX: usize = 64;
 
 /// The I/O resources through which a served host acts.
 #[derive(Debug)]
@@ -41,12 +45,6 @@ pub(super) struct LiveEffects {
     pub(super) backup_due: bool,
     /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
-    pub(super) hook_log: LogLimiter,
-    /// Rate-limits the log lines that report a pull by a server that is not a partner. Such a
-    /// server receives no static mappings.
-    pub(super) statics_log: LogLimiter,
-    /// Rate-limits the log lines that report a dynamic record rejected because of `--static-only`.
-    pub(super) blocked_log: LogLimiter,
     /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
     /// `None` once startup is complete.
     pub(super) deleted_at_start: Option<usize>,
@@ -83,12 +81,10 @@ impl LiveEffects {
         };
         if call.is_some_and(|call| !hook.enqueue(call)) {
             self.counters.hooks_lost += 1;
-            if let Some(left_out) = self.hook_log.admit(self.now.time) {
-                tracing::warn!(
-                    left_out,
-                    "the --on-change program is too slow; notifications were dropped"
-                );
-            }
+            tracing::warn!(
+                dropped = self.counters.hooks_lost,
+                "the --on-change program is too slow; notifications were dropped"
+            );
         }
     }
 }
@@ -118,6 +114,13 @@ impl Effects for LiveEffects {
     }
 
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
+        let is_records_request =
+            |it: Message| matches!(it.body, ReplicationBody::RecordsRequest(_));
+        if bytes.len() <= RECORDS_REQUEST_LEN_MAX
+            && Message::decode(bytes).is_ok_and(is_records_request)
+        {
+            self.streams.expect_long_message(stream);
+        }
         self.streams.send(stream, bytes, self.now.time);
     }
 
@@ -145,37 +148,32 @@ impl Effects for LiveEffects {
             Observation::StaticRefused { error } => {
                 let mut error = error.to_string();
                 self.code_page.decode_escapes(&mut error);
-                tracing::warn!("static mapping: {error}");
+                tracing::warn!(target: BULK, "static mapping: {error}");
             }
             Observation::NameBlocked { name, from } => {
                 if let Some(deleted) = &mut self.deleted_at_start {
                     *deleted += 1;
                     if *deleted <= DELETIONS_SHOWN {
                         tracing::warn!(
+                            target: BULK,
                             %name,
                             address = %from,
                             "a dynamic record was deleted: this name needs a static mapping (--static-only)"
                         );
                     }
-                } else if let Some(left_out) = self.blocked_log.admit(self.now.time) {
+                } else {
                     tracing::warn!(
                         %name,
                         peer = %from,
-                        left_out = (left_out > 0).then_some(left_out),
                         "a dynamic record was rejected: this name needs a static mapping (--static-only)"
                     );
                 }
             }
             Observation::StaticsKept { from } => {
-                if let Some(left_out) = self.statics_log.admit(self.now.time) {
-                    let left_out = (left_out > 0).then_some(left_out);
-                    tracing::info!(
-                        peer = %from,
-                        left_out,
-                        "a server that is not a partner pulled records; static mappings were not \
-                         sent"
-                    );
-                }
+                tracing::info!(
+                    peer = %from,
+                    "a server that is not a partner pulled records; static mappings were not sent"
+                );
             }
             Observation::State { name, kind, before, after } => {
                 tracing::debug!(name = %name.to_string_in(self.code_page), ?kind, ?before, ?after, "record");

@@ -10,12 +10,19 @@
 //! programs are often shell scripts.
 //!
 //! A dedicated thread runs one instance at a time, in the order of the changes; the server never
-//! waits for it. Changes that do not fit into the queue are counted and dropped.
+//! waits for it. Changes that do not fit into the queue are counted and dropped. Each instance
+//! has its own process group, which is killed if the instance times out or the server stops.
 
 use super::platform::is_executable;
-use std::io;
+use mio::unix::pipe;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use std::io::{self, Read};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
@@ -30,6 +37,14 @@ const QUEUE_MAX: usize = 4096;
 const TIME_MAX: Duration = Duration::from_secs(10);
 /// Maximum time for which a stopping server waits for queued changes.
 const STOP_MAX: Duration = Duration::from_secs(3);
+/// Maximum time for which a stopping server waits for a killed program to exit.
+const KILL_MAX: Duration = Duration::from_secs(1);
+/// Maximum number of bytes of the program's standard error that are read per poll.
+const STDERR_READ_MAX: u64 = 1 << 20;
+/// Number of bytes kept from the end of the program's standard error.
+const STDERR_TAIL_BYTES: usize = 4096;
+/// Maximum number of characters of the program's standard error that are logged.
+const STDERR_LINE_MAX: usize = 200;
 /// Initial interval for polling whether the program has exited. The interval doubles up to
 /// `POLL_INTERVAL_MAX`.
 const POLL_INTERVAL_MIN: Duration = Duration::from_micros(500);
@@ -41,11 +56,23 @@ pub(super) struct HookCall {
     arguments: Vec<String>,
 }
 
-/// A handle to the thread that runs the program.
+/// A handle to the thread that runs the program. Dropping the handle kills the program.
 #[derive(Debug)]
 pub(super) struct Hook {
-    queue: SyncSender<HookCall>,
+    /// The queue of changes, or `None` once the server is stopping.
+    queue: Option<SyncSender<HookCall>>,
+    /// Disconnects when the thread ends.
     ended: Receiver<()>,
+    progress: Arc<Progress>,
+}
+
+/// The state shared with the hook thread.
+#[derive(Debug, Default)]
+struct Progress {
+    /// The number of changes that are queued or being processed.
+    unfinished: AtomicU64,
+    /// Tells the thread to kill the program and abandon the queue.
+    canceled: AtomicBool,
 }
 
 impl Hook {
@@ -66,24 +93,47 @@ impl Hook {
         }
         let (queue, changes) = sync_channel::<HookCall>(QUEUE_MAX);
         let (sender, ended) = sync_channel(1);
+        let progress = Arc::new(Progress::default());
+        let shared = progress.clone();
         Builder::new().name("on-change".into()).spawn(move || {
-            for error in changes.iter().filter_map(|call| run(&program, &call).err()) {
-                tracing::warn!("--on-change {}: {error}", program.display());
+            let _alive = sender;
+            for call in changes.iter().take_while(|_| !shared.canceled.load(Ordering::Relaxed)) {
+                let mut stderr = Vec::new();
+                if let Err(error) = run(&program, &call, &shared.canceled, &mut stderr) {
+                    tracing::warn!(
+                        change = call.arguments[..3].join(" "),
+                        stderr = last_line(&stderr),
+                        "--on-change {}: {error}",
+                        program.display()
+                    );
+                }
+                shared.unfinished.fetch_sub(1, Ordering::Relaxed);
             }
-            let _ = sender.send(());
         })?;
-        Ok(Hook { queue, ended })
+        Ok(Hook { queue: Some(queue), ended, progress })
     }
 
     /// Queues a change. Returns `false` if the change was dropped.
     pub(super) fn enqueue(&self, change: HookCall) -> bool {
-        self.queue.try_send(change).is_ok()
+        let queued = self.queue.as_ref().is_some_and(|queue| queue.try_send(change).is_ok());
+        self.progress.unfinished.fetch_add(queued.into(), Ordering::Relaxed);
+        queued
     }
 
-    /// Waits up to `STOP_MAX` for the queued changes to be processed.
-    pub(super) fn finish(self) {
-        drop(self.queue);
+    /// Waits up to `STOP_MAX` for the queued changes to be processed, then kills the program.
+    /// Returns the number of changes that were not processed to the end.
+    pub(super) fn finish(mut self) -> u64 {
+        self.queue = None;
         let _ = self.ended.recv_timeout(STOP_MAX);
+        self.progress.unfinished.load(Ordering::Relaxed)
+    }
+}
+
+impl Drop for Hook {
+    fn drop(&mut self) {
+        self.progress.canceled.store(true, Ordering::Relaxed);
+        self.queue = None;
+        let _ = self.ended.recv_timeout(KILL_MAX);
     }
 }
 
@@ -143,26 +193,56 @@ fn safe_name(name: &NetbiosName) -> Option<&str> {
     std::str::from_utf8(base).ok().filter(|_| fits)
 }
 
-/// Runs the program once and waits for it to exit, or kills it after `TIME_MAX`.
-fn run(program: &Path, call: &HookCall) -> io::Result<()> {
-    let mut command = Command::new(program);
-    command.args(&call.arguments);
-    let mut child =
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+/// Runs the program once and waits for it to exit. Kills its process group after `TIME_MAX`, or
+/// when `canceled` is set. `stderr` receives the end of the program's standard error.
+fn run(
+    program: &Path,
+    call: &HookCall,
+    canceled: &AtomicBool,
+    stderr: &mut Vec<u8>,
+) -> io::Result<()> {
+    let (writer, reader) = pipe::new()?;
+    writer.set_nonblocking(false)?;
+    let mut child = Command::new(program)
+        .args(&call.arguments)
+        .process_group(0)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(std::os::fd::OwnedFd::from(writer))
+        .spawn()?;
     let (mut waited, mut interval) = (Duration::ZERO, POLL_INTERVAL_MIN);
-    while waited < TIME_MAX {
-        match child.try_wait()? {
-            None => sleep(interval),
+    loop {
+        let status = child.try_wait()?;
+        // The read fails as soon as the pipe is empty, and keeps the bytes that it has received.
+        let _ = (&reader).take(STDERR_READ_MAX).read_to_end(stderr);
+        stderr.drain(..stderr.len().saturating_sub(STDERR_TAIL_BYTES));
+        match status {
             Some(status) if status.success() => return Ok(()),
             Some(status) => return Err(io::Error::other(status.to_string())),
+            None if waited >= TIME_MAX => return Err(kill(child, "the program timed out")),
+            None if canceled.load(Ordering::Relaxed) => {
+                return Err(kill(child, "the program was still running at shutdown"));
+            }
+            None => sleep(interval),
         }
         waited += interval;
         interval = (interval * 2).min(POLL_INTERVAL_MAX);
     }
-    // The program may have exited since the last check.
+}
+
+/// Kills `child` and its process group, and returns an error that gives the `reason`.
+fn kill(mut child: Child, reason: &str) -> io::Error {
+    // The program may have exited since the last check, or may have left its group.
+    let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
     let _ = child.kill();
     let _ = child.wait();
-    Err(io::Error::other("the program timed out and was terminated"))
+    io::Error::other(format!("{reason} and was terminated"))
+}
+
+/// Returns the start of the last line of `output` that is not blank.
+fn last_line(output: &[u8]) -> Option<String> {
+    let text = String::from_utf8_lossy(output);
+    Some(text.trim_end().lines().next_back()?.chars().take(STDERR_LINE_MAX).collect())
 }
 
 #[cfg(test)]

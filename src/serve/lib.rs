@@ -92,7 +92,7 @@ pub use copy::{DatabaseCopy, copy_database};
 #[cfg(unix)]
 pub use live::serve;
 #[cfg(unix)]
-pub use log::{LogFormat, start as start_log};
+pub use log::{LogFormat, flush as flush_log, queue_message, start as start_log};
 #[cfg(unix)]
 pub use options::{LiveOptions, ServeError};
 pub use platform::file_number;

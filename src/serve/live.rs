@@ -6,6 +6,8 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+mod connections;
+
 use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
 use super::commit::Committer;
@@ -14,7 +16,7 @@ use super::effects::{DELETIONS_SHOWN, LiveEffects};
 use super::flood::{DEFAULT_RATE, RateLimiter};
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
-use super::log::{EventLog, LogLimiter};
+use super::log::EventLog;
 use super::options::{LiveOptions, ServeError};
 use super::record::Recorder;
 use super::scrape::MetricsPort;
@@ -27,6 +29,7 @@ use super::streams::StreamTable;
 use super::{log, metrics, sockets, takeover};
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
+use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
@@ -50,11 +53,9 @@ const BATCH: usize = 128;
 const DATAGRAM_BYTES: usize = 2048;
 /// Maximum number of bytes per read from a stream.
 const STREAM_BYTES: usize = 64 << 10;
-/// Maximum number of reads from one stream per iteration.
-const STREAM_READS: usize = 16;
-/// The interval at which the event loop closes stalled streams and checks whether the counters are
-/// due to be logged.
-const HOUSEKEEPING: SimDuration = SimDuration::from_secs(1);
+/// The interval at which the event loop closes stalled streams, writes out the recording, and
+/// checks whether the counters are due to be logged.
+const HOUSEKEEPING: SimDuration = SimDuration::from_millis(500);
 /// Time that a graceful shutdown allows streams to send their remaining bytes.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -86,8 +87,6 @@ struct LiveServer {
     metrics: Option<MetricsPort>,
     signals: SignalFlags,
     rate_limiter: RateLimiter,
-    flood_log: LogLimiter,
-    stream_log: LogLimiter,
     options: LiveOptions,
     /// The error that ended the recording early, if any.
     recording_failed: Option<ServeError>,
@@ -102,7 +101,9 @@ struct LiveServer {
     /// Whether the listener may have more connections.
     more_connections: bool,
     /// Slots of the streams that may have more bytes.
-    ready: Vec<usize>,
+    ready: VecDeque<usize>,
+    /// The time until which waiting datagrams take precedence over streams.
+    datagrams_first_until: SimTime,
     datagram: Box<[u8]>,
     chunk: Box<[u8]>,
 }
@@ -165,9 +166,6 @@ impl LiveServer {
             events: EventLog::new(version, settings.code_page),
             backup_due: false,
             hook,
-            hook_log: LogLimiter::default(),
-            statics_log: LogLimiter::default(),
-            blocked_log: LogLimiter::default(),
             deleted_at_start: Some(0),
             now,
         };
@@ -181,8 +179,6 @@ impl LiveServer {
             metrics,
             signals,
             rate_limiter: RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some()),
-            flood_log: LogLimiter::default(),
-            stream_log: LogLimiter::default(),
             options: options.clone(),
             recording_failed: None,
             backup_failed: None,
@@ -191,7 +187,8 @@ impl LiveServer {
             lazy_due: None,
             more_datagrams: true,
             more_connections: true,
-            ready: Vec::new(),
+            ready: VecDeque::new(),
+            datagrams_first_until: now.time,
             datagram: vec![0; DATAGRAM_BYTES].into(),
             chunk: vec![0; STREAM_BYTES].into(),
         };
@@ -296,7 +293,7 @@ impl LiveServer {
                             self.effects.streams.writable(slot, self.effects.now.time);
                         }
                         if !self.ready.contains(&slot) {
-                            self.ready.push(slot);
+                            self.ready.push_back(slot);
                         }
                     }
                 }
@@ -366,53 +363,12 @@ impl LiveServer {
             self.effects.counters.received += 1;
             if !self.rate_limiter.admits(*from.ip(), now.time) {
                 self.effects.counters.flood_drops += 1;
-                if let Some(left_out) = self.flood_log.admit(now.time) {
-                    tracing::warn!(peer = %from.ip(), left_out, "dropped requests from an address that exceeded the rate limit");
-                }
+                tracing::warn!(peer = %from.ip(), "dropped requests from an address that exceeded the rate limit");
                 continue;
             }
             let input = HostInput::Datagram { from, bytes: &self.datagram[..length] };
             self.effects.deliver(&mut self.host, input);
         }
-    }
-
-    fn accept_connections(&mut self) {
-        if !std::mem::take(&mut self.more_connections) {
-            return;
-        }
-        loop {
-            let wins = self.host.wins();
-            let partners = wins.map_or(&[][..], |wins| wins.replication().partners());
-            let is_partner = |peer| partners.iter().any(|partner| partner.address == peer);
-            let now = self.effects.now.time;
-            match self.effects.streams.accept(&self.listener, is_partner, now) {
-                None => return,
-                Some((peer, Ok(stream))) => {
-                    self.effects.counters.accepted += 1;
-                    self.input(HostInput::StreamOpened { stream, peer });
-                }
-                Some((peer, Err(turned))) => {
-                    self.effects.counters.rejected += 1;
-                    if let Some(left_out) = self.stream_log.admit(now) {
-                        tracing::warn!(%peer, left_out, ?turned, "rejected a connection");
-                    }
-                }
-            }
-        }
-    }
-
-    fn read_streams(&mut self) {
-        'streams: for slot in std::mem::take(&mut self.ready) {
-            for _ in 0..STREAM_READS {
-                let now = self.update_clock();
-                let read = self.effects.streams.read(slot, &mut self.chunk, now.time);
-                let Some((stream, length)) = read else { continue 'streams };
-                let input = HostInput::StreamData { stream, bytes: &self.chunk[..length] };
-                self.effects.deliver(&mut self.host, input);
-            }
-            self.ready.push(slot);
-        }
-        self.deliver_stream_events();
     }
 
     /// Delivers pending stream events to the host. Handling one event may produce more.
@@ -427,15 +383,7 @@ impl LiveServer {
     fn housekeeping(&mut self) {
         let now = self.effects.now.time;
         self.next_housekeeping = now + HOUSEKEEPING;
-        // Retry accepting, in case the listener ran out of file descriptors.
-        self.more_connections = true;
-        for (peer, why) in self.effects.streams.close_stalled(now) {
-            self.effects.counters.stalled += 1;
-            if let Some(left_out) = self.stream_log.admit(now) {
-                tracing::warn!(%peer, left_out, "closed the connection to a peer that {why}");
-            }
-        }
-        self.deliver_stream_events();
+        self.maintain_connections();
         self.check_recording();
         if let Some(every) = self.options.counters_every
             && now >= self.next_counters
@@ -445,8 +393,12 @@ impl LiveServer {
         }
     }
 
-    /// Logs a write failure of the recording once. The recording ends, but the service continues.
+    /// Writes out the recording, and logs a write failure once. The recording then ends, but the
+    /// service continues.
     fn check_recording(&mut self) {
+        if let Some(recorder) = &mut self.effects.recorder {
+            recorder.flush();
+        }
         if let Some(Recorder { path, failed: Some(error), .. }) = &self.effects.recorder
             && self.recording_failed.is_none()
         {
@@ -585,13 +537,17 @@ impl LiveServer {
             Ok(())
         });
         self.drain_streams();
+        if let Some(hook) = self.effects.hook.take() {
+            let dropped = &mut self.effects.counters.hooks_lost;
+            *dropped += hook.finish();
+            if *dropped > 0 {
+                tracing::warn!(dropped, "the --on-change program did not process all changes");
+            }
+        }
         // The final counters were not explicitly requested, so omit them if only warnings are
         // logged.
         if tracing::enabled!(tracing::Level::INFO) {
             self.show_counters();
-        }
-        if let Some(hook) = self.effects.hook.take() {
-            hook.finish();
         }
         let closed = self.effects.committer.close();
         let outcome = outcome

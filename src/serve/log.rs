@@ -1,12 +1,23 @@
-//! Logging to standard error: one line per event, as text or JSON, rate-limited so that a flood of
-//! events cannot flood the log.
+//! Logging to standard error: one line per event, as text or JSON.
+//!
+//! Logging never blocks (see `queue`), and every call site is rate-limited (see `limit`).
+
+mod limit;
+mod queue;
+
+pub(super) use limit::BULK;
+pub(super) use queue::dropped_lines;
+pub use queue::{flush, queue_message};
 
 use super::counters::LiveCounters;
 use clap::ValueEnum;
+use limit::{COUNTERS, RateLimit};
+use queue::QueueWriter;
+use std::backtrace::{Backtrace, BacktraceStatus};
 use tracing::field::display;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
-use tracing_subscriber::layer::{Layer, SubscriberExt};
+use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use winstorm_base::{
     EscapingWriter, SimDuration, SimTime, SortedMap, escape_controls, escape_json_controls,
@@ -17,9 +28,6 @@ use winstorm_wire::CodePage;
 /// The minimum interval between two log lines about the same kind of event. Lines within the
 /// interval are suppressed, and the next line that is written reports their number.
 const MIN_LOG_INTERVAL: SimDuration = SimDuration::from_secs(1);
-/// Log target of the counters. Counters are explicitly requested, so they are shown at every log
-/// level.
-const COUNTERS: &str = "counters";
 
 /// How the log is written.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
@@ -33,8 +41,14 @@ pub enum LogFormat {
 /// Starts logging to standard error at the level an administrator needs.
 ///
 /// With `quiet`, only warnings and errors are logged; with `verbose`, every record change is logged
-/// too. Later calls in the same process have no effect.
-pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
+/// too. Panics are logged as errors. Call [`flush`] before the process exits. Later calls in the
+/// same process have no effect.
+///
+/// # Errors
+///
+/// Returns an error if the thread that writes the log cannot be started.
+pub fn start(format: LogFormat, quiet: bool, verbose: bool) -> std::io::Result<()> {
+    queue::start()?;
     let level = match (quiet, verbose) {
         (true, _) => LevelFilter::WARN,
         (_, true) => LevelFilter::DEBUG,
@@ -42,23 +56,30 @@ pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
     };
     let wanted = Targets::new().with_default(level).with_target(COUNTERS, LevelFilter::INFO);
     let lines = tracing_subscriber::fmt::layer();
-    let registry = tracing_subscriber::registry();
+    let registry = tracing_subscriber::registry().with(wanted).with(RateLimit);
     let _ = match format {
         LogFormat::Text => {
             let lines = lines.with_ansi(false).with_target(false);
-            let lines = lines.with_writer(|| EscapingWriter(std::io::stderr(), escape_controls));
-            registry.with(lines.with_filter(wanted)).try_init()
+            let lines = lines.with_writer(|| EscapingWriter(QueueWriter, escape_controls));
+            registry.with(lines).try_init()
         }
         LogFormat::Json => {
             let lines = lines.json().flatten_event(true).with_target(false);
-            let lines =
-                lines.with_writer(|| EscapingWriter(std::io::stderr(), escape_json_controls));
-            registry.with(lines.with_filter(wanted)).try_init()
+            let lines = lines.with_writer(|| EscapingWriter(QueueWriter, escape_json_controls));
+            registry.with(lines).try_init()
         }
     };
+    std::panic::set_hook(Box::new(|panic| {
+        let trace = Backtrace::capture();
+        let backtrace = (trace.status() == BacktraceStatus::Captured).then(|| display(trace));
+        tracing::error!(thread = std::thread::current().name(), backtrace, "{panic}");
+        // The process may abort without unwinding.
+        queue::wait_until_written();
+    }));
+    Ok(())
 }
 
-/// Limits logging to one line per second.
+/// Limits one kind of event to one line per second, where several kinds share a call site.
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct LogLimiter {
     next: SimTime,
@@ -108,15 +129,19 @@ impl EventLog {
         let name = about.name.map(|name| display(name.to_string_in(self.page)));
         let peer = about.peer.map(display);
         match event {
-            WinsEvent::DatabaseError => tracing::error!(id, name, peer, left_out, "{message}"),
+            WinsEvent::DatabaseError => {
+                tracing::error!(target: BULK, id, name, peer, left_out, "{message}")
+            }
             WinsEvent::NotificationAccepted
             | WinsEvent::ConfigurationChanged
             | WinsEvent::RangeEmpty
             | WinsEvent::OwnScavenged
             | WinsEvent::TombstonesScavenged
             | WinsEvent::OwnerRemoved
-            | WinsEvent::ShuttingDown => tracing::info!(id, name, peer, left_out, "{message}"),
-            _ => tracing::warn!(id, name, peer, left_out, "{message}"),
+            | WinsEvent::ShuttingDown => {
+                tracing::info!(target: BULK, id, name, peer, left_out, "{message}")
+            }
+            _ => tracing::warn!(target: BULK, id, name, peer, left_out, "{message}"),
         }
     }
 }
@@ -132,7 +157,7 @@ pub(super) fn counters(
 ) {
     let lag = wins.replication().last_pulls().map(|(_, at)| now.since(at).secs()).max();
     tracing::info!(
-        target: "counters",
+        target: COUNTERS,
         uptime_s = now.since(SimTime::ZERO).secs(),
         records = wins.core().names.len(),
         registrations = c.registrations.ok,
@@ -168,6 +193,7 @@ pub(super) fn counters(
         answers_waiting = waiting,
         commits = c.commits,
         hooks_lost = c.hooks_lost,
+        log_lines_dropped = dropped_lines(),
         "counters"
     );
 }

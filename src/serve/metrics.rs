@@ -42,6 +42,11 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
             "Changes that were not passed to the --on-change program.",
             c.hooks_lost,
         ),
+        (
+            "log_lines_dropped_total",
+            "Log lines lost because standard error was not read or could not be written.",
+            super::log::dropped_lines(),
+        ),
     ] {
         family(&mut text, name, help, [(String::new(), value)]);
     }

@@ -17,6 +17,8 @@
 //! corruption is detected at the entry where it occurs. `digest` covers everything that the host
 //! has done. Bit 7 of `kind` indicates that the wall clock was changed. If a recording is
 //! truncated, its complete entries remain valid.
+//!
+//! A separate thread writes the entries. If the disk fails or falls behind, the recording ends.
 
 mod reader;
 
@@ -30,6 +32,8 @@ use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
 use thiserror::Error;
 use winstorm_base::{Digest, NAMED_BYTES_MAX, Now, SimTime};
 use winstorm_netbios::wins::{StoreError, WinsConfig};
@@ -39,6 +43,10 @@ const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
 const FORMAT: u8 = 2;
 /// Number of bytes buffered in memory before they are written.
 const BUFFER_BYTES: usize = 256 << 10;
+/// Maximum number of buffers that wait for the disk.
+const QUEUE_MAX: usize = 64;
+/// Maximum time to wait for the disk when a recording is closed.
+const CLOSE_MAX: Duration = Duration::from_secs(10);
 /// Maximum header length, in bytes, that a recording may declare.
 const HEADER_MAX: u32 = 1 << 20;
 /// The maximum length in bytes of a single recorded input, which is that of a file of static
@@ -161,7 +169,10 @@ impl RecordingCursor {
 #[derive(Debug)]
 pub(crate) struct Recorder {
     pub(super) path: PathBuf,
-    file: File,
+    /// The queue of the writer thread, or `None` once the recording has ended.
+    queue: Option<SyncSender<Vec<u8>>>,
+    /// Receives the result of the writer thread when it ends.
+    written: Receiver<io::Result<()>>,
     buffer: Vec<u8>,
     cursor: RecordingCursor,
     /// The error that ended the recording. Later inputs are not written.
@@ -199,9 +210,14 @@ impl Recorder {
             file.write_all(&length.to_le_bytes())?;
             content.read_all(|bytes| file.write_all(bytes))?;
         }
-        let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
+        let (queue, buffers) = sync_channel::<Vec<u8>>(QUEUE_MAX);
+        let (result, written) = sync_channel(1);
+        std::thread::Builder::new().name("recording".into()).spawn(move || {
+            let outcome = buffers.iter().try_for_each(|bytes| file.write_all(&bytes));
+            let _ = result.send(outcome.and_then(|()| file.sync_all()));
+        })?;
         let (path, cursor) = (path.into(), RecordingCursor::default());
-        Ok(Recorder { path, file, buffer, cursor, failed: None })
+        Ok(Recorder { path, queue: Some(queue), written, buffer: Vec::new(), cursor, failed: None })
     }
 
     /// Records an input that the host has processed, with the digest of everything the host has
@@ -226,11 +242,26 @@ impl Recorder {
         }
     }
 
-    fn flush(&mut self) {
-        if self.failed.is_none() {
-            self.failed = self.file.write_all(&self.buffer).err();
+    /// Passes the buffered entries to the writer thread without blocking. Sets `failed` if a write
+    /// has failed or the queue is full.
+    pub(super) fn flush(&mut self) {
+        let bytes = std::mem::take(&mut self.buffer);
+        let Some(queue) = &self.queue else { return };
+        let refused = !bytes.is_empty() && queue.try_send(bytes).is_err();
+        self.failed = self.written.try_recv().ok().and_then(Result::err);
+        if refused || self.failed.is_some() {
+            self.failed.get_or_insert_with(disk_too_slow);
+            self.queue = None;
         }
-        self.buffer.clear();
+    }
+
+    /// Writes the remaining entries and waits up to `CLOSE_MAX` for them to become durable.
+    fn close(&mut self) -> io::Result<()> {
+        self.flush();
+        if self.queue.take().is_none() {
+            return self.failed.take().map_or(Ok(()), Err);
+        }
+        self.written.recv_timeout(CLOSE_MAX).unwrap_or_else(|_| Err(disk_too_slow()))
     }
 
     /// Ends the recording and returns the number of recorded inputs.
@@ -248,9 +279,19 @@ impl Recorder {
             self.buffer.extend_from_slice(&number.to_le_bytes());
         }
         self.buffer.extend(self.cursor.check(&self.buffer[begin..]).to_le_bytes());
-        self.flush();
-        self.failed.map_or_else(|| self.file.sync_all(), Err).map(|()| self.cursor.inputs)
+        self.close().map(|()| self.cursor.inputs)
     }
+}
+
+impl Drop for Recorder {
+    /// Saves the last inputs of a server that stops because of an error or a panic.
+    fn drop(&mut self) {
+        let _ = self.close();
+    }
+}
+
+fn disk_too_slow() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "the disk is too slow")
 }
 
 /// Returns the `kind` byte of an input and a short description of it.

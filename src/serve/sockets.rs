@@ -20,7 +20,7 @@ const RECEIVE_BUFFER_BYTES: usize = 16 << 20;
 /// Send buffer size for outgoing responses.
 const SEND_BUFFER_BYTES: usize = 4 << 20;
 /// Maximum number of connections waiting to be accepted.
-const BACKLOG: i32 = 64;
+const BACKLOG: i32 = 1024;
 /// Idle time after which TCP keepalive probes start, to detect a vanished peer.
 const KEEPALIVE: Duration = Duration::from_secs(120);
 

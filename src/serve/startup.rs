@@ -3,6 +3,7 @@
 
 use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
 use super::live::{NAMES, REPLICATION, SIGNALS};
+use super::log::BULK;
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::record::Recorder;
@@ -199,7 +200,7 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
         let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
         let (_, skips) = parse_lmhosts(&text, page).map_err(|error| wrong(error.to_string()))?;
         for skip in skips.iter().take(SKIPS_SHOWN) {
-            tracing::warn!("--static {}: {skip}; the line was skipped", file.display());
+            tracing::warn!(target: BULK, "--static {}: {skip}; the line was skipped", file.display());
         }
         if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines were skipped", file.display());
@@ -207,7 +208,7 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
         let mut warnings = lmhosts_warnings(&text, page);
         for LmhostsWarning { line, message, .. } in warnings.iter_mut().take(SKIPS_SHOWN) {
             page.decode_escapes(message);
-            tracing::warn!("--static {}: line {line}: {message}", file.display());
+            tracing::warn!(target: BULK, "--static {}: line {line}: {message}", file.display());
         }
         if let Some(more @ 1..) = warnings.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines have warnings", file.display());

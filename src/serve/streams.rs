@@ -5,6 +5,9 @@
 //! makes no progress for as long, or if a message takes longer than [`MESSAGE_MAX`] in total.
 //! Streams of non-partners are also closed when idle. The host sees a refused or aborted stream
 //! like any other closed stream.
+//!
+//! Peers that are not replication partners share a fixed number of streams and a fixed amount of
+//! memory. At either limit, the least recently active of their streams is closed.
 
 use super::input::HostInput;
 use super::sockets;
@@ -17,11 +20,18 @@ use winstorm_netbios::wins::StreamId;
 
 /// Maximum number of open streams. The WINS server itself keeps fewer associations.
 pub(super) const STREAMS_MAX: usize = 320;
-/// Maximum number of accepted streams per peer. Partners use only a few.
-const STREAMS_PER_PEER_MAX: usize = 32;
-/// Maximum number of unsent bytes per stream. The response to a pull of a million records is about
-/// 60 MB.
-const OUT_BYTES_MAX: usize = 256 << 20;
+/// Maximum number of accepted streams per partner. Partners use only a few.
+const STREAMS_PER_PARTNER_MAX: usize = 32;
+/// Maximum number of buffered outgoing bytes per stream: twice the longest replication message.
+const OUT_BYTES_MAX: usize = 32 << 20;
+/// Maximum number of buffered outgoing bytes of all non-partners together. The longest replication
+/// response fits.
+const NON_PARTNER_OUT_BYTES_MAX: usize = 16 << 20;
+/// Maximum length in bytes of an unsolicited message from a non-partner. Requests are shorter than
+/// 50 bytes, and an update notification takes 24 bytes per owner.
+const NON_PARTNER_MESSAGE_LEN_MAX: u64 = 4096;
+/// Size in bytes of the kernel's send and receive buffers for a non-partner.
+const NON_PARTNER_SOCKET_BYTES: usize = 128 << 10;
 /// The time after which a stalled stream is closed. A stream is stalled while the peer accepts none
 /// of the pending bytes, or sends no more of a partly received message.
 const STALL_MAX: SimDuration = SimDuration::from_secs(60);
@@ -32,6 +42,15 @@ const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
 const NON_PARTNER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
 /// Size of the length prefix of a message, in bytes.
 const LENGTH_LEN: usize = 4;
+
+/// Limits on the streams accepted from peers that are not replication partners.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct SharedLimits {
+    /// Maximum number of streams from all such peers together.
+    pub(super) total: usize,
+    /// Maximum number of streams from one address.
+    pub(super) per_peer: usize,
+}
 
 /// The reason why an incoming connection was rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -49,6 +68,8 @@ struct PeerStream {
     socket: TcpStream,
     peer: Ipv4Addr,
     partner: bool,
+    /// Whether the host has asked the peer for a message that may be long.
+    long_message_expected: bool,
     connected: bool,
     /// Whether the host has closed the stream. Pending bytes are still sent.
     closing: bool,
@@ -83,6 +104,8 @@ pub(super) struct StreamTable {
     slots: Vec<Option<PeerStream>>,
     by_id: SortedMap<StreamId, usize>,
     accepted: u32,
+    /// The number of streams that were closed to enforce a limit. The caller may reset it.
+    pub(super) evicted: u64,
     /// The stream events that wait to be delivered to the host, such as an established or lost
     /// connection. No event is queued when the host itself closes a stream.
     pub(super) pending_events: Vec<HostInput<'static>>,
@@ -91,7 +114,7 @@ pub(super) struct StreamTable {
 impl StreamTable {
     pub(super) fn new(registry: Registry, first_token: usize) -> StreamTable {
         let (slots, by_id, pending_events) = Default::default();
-        StreamTable { registry, first_token, slots, by_id, accepted: 0, pending_events }
+        StreamTable { registry, first_token, slots, by_id, accepted: 0, evicted: 0, pending_events }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -113,6 +136,7 @@ impl StreamTable {
         &mut self,
         listener: &TcpListener,
         is_partner: impl FnOnce(Ipv4Addr) -> bool,
+        shared: SharedLimits,
         now: SimTime,
     ) -> Option<AcceptOutcome> {
         let (socket, from) = loop {
@@ -126,17 +150,52 @@ impl StreamTable {
         let SocketAddr::V4(from) = from else { return None };
         let peer = *from.ip();
         let of_peer = |stream: &&PeerStream| stream.peer == peer && !stream.id.is_outgoing();
+        let partner = is_partner(peer);
+        let per_peer = if partner { STREAMS_PER_PARTNER_MAX } else { shared.per_peer };
+        if self.slots.iter().flatten().filter(of_peer).count() >= per_peer {
+            return Some((peer, Err(RejectReason::TooManyOfPeer)));
+        }
+        if !partner && self.non_partners().count() >= shared.total {
+            self.evict_least_active(|_| true, "too many connections are open");
+        }
         if self.by_id.len() >= STREAMS_MAX {
             return Some((peer, Err(RejectReason::TooMany)));
         }
-        if self.slots.iter().flatten().filter(of_peer).count() >= STREAMS_PER_PEER_MAX {
-            return Some((peer, Err(RejectReason::TooManyOfPeer)));
+        let options = socket2::SockRef::from(&socket);
+        sockets::prepare(&options);
+        if !partner {
+            // If these calls fail, the system's own limits apply.
+            let _ = options.set_send_buffer_size(NON_PARTNER_SOCKET_BYTES);
+            let _ = options.set_recv_buffer_size(NON_PARTNER_SOCKET_BYTES);
         }
-        sockets::prepare(&socket2::SockRef::from(&socket));
         let id = StreamId(self.accepted & (StreamId::OUTGOING.0 - 1));
         self.accepted = self.accepted.wrapping_add(1);
-        let added = self.add(id, socket, peer, is_partner(peer), true, now);
+        let added = self.add(id, socket, peer, partner, true, now);
         Some((peer, added.map(|()| id).map_err(|_| RejectReason::TooMany)))
+    }
+
+    /// Returns the streams of non-partners, including those that are closing, with their slots.
+    fn non_partners(&self) -> impl Iterator<Item = (usize, &PeerStream)> {
+        let streams = self.slots.iter().enumerate();
+        streams.filter_map(|(slot, it)| Some((slot, it.as_ref().filter(|it| !it.partner)?)))
+    }
+
+    /// Closes the least recently active `eligible` stream of a non-partner. Returns `false` if
+    /// there is none.
+    fn evict_least_active(&mut self, eligible: fn(&PeerStream) -> bool, why: &str) -> bool {
+        let candidates = self.non_partners().filter(|(_, stream)| eligible(stream));
+        let oldest = candidates.min_by_key(|(_, stream)| stream.last_active());
+        let Some((slot, _)) = oldest else { return false };
+        self.evict(slot, why);
+        true
+    }
+
+    fn evict(&mut self, slot: usize, why: &str) {
+        if let Some(PeerStream { peer, .. }) = &self.slots[slot] {
+            tracing::warn!(%peer, "closed a connection: {why}");
+            self.evicted += 1;
+            self.end(slot);
+        }
     }
 
     /// Starts an outgoing connection. If the attempt fails immediately, a `StreamRefused` event is
@@ -166,6 +225,7 @@ impl StreamTable {
             socket,
             peer,
             partner,
+            long_message_expected: false,
             connected,
             closing: false,
             out: Vec::new(),
@@ -199,6 +259,37 @@ impl StreamTable {
         self.flush(slot, now);
     }
 
+    /// Like [`StreamTable::read`], but for the replication protocol.
+    ///
+    /// A read never continues past the end of a message, and the next message is not read until the
+    /// socket has accepted all pending output. A peer that does not read therefore has at most one
+    /// response buffered. The stream of a non-partner is closed if it announces a long message.
+    pub(super) fn read_message(
+        &mut self,
+        slot: usize,
+        buffer: &mut [u8],
+        now: SimTime,
+    ) -> Option<(StreamId, usize)> {
+        let stream = self.slots[slot].as_ref()?;
+        let InboundFraming { got, left, .. } = stream.inbound;
+        if !stream.out.is_empty() && !stream.inbound.is_partial() {
+            return None;
+        }
+        if left > NON_PARTNER_MESSAGE_LEN_MAX && !stream.partner && !stream.long_message_expected {
+            self.evict(slot, "the message is too long for a peer that is not a partner");
+            return None;
+        }
+        let wanted = if left > 0 { left as usize } else { LENGTH_LEN - got }.min(buffer.len());
+        self.read(slot, &mut buffer[..wanted], now)
+    }
+
+    /// Allows long messages on a stream, because the host has requested records from the peer.
+    pub(super) fn expect_long_message(&mut self, id: StreamId) {
+        if let Some(stream) = self.by_id.get(&id).and_then(|&slot| self.slots[slot].as_mut()) {
+            stream.long_message_expected = true;
+        }
+    }
+
     /// Reads once from a stream. Returns the stream's ID and the number of bytes read, or `None` if
     /// no data is available.
     pub(super) fn read(
@@ -208,15 +299,13 @@ impl StreamTable {
         now: SimTime,
     ) -> Option<(StreamId, usize)> {
         loop {
-            let stream = self.slots[slot].as_mut().filter(|stream| stream.connected)?;
+            let stream = self.slots[slot].as_mut().filter(|it| it.connected && !it.closing)?;
             match stream.socket.read(buffer) {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
                     stream.last_read = now;
                     stream.inbound.advance(&buffer[..count], now);
-                    if !stream.closing {
-                        return Some((stream.id, count));
-                    }
+                    return Some((stream.id, count));
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
@@ -229,14 +318,21 @@ impl StreamTable {
     pub(super) fn send(&mut self, id: StreamId, bytes: &[u8], now: SimTime) {
         // The peer may have closed the stream before the host has learned of it.
         let Some(&slot) = self.by_id.get(&id) else { return };
+        if self.slots[slot].as_ref().is_some_and(|stream| !stream.partner) {
+            while self.non_partners().map(|(_, it)| it.out.len()).sum::<usize>() + bytes.len()
+                > NON_PARTNER_OUT_BYTES_MAX
+                && self.evict_least_active(|it| !it.out.is_empty(), "too many responses are unread")
+            {
+            }
+        }
         let Some(stream) = self.slots[slot].as_mut() else { return };
-        if stream.out_at == stream.out.len() {
+        if stream.out.is_empty() {
             stream.last_write = now;
         }
-        stream.out.extend_from_slice(bytes);
-        if stream.out.len() - stream.out_at > OUT_BYTES_MAX {
-            return self.end(slot);
+        if stream.out.len() + bytes.len() > OUT_BYTES_MAX {
+            return self.evict(slot, "the peer does not read its responses");
         }
+        stream.out.extend_from_slice(bytes);
         self.flush(slot, now);
     }
 
@@ -253,7 +349,8 @@ impl StreamTable {
                 Err(_) => return self.end(slot),
             }
         }
-        stream.out.clear();
+        // Release the memory, so that an idle stream does not keep the size of its last response.
+        stream.out = Vec::new();
         stream.out_at = 0;
         if stream.closing {
             self.remove(slot);
@@ -284,7 +381,9 @@ impl StreamTable {
 
     fn remove(&mut self, slot: usize) -> Option<PeerStream> {
         let mut stream = self.slots[slot].take()?;
-        // Both calls can fail if the peer has reset the connection; the socket is dropped anyway.
+        // These calls can fail if the peer has reset the connection; the socket is dropped anyway.
+        // Closing a socket that has unread input would reset the connection and lose the output.
+        let _ = stream.socket.read(&mut [0; NON_PARTNER_MESSAGE_LEN_MAX as usize]);
         let _ = self.registry.deregister(&mut stream.socket);
         let _ = stream.socket.shutdown(Shutdown::Both);
         if self.by_id.get(&stream.id) == Some(&slot) {
@@ -308,6 +407,10 @@ impl StreamTable {
 }
 
 impl PeerStream {
+    fn last_active(&self) -> SimTime {
+        self.last_read.max(self.last_write)
+    }
+
     fn stall_reason(&self, now: SimTime) -> Option<&'static str> {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.closing || !self.connected;
@@ -322,8 +425,7 @@ impl PeerStream {
                 return Some("took too long to send a message");
             }
         }
-        let idle =
-            !self.partner && since(self.last_read.max(self.last_write)) > NON_PARTNER_IDLE_MAX;
+        let idle = !self.partner && since(self.last_active()) > NON_PARTNER_IDLE_MAX;
         idle.then_some("was idle and is not a partner")
     }
 }
@@ -374,7 +476,12 @@ mod tests {
         let peer = Peer::connect(at).expect("connected");
         let mut taken = None;
         while taken.is_none() {
-            taken = table.accept(&listener, |_| partner, SimTime(1));
+            taken = table.accept(
+                &listener,
+                |_| partner,
+                SharedLimits { total: 1, per_peer: 1 },
+                SimTime(1),
+            );
         }
         assert_eq!(taken, Some((PEER, Ok(StreamId(0)))));
         (poll, table, peer)
@@ -424,12 +531,37 @@ mod tests {
     fn a_peer_that_never_reads_is_disconnected() {
         let (_poll, mut table, _peer) = accepted(true);
         let much = vec![7; 1 << 20];
-        for _ in 0..64 {
+        for _ in 0..24 {
             table.send(StreamId(0), &much, SimTime(5));
         }
         assert!(table.close_stalled(SimTime(5) + STALL_MAX).is_empty());
         let closed = table.close_stalled(SimTime(6) + STALL_MAX);
         assert_eq!(closed, [(PEER, "stopped reading")]);
+    }
+
+    #[test]
+    fn the_next_request_waits_for_the_last_response() {
+        let (_poll, mut table, mut peer) = accepted(true);
+        peer.write_all(&[0, 0, 0, 1, 7, 0, 0, 0, 1, 8]).expect("sent");
+        let next = |table: &mut StreamTable| table.read_message(0, &mut [0; 64], SimTime(2));
+        while next(&mut table).is_none() {}
+        assert_eq!(next(&mut table), Some((StreamId(0), 1)));
+        table.send(StreamId(0), &vec![7; 24 << 20], SimTime(2));
+        assert_eq!(next(&mut table), None);
+    }
+
+    #[test]
+    fn a_non_partner_may_send_a_long_message_only_on_request() {
+        for requested in [true, false] {
+            let (_poll, mut table, mut peer) = accepted(false);
+            if requested {
+                table.expect_long_message(StreamId(0));
+            }
+            peer.write_all(&[0, 1, 0, 0, 7]).expect("sent");
+            while table.read_message(0, &mut [0; 64], SimTime(2)).is_none() {}
+            assert_eq!(table.read_message(0, &mut [0; 64], SimTime(2)).is_some(), requested);
+            assert_eq!(table.is_empty(), !requested);
+        }
     }
 
     #[test]

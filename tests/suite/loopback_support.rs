@@ -89,16 +89,32 @@ impl Server {
 
     /// Starts a server without waiting for it.
     pub(crate) fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
-        let mut child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
-        let log = Arc::new(Mutex::new(Vec::new()));
-        let (stderr, lines) = (child.stderr.take().expect("a pipe"), log.clone());
+        let mut server = Server::spawn_unread(address, folder, options);
+        server.read_log();
+        server
+    }
+
+    /// Like [`Server::spawn`], but nothing reads the log until [`Server::read_log`] is called.
+    pub(crate) fn spawn_unread(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+        let child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
+        Server { address, child, log: Arc::default() }
+    }
+
+    /// Starts collecting the server's log.
+    pub(crate) fn read_log(&mut self) {
+        let (stderr, lines) = (self.child.stderr.take().expect("a pipe"), self.log.clone());
         #[allow(clippy::disallowed_methods)] // the log is read while the server runs
         std::thread::spawn(move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
                 lines.lock().expect("the lock is not poisoned").push(line);
             }
         });
-        Server { address, child, log }
+    }
+
+    /// Returns the server's process ID.
+    #[allow(dead_code, reason = "used by tests/daemon")]
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id()
     }
 
     /// Waits until the server's log contains `words`.

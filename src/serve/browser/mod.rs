@@ -19,7 +19,7 @@ use super::interfaces::local_subnets;
 use super::options::ServeError;
 use super::sockets;
 use super::startup::SignalFlags;
-use super::streams::StreamTable;
+use super::streams::{SharedLimits, StreamTable};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
 use ports::{NameEffects, SubnetPort};
@@ -41,6 +41,8 @@ const PORTS: Token = Token(0);
 /// The longest time that the event loop waits for an event. Waking up regularly lets the loop
 /// detect stalled peers.
 const SLEEP_MAX: SimDuration = SimDuration::from_secs(10);
+/// The limits on sessions with clients.
+const SESSIONS: SharedLimits = SharedLimits { total: 256, per_peer: 32 };
 
 struct LiveBrowser<'a> {
     address: Ipv4Addr,
@@ -155,7 +157,9 @@ impl LiveBrowser<'_> {
         let more_datagrams = datagrams.receive(|_, broadcast, bytes| {
             self.deliver(BrowserInput::Datagram { adapter: 0, broadcast, bytes }, now);
         });
-        while let Some((_, accepted)) = self.streams.accept(&self.listener, |_| false, now.time) {
+        while let Some((_, accepted)) =
+            self.streams.accept(&self.listener, |_| false, SESSIONS, now.time)
+        {
             if let Ok(StreamId(stream)) = accepted {
                 let event = SessionEvent::Accepted { adapter: 0 };
                 self.deliver(BrowserInput::Stream(stream, event), now);
