@@ -50,7 +50,7 @@ pub(crate) struct LiveCounters {
     pub accepted: u64,
     /// Outgoing connections opened.
     pub opened: u64,
-    /// Incoming connections rejected.
+    /// Connections rejected or closed because of a limit.
     pub rejected: u64,
     /// Connections closed because the peer stalled.
     pub stalled: u64,

@@ -32,7 +32,7 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         ("send_failures_total", "Datagrams that could not be sent.", c.send_failures),
         (
             "streams_turned_away_total",
-            "Connections rejected because of connection limits.",
+            "Connections rejected or closed because of a limit.",
             c.rejected,
         ),
         ("streams_stalled_total", "Connections closed because the peer stalled.", c.stalled),

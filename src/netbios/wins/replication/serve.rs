@@ -70,14 +70,20 @@ impl Replication {
                 && in_scope(scope, record)
         };
         let own = ctx.core.own;
-        let all = || ctx.core.names.of_owner(Owner(wanted.owner), range.clone()).filter(visible);
-        if partner.is_none() && !statics && all().any(|record| record.is_static()) {
-            ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
-        }
-        let records = all().filter(|record| statics || !record.is_static());
+        let records = ctx.core.names.of_owner(Owner(wanted.owner), range).filter(visible);
+        // A single pass ends with the response, however many more records the range holds.
+        let mut statics_kept = false;
+        let records = records.filter(|record| {
+            let is_kept = !statics && record.is_static();
+            statics_kept |= is_kept;
+            !is_kept
+        });
         let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(&record, own));
         let handle = self.associations[&stream].peer_handle;
         let records: Vec<_> = records.collect();
+        if statics_kept && partner.is_none() {
+            ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
+        }
         if records.is_empty() {
             ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
             if ctx.core.profile.empty_range_is_error {
