@@ -12,8 +12,8 @@ use std::path::Path;
 use winstorm_netbios::wins::{SalvageReport, identify, is_database, salvage};
 use winstorm_serve::{
     BrowserOptions, LiveOptions, ServeError, StoreFile, backup_generations, backup_temp_path,
-    check_options, drop_privileges, has_recording_magic, journal_path, serve, serve_browser,
-    start_log,
+    check_options, drop_privileges, flush_log, has_recording_magic, journal_path, serve,
+    serve_browser, start_log,
 };
 
 #[derive(Args, Debug)]
@@ -32,18 +32,24 @@ enum ServedProtocol {
 }
 
 pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
-    match &arguments.service {
+    let exit = match &arguments.service {
         ServedProtocol::Wins(arguments) => wins(arguments),
         ServedProtocol::Browser(options) => {
-            start_log(options.log, options.quiet, options.verbose);
+            start_log(options.log, options.quiet, options.verbose).map_err(cannot_log)?;
             serve_exit_code(serve_browser(options))
         }
-    }
+    };
+    flush_log();
+    exit
+}
+
+fn cannot_log(error: std::io::Error) -> Exit {
+    report_fatal(format_args!("cannot start the log thread: {error}"))
 }
 
 fn wins(arguments: &WinsArguments) -> Result<Exit, Exit> {
     let options = &arguments.load().map_err(report_invalid_input)?;
-    start_log(options.log, options.quiet, options.verbose);
+    start_log(options.log, options.quiet, options.verbose).map_err(cannot_log)?;
     check_files(options)?;
     if arguments.check_config {
         check_options(options).map_err(|error| usage_error!("{error}"))?;

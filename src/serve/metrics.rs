@@ -32,7 +32,7 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         ("send_failures_total", "Datagrams that could not be sent.", c.send_failures),
         (
             "streams_turned_away_total",
-            "Connections rejected because of connection limits.",
+            "Connections rejected or closed because of a limit.",
             c.rejected,
         ),
         ("streams_stalled_total", "Connections closed because the peer stalled.", c.stalled),
@@ -41,6 +41,11 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
             "hooks_lost_total",
             "Changes that were not passed to the --on-change program.",
             c.hooks_lost,
+        ),
+        (
+            "log_lines_dropped_total",
+            "Log lines lost because standard error was not read or could not be written.",
+            super::log::dropped_lines(),
         ),
     ] {
         family(&mut text, name, help, [(String::new(), value)]);

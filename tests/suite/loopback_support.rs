@@ -95,16 +95,32 @@ impl Server {
 
     /// Runs `command`, which must become a server at `address`, without waiting for it.
     pub(crate) fn from_command(address: Ipv4Addr, mut command: Command) -> Server {
-        let mut child = command.start();
-        let log = Arc::new(Mutex::new(Vec::new()));
-        let (stderr, lines) = (child.stderr.take().expect("a pipe"), log.clone());
+        let mut server = Server { address, child: command.start(), log: Arc::default() };
+        server.read_log();
+        server
+    }
+
+    /// Like [`Server::spawn`], but nothing reads the log until [`Server::read_log`] is called.
+    pub(crate) fn spawn_unread(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
+        let child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
+        Server { address, child, log: Arc::default() }
+    }
+
+    /// Starts collecting the server's log.
+    pub(crate) fn read_log(&mut self) {
+        let (stderr, lines) = (self.child.stderr.take().expect("a pipe"), self.log.clone());
         #[allow(clippy::disallowed_methods)] // the log is read while the server runs
         std::thread::spawn(move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
                 lines.lock().expect("the lock is not poisoned").push(line);
             }
         });
-        Server { address, child, log }
+    }
+
+    /// Returns the server's process ID.
+    #[allow(dead_code, reason = "used by tests/daemon")]
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id()
     }
 
     /// Waits until the server's log contains `words`.
