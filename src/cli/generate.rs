@@ -46,6 +46,14 @@ pub(super) fn manpages(command: Command, arguments: &ManpagesArguments) -> Resul
     if folder.is_file() {
         return Err(usage_error!("{} is a file; specify a folder", folder.display()));
     }
+    let mut entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let is_page = |name: &str| name.starts_with(command.get_name());
+    if let Some(link) =
+        entries.find(|it| it.path().is_symlink() && is_page(&it.file_name().to_string_lossy()))
+    {
+        let link = link.path();
+        return Err(usage_error!("{} is a symbolic link; remove it", link.display()));
+    }
     std::fs::create_dir_all(folder)
         .and_then(|()| clap_mangen::generate_to(command, folder))
         .map_err(cannot_write(folder))?;

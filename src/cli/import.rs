@@ -1,6 +1,6 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::exit::{Exit, cannot_write, print, print_data};
+use super::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
 use super::files::{PathArgument, ensure_distinct};
 use super::pull::PartnerArguments;
 use super::request::report_request_error;
@@ -15,6 +15,7 @@ use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
 use winstorm_report::{command_line, is_desktop_file, path_argument, shell_line};
+use winstorm_scenario::{Plugins, load_text};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
@@ -54,12 +55,13 @@ pub(super) struct ImportArguments {
     partner: PartnerArguments,
 }
 
-pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
+pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exit, Exit> {
     let paths = expand_folders(&arguments.files)?;
     if let Some(out) = &arguments.out {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
-        if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
+        let is_taken = out.metadata().map_or(out.is_symlink(), |it| it.len() > 0);
+        if is_taken && !arguments.force {
             let out = out.display();
             return Err(usage_error!("{out} already exists; choose another name, or use --force"));
         }
@@ -74,6 +76,11 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
         notes.dedup();
     }
     let scenario = ImportedScenario::from_exports(&exports, &notes, arguments.code_page);
+    if let Err(errors) = load_text(plugins, Path::new("imported"), scenario.toml.clone(), &[], &[])
+    {
+        noteln!("error: the sources do not give a valid scenario, so nothing was written");
+        return Err(report_invalid_input(errors));
+    }
     let Some(out) = &arguments.out else {
         note!("{}", scenario.summary);
         return print_data(&scenario.toml).map(|()| Exit::Success);

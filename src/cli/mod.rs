@@ -189,7 +189,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Explain(arguments) => explain::main(plugins, &arguments),
         Command::Metrics(arguments) => metrics::main(plugins, &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
-        Command::Import(arguments) => import::main(&arguments),
+        Command::Import(arguments) => import::main(plugins, &arguments),
         Command::Query(arguments) => query::main(&arguments),
         Command::Register(arguments) => register::main(&arguments),
         Command::Release(arguments) => release::main(&arguments),

@@ -103,7 +103,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, 
     check_destination(&file, &schema_file)?;
     let text = format!("#:schema ./{SCHEMA_FILE}\n{}", arguments.template.text());
     create(&file, &text).map_err(cannot_write(&file))?;
-    if let Err(error) = fs::write(&schema_file, schema(plugins)) {
+    // Replace an old schema instead of writing into it, because it may be a link.
+    let _ = fs::remove_file(&schema_file);
+    if let Err(error) = create(&schema_file, &schema(plugins)) {
         // Remove the new scenario, so that the same command can be tried again.
         let _ = fs::remove_file(&file);
         return Err(cannot_write(&schema_file)(error));

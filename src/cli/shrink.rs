@@ -4,13 +4,17 @@ use super::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
 use super::failure_selection::{CODES, FailureSelection};
 use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
-use std::path::{Component, Path, PathBuf};
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::SimDuration;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink, threads};
 use winstorm_report::{command_line, path_argument};
 use winstorm_scenario::{Plugins, parse_interval};
 use winstorm_serve::folder_of;
+
+/// The limit on the number that distinguishes a copied file from other files of the same name.
+const NUMBERED_COPIES_MAX: u32 = 1000;
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
@@ -110,37 +114,67 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
 /// Returns the text of the shrunk scenario, with its file paths made relative to the folder of
 /// `out`. If `out` is `None`, the paths are relative to the working folder.
 ///
-/// The scenario may depend on files that it does not name directly, because another file includes
-/// them. Such files are looked up next to the scenario, so they are copied to the folder of `out`.
+/// A scenario can read only files in its own folder, so other files are copied to the folder of
+/// `out`. So are the files that an LMHOSTS file includes, which are looked up next to the scenario.
 fn relocate_scenario(
     shrunk: &ShrunkScenario,
     original: &Path,
     out: Option<&Path>,
 ) -> Result<String, Exit> {
     let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
+    let (home, mut copies) = (folder_of(original), Vec::new());
     let text = shrunk.text(|file| {
         included.retain(|other| other != file);
-        let path = relative_path(file, folder).unwrap_or_else(|_| file.to_path_buf());
-        let text = path.display().to_string();
-        if path.is_relative() { text.replace(std::path::MAIN_SEPARATOR, "/") } else { text }
+        let name = path_below(folder, file).unwrap_or_else(|| {
+            let name = path_below(home, file).unwrap_or_else(|| file.to_path_buf());
+            let name = if out.is_some() { unused_name(folder, &name, file) } else { name };
+            copies.push((file.to_path_buf(), name.clone()));
+            name
+        });
+        name.display().to_string().replace(std::path::MAIN_SEPARATOR, "/")
     });
     for file in included.iter().filter(|file| file.is_file()) {
-        let copy = folder.join(file.strip_prefix(folder_of(original)).unwrap_or(file));
-        if out.is_some() && !copy.exists() {
-            let copied = fs::create_dir_all(folder_of(&copy)).and_then(|()| fs::copy(file, &copy));
+        copies.push((file.clone(), file.strip_prefix(home).unwrap_or(file).to_path_buf()));
+    }
+    for (file, name) in winstorm_base::unique_in_order(copies.into_iter()) {
+        let copy = folder.join(&name);
+        if out.is_some() && is_free(folder, &name) {
+            let copied = fs::create_dir_all(folder_of(&copy))
+                .and_then(|()| io::copy(&mut File::open(&file)?, &mut File::create_new(&copy)?));
             copied.map_err(cannot_write(&copy))?;
             noteln!("written: {}", copy.display());
-        } else if fs::read(file).ok() != fs::read(&copy).ok() {
-            noteln!("note: the scenario needs a copy of {} in its folder", file.display());
+        } else if !is_copy(folder, &name, &file) {
+            let (file, name) = (file.display(), name.display());
+            noteln!("note: the scenario needs a copy of {file} in its folder, as {name}");
         }
     }
     Ok(text)
 }
 
-/// Returns the relative path from `folder` to `file`.
-fn relative_path(file: &Path, folder: &Path) -> io::Result<PathBuf> {
-    let (file, folder) = (file.canonicalize()?, folder.canonicalize()?);
-    let shared = file.components().zip(folder.components()).take_while(|(a, b)| a == b).count();
-    let up = folder.components().skip(shared).map(|_| Component::ParentDir);
-    Ok(up.chain(file.components().skip(shared)).collect())
+/// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
+fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
+    let (file, folder) = (file.canonicalize().ok()?, folder.canonicalize().ok()?);
+    file.strip_prefix(folder).ok().map(Path::to_path_buf)
+}
+
+/// Returns a name in `folder` that is free or already holds a copy of `file`, preferring `name`.
+fn unused_name(folder: &Path, name: &Path, file: &Path) -> PathBuf {
+    let base = name.file_name().unwrap_or_default().display();
+    let numbered = (2..NUMBERED_COPIES_MAX).map(|number| PathBuf::from(format!("{number}-{base}")));
+    let mut names = [name.to_path_buf()].into_iter().chain(numbered);
+    names.find(|it| is_free(folder, it) || is_copy(folder, it, file)).unwrap_or(name.to_path_buf())
+}
+
+/// Returns whether `name` can be created in `folder` without following a symbolic link.
+fn is_free(folder: &Path, name: &Path) -> bool {
+    let mut parts = name.ancestors().filter(|part| !part.as_os_str().is_empty());
+    !folder.join(name).exists() && !parts.any(|part| folder.join(part).is_symlink())
+}
+
+/// Returns whether `name` is a file in `folder` with the same contents as `file`.
+fn is_copy(folder: &Path, name: &Path, file: &Path) -> bool {
+    let copy = folder.join(name);
+    path_below(folder, &copy).is_some()
+        && copy.is_file()
+        && fs::read(file).ok() == fs::read(copy).ok()
 }

@@ -3,7 +3,8 @@
 //! `files.txt` lists the files that winstorm wrote into a folder. The next command replaces a
 //! folder that contains only those files. A folder that contains anything else belongs to the user,
 //! and is rejected before anything runs. The hidden files that file managers and spreadsheets create
-//! on their own are ignored.
+//! on their own are ignored. A folder that contains a symbolic link is rejected too, because writing
+//! through the link would change files elsewhere.
 //!
 //! Several processes may write into one folder at once. Each has a writer number, which it holds
 //! with a lock while it lives and puts in its temporary file names. Process IDs would not work,
@@ -82,6 +83,7 @@ impl Folder {
 
     fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
+        ensure_no_links(dir, dir)?;
         let (writer, lock) = acquire_writer(dir).map_err(failed("write to", dir))?;
         let found = FolderContents::default();
         let mut folder = Folder { dir: dir.to_path_buf(), writer, _lock: lock, found };
@@ -192,6 +194,7 @@ impl Drop for Folder {
 impl FolderContents {
     fn of(dir: &Path) -> Result<FolderContents, OutputError> {
         let mut found = FolderContents::default();
+        ensure_no_links(dir, dir)?;
         found.scan(dir, "", &listed(dir))?;
         Ok(found)
     }
@@ -214,6 +217,7 @@ impl FolderContents {
                 continue;
             }
             if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
+                ensure_no_links(dir, &path)?;
                 self.scan(dir, &format!("{relative}/"), known)?;
             } else if !is_dir && (known.contains(&relative) || relative == MANIFEST) {
                 self.old.push(relative);
@@ -287,6 +291,37 @@ fn listed(dir: &Path) -> Vec<String> {
     names.filter(|name| !name.is_empty()).map(String::from).collect()
 }
 
+/// Fails if `here`, which is the output folder `dir` or one of its subfolders, contains a symbolic
+/// link, a pipe or a device.
+pub(super) fn ensure_no_links(dir: &Path, here: &Path) -> Result<(), OutputError> {
+    // The caller reports an unreadable folder when it uses the folder.
+    let mut entries = std::fs::read_dir(here).into_iter().flatten().flatten();
+    let found = entries.find(|it| it.file_type().is_ok_and(|it| !it.is_file() && !it.is_dir()));
+    let Some(path) = found.map(|entry| entry.path()) else { return Ok(()) };
+    let kind = if path.is_symlink() { "a symbolic link" } else { "a pipe or a device" };
+    let name = path.strip_prefix(dir).unwrap_or(&path).display();
+    Err(refused(dir, &format!("`{name}` is {kind}; choose another folder, or remove it")))
+}
+
+/// Opens the lock file at `path`, creating it if necessary. Never creates or changes a file through
+/// a symbolic link, even if the link appears after the folder was checked.
+pub(super) fn open_lock(path: &Path) -> io::Result<File> {
+    loop {
+        match File::create_new(path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            created => return created,
+        }
+        if path.is_symlink() {
+            return Err(io::Error::other("the lock file is a symbolic link"));
+        }
+        match OpenOptions::new().write(true).open(path) {
+            // The previous holder has just removed the file.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            opened => return opened,
+        }
+    }
+}
+
 fn refused(dir: &Path, why: &str) -> OutputError {
     failed("replace", dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
 }
@@ -330,7 +365,7 @@ fn writer_of(name: &str) -> Option<u32> {
 fn acquire_writer(dir: &Path) -> io::Result<(u32, File)> {
     for writer in 1..=WRITERS_MAX {
         let path = dir.join(lock_name(writer));
-        let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path)?;
+        let file = open_lock(&path)?;
         match file.try_lock() {
             // The previous holder may have removed the file after it was opened here.
             Ok(()) if is_same_file(&file, &path) => return Ok((writer, file)),

@@ -94,6 +94,8 @@ struct ResolvedLocation<'a> {
 
 /// The maximum number of errors shown per file. A file that is not a scenario at all produces many.
 const SHOWN_MAX: usize = 50;
+/// The maximum number of errors, and of warnings, that are kept. A template can cause one per host.
+const KEPT_MAX: usize = 5000;
 /// The maximum number of characters shown from a source line.
 const LINE_MAX: usize = 160;
 
@@ -175,9 +177,9 @@ impl Diagnostics {
         self.span_location(span).line
     }
 
-    /// Adds an error, unless an identical one is already present.
+    /// Adds an error, unless an identical one is already present or there are already 5,000.
     pub fn add(&mut self, diagnostic: Diagnostic) {
-        if !self.list.contains(&diagnostic) {
+        if self.list.len() < KEPT_MAX && !self.list.contains(&diagnostic) {
             self.list.push(diagnostic);
         }
     }
@@ -220,7 +222,7 @@ impl Diagnostics {
 
     /// Adds a warning, such as for a setting that has no effect or a surprising one.
     pub fn warn(&mut self, warning: Diagnostic) {
-        if !self.warnings.contains(&warning) {
+        if self.warnings.len() < KEPT_MAX && !self.warnings.contains(&warning) {
             self.warnings.push(warning);
         }
     }

@@ -8,6 +8,12 @@ use super::values::ParseError;
 
 /// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;
+/// The maximum number of bytes that a template, or a whole scenario, may expand to.
+pub(crate) const TEXT_BYTES_MAX: usize = 64 << 20;
+/// The maximum number of brace groups in a template. Each group copies all names once.
+const GROUPS_MAX: usize = 16;
+/// The maximum width to which the numbers of a range are padded with zeros.
+const DIGITS_MAX: usize = 64;
 
 /// A name produced by expanding a template.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,11 +30,15 @@ pub struct ExpandedName {
 /// # Errors
 ///
 /// Fails if braces are unmatched, nested or empty, if a range is invalid, or if there would be more
-/// than [`NAMES_MAX`] names.
+/// than [`NAMES_MAX`] names, 64 MiB of text or 16 brace groups.
 pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
     let bad = |why: String| ParseError { why, meant: None };
     let mut names = vec![ExpandedName { name: String::new(), number: String::new() }];
     let mut rest = template;
+    if template.matches('{').count() > GROUPS_MAX {
+        return Err(bad(format!("a template can have at most {GROUPS_MAX} pairs of braces")));
+    }
+    let names_max = NAMES_MAX.min(TEXT_BYTES_MAX / longest(template).max(1));
     while let Some(open) = rest.find(['{', '}']) {
         let (before, inner) = (&rest[..open], &rest[open + 1..]);
         let close = inner.find(['{', '}']);
@@ -38,9 +48,9 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
         if inner[close..].starts_with('{') {
             return Err(bad("braces cannot be nested".to_string()));
         }
-        let words = expand_group(&inner[..close]).map_err(bad)?;
-        if names.len().saturating_mul(words.len()) > NAMES_MAX {
-            return Err(bad(format!("a template can have at most {NAMES_MAX} names")));
+        let words = expand_group(&inner[..close], names_max).map_err(bad)?;
+        if names.len().saturating_mul(words.len()) > names_max {
+            return Err(bad(too_many(names_max)));
         }
         let longer = |made: &ExpandedName, word: &String| ExpandedName {
             name: format!("{}{before}{word}", made.name),
@@ -57,6 +67,9 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
 
 /// Returns the number of names in a template without creating them, or `None` if it is invalid.
 pub(crate) fn size(template: &str) -> Option<usize> {
+    if template.matches('{').count() > GROUPS_MAX {
+        return None;
+    }
     let mut parts = template.split('{');
     parts.next().filter(|fixed| !fixed.contains('}'))?;
     parts.try_fold(1usize, |size, part| {
@@ -70,6 +83,17 @@ pub(crate) fn size(template: &str) -> Option<usize> {
         });
         size.checked_mul(words.sum::<Option<usize>>()?).filter(|size| *size <= NAMES_MAX)
     })
+}
+
+/// Returns an upper bound on the length in bytes of the names of a template.
+pub(crate) fn longest(template: &str) -> usize {
+    let word = |word: &str| word.split("..").map(str::len).max().unwrap_or(0);
+    let parts = template.split(['{', '}']).enumerate();
+    let lengths = parts.map(|(index, part)| match index % 2 {
+        0 => part.len(),
+        _ => part.split(',').map(word).max().unwrap_or(0),
+    });
+    lengths.sum()
 }
 
 /// Returns `true` if `name` is one of the names of the valid template `template`.
@@ -125,21 +149,27 @@ pub fn matches(pattern: &str, name: &str) -> bool {
     middle.split('*').try_fold(left, skip_past).is_some_and(|left| left.ends_with(last))
 }
 
-fn expand_group(inner: &str) -> Result<Vec<String>, String> {
+fn too_many(names_max: usize) -> String {
+    let long = if names_max < NAMES_MAX { " of this length" } else { "" };
+    format!("a template can have at most {names_max} names{long}")
+}
+
+fn expand_group(inner: &str, names_max: usize) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     for part in inner.split(',').map(str::trim) {
         match part.split_once("..") {
             Some((low, high)) => {
                 let (from, to, width) = parse_range(low, high, inner)?;
-                words.extend((from..=to).map(|n| format!("{n:0width$}")));
+                let numbers = (from..=to).take(names_max + 1 - words.len());
+                words.extend(numbers.map(|n| format!("{n:0width$}")));
             }
             None if part.is_empty() => {
                 return Err(format!("`{{{inner}}}` has an empty item; write {{1..200}}"));
             }
             None => words.push(part.to_string()),
         }
-        if words.len() > NAMES_MAX {
-            return Err(format!("a template can have at most {NAMES_MAX} names"));
+        if words.len() > names_max {
+            return Err(too_many(names_max));
         }
     }
     Ok(words)
@@ -155,7 +185,10 @@ fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), 
         return Err(format!("the range `{{{inner}}}` ends before it starts"));
     }
     if (to - from) as usize >= NAMES_MAX {
-        return Err(format!("a template can have at most {NAMES_MAX} names"));
+        return Err(too_many(NAMES_MAX));
+    }
+    if low.len() > DIGITS_MAX {
+        return Err(format!("a number in a range can have at most {DIGITS_MAX} digits"));
     }
     let width = if low.starts_with('0') && low.len() > 1 { low.len() } else { 0 };
     Ok((from, to, width))

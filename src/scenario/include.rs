@@ -8,6 +8,7 @@
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{self, Entry, Item, Span, Table, Toml};
 use crate::expand::{covers, expand, may_overlap, size};
+use crate::expansion_limits::check_expansion;
 use crate::lower::enclosing_template;
 use crate::normalize::Normalizer;
 use crate::paths::split_path;
@@ -26,7 +27,7 @@ const SHORTHANDS: [(&str, &str); 2] = [("subnet", "network"), ("domain", "name")
 const FILES_MAX: usize = 64;
 
 /// The reason given for a path that leads out of the scenario's folder.
-pub(crate) const OUTSIDE: &str = "included files must be in the scenario's folder or below it";
+pub(crate) const OUTSIDE: &str = "the file must be in the scenario's folder or below it";
 
 /// Reads an included file, given its path relative to the scenario's folder. Returns a path that is
 /// the same for all names of the file, and the file's text.
@@ -73,10 +74,19 @@ impl<'a> Includer<'a> {
         errors.for_each(|error| self.out.add(error));
         Normalizer { plugins: self.plugins, out: self.out }.document(&mut own);
         let Some(include) = own.remove(INCLUDE) else { return own };
+        if !self.is_within_limits(&own) {
+            return Table::default();
+        }
         let mut merged = Table::default();
         for item in include.node.items() {
             match self.included(item) {
-                Ok(table) => merge_files(&mut merged, table, self.out),
+                Ok(table) if self.is_within_limits(&table) => {
+                    merge_files(&mut merged, table, self.out);
+                    if !self.is_within_limits(&merged) {
+                        return Table::default();
+                    }
+                }
+                Ok(_) => return Table::default(),
                 Err(error) => {
                     self.has_gaps = true;
                     self.out.add(error);
@@ -87,6 +97,14 @@ impl<'a> Includer<'a> {
         merged.remove("kb");
         merge_files(&mut merged, own, self.out);
         merged
+    }
+
+    /// Checks the limits on expansion, because merging files expands their host templates.
+    fn is_within_limits(&mut self, table: &Table) -> bool {
+        let Err(error) = check_expansion(table) else { return true };
+        self.has_gaps = true;
+        self.out.add(error);
+        false
     }
 
     fn included(&mut self, item: &Item) -> Result<Table, Diagnostic> {
@@ -121,7 +139,7 @@ impl<'a> Includer<'a> {
 
 /// Resolves `name` against `folder`, and returns the path relative to the scenario's folder.
 /// Returns `None` if `name` is absolute or leaves the scenario's folder.
-fn confined(folder: &str, name: &str) -> Option<String> {
+pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
     if name.starts_with(['/', '\\']) || name.contains(':') {
         return None;
     }

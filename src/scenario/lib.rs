@@ -38,6 +38,7 @@ pub mod document;
 mod drawn;
 mod entry;
 pub mod expand;
+mod expansion_limits;
 mod expectation;
 mod explain;
 mod facts;

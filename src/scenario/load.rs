@@ -4,7 +4,8 @@ use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Basis, Diagnostic, Diagnostics};
 use super::document::{Span, Table, span_of, with_unix_lines};
-use super::include::{Includer, OUTSIDE, ReadIncluded, rebase_file_names};
+use super::expansion_limits::check_expansion;
+use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
 use super::lower::ReadFile;
 use super::overrides::apply_options;
 use super::plan::Plan;
@@ -71,6 +72,10 @@ fn load_checked(
         return Err(diagnostics);
     }
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
+    if let Err(error) = check_expansion(&root) {
+        diagnostics.add(error);
+        return Err(diagnostics);
+    }
     check_required_plugins(plugins, &root, &mut diagnostics)?;
     check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
     let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
@@ -138,7 +143,9 @@ fn check_incomplete(
     syntax_errors: &[Span],
     out: &mut Diagnostics,
 ) {
-    if check_required_plugins(plugins, root, &mut out.emptied()).is_err() {
+    if check_expansion(root).is_err()
+        || check_required_plugins(plugins, root, &mut out.emptied()).is_err()
+    {
         return;
     }
     let mut found = out.emptied();
@@ -152,7 +159,8 @@ fn check_incomplete(
     }
 }
 
-/// Loads a scenario file. The files it refers to are read relative to its folder.
+/// Loads a scenario file. The files it refers to are read relative to its folder, and must be in
+/// that folder or below it.
 ///
 /// # Errors
 ///
@@ -212,18 +220,21 @@ pub fn load_text(
     overrides: &[String],
     varied: &[String],
 ) -> Result<SweepPlan, Diagnostics> {
+    if text.len() as u64 > FILE_BYTES_MAX {
+        return Err(unreadable(path, &format!("it exceeds the limit of {FILE_BYTES_MAX} bytes")));
+    }
     let name = path.display().to_string();
     let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
     let files = RefCell::new(vec![path.to_path_buf()]);
-    let recorded = |file: &str| {
-        let (path, mut files) = (folder.join(file), files.borrow_mut());
+    let recorded = |file: &str| -> Result<PathBuf, String> {
+        let (path, mut files) = (path_inside(&folder, file)?, files.borrow_mut());
         if !files.contains(&path) {
             files.push(path.clone());
         }
-        path
+        Ok(path)
     };
-    let read_file = |file: &str| read_named(&recorded(file));
-    let read_included = |file: &str| read_included(&folder, &recorded(file));
+    let read_file = |file: &str| read_named(&recorded(file)?);
+    let read_included = |file: &str| read_included(&recorded(file)?);
     let (plan, root, sources) =
         load_checked(plugins, &name, &text, overrides, varied, &read_file, &read_included)?;
     let plan = Plan { files: files.into_inner(), ..plan };
@@ -255,10 +266,11 @@ impl SweepPlan {
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let mut diagnostics = self.sources.clone();
-        let read_file = |file: &str| read_named(&self.folder.join(file));
+        let read_file = |file: &str| read_named(&path_inside(&self.folder, file)?);
         let (plugins, comment) = (self.plan.plugins(), self.plan.opening_comment.clone());
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
+                .and_then(|root| check_expansion(&root).map(|()| root))
                 .map_err(|error| diagnostics.add(error))
                 .map(|root| {
                     let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
@@ -282,13 +294,13 @@ impl SweepPlan {
 
 /// Reads the text of a scenario file, reporting a failure as a diagnostic.
 fn read_scenario(path: &Path) -> Result<String, Diagnostics> {
-    let name = path.display().to_string();
-    read_text(path).map_err(|why| {
-        let mut diagnostics = Diagnostics::new(&name, "", &[], &[]);
-        let message = format!("cannot read the scenario: {why}");
-        diagnostics.add(Diagnostic::new(Span::default(), message));
-        diagnostics
-    })
+    read_text(path).map_err(|why| unreadable(path, &why))
+}
+
+fn unreadable(path: &Path, why: &str) -> Diagnostics {
+    let mut diagnostics = Diagnostics::new(&path.display().to_string(), "", &[], &[]);
+    diagnostics.add(Diagnostic::new(Span::default(), format!("cannot read the scenario: {why}")));
+    diagnostics
 }
 
 fn read_text(path: &Path) -> Result<String, String> {
@@ -301,13 +313,28 @@ fn read_text(path: &Path) -> Result<String, String> {
         .map_err(|_| "the file is not valid UTF-8; save it as UTF-8".to_string())
 }
 
-/// Reads an included file, which must lie within `folder` even after symbolic links are resolved.
-fn read_included(folder: &Path, path: &Path) -> Result<(PathBuf, String), String> {
-    if let (Ok(folder), Ok(path)) = (folder.join(".").canonicalize(), path.canonicalize())
-        && !path.starts_with(folder)
-    {
-        return Err(format!("the path leads through a symbolic link; {OUTSIDE}"));
+/// Returns the path of `file`, which a scenario in `folder` refers to.
+///
+/// # Errors
+///
+/// Fails if the path leaves the folder, as written or through a symbolic link. The error does not
+/// reveal whether the file outside exists.
+fn path_inside(folder: &Path, file: &str) -> Result<PathBuf, String> {
+    let root = folder.join(".").canonicalize().map_err(|error| error.to_string())?;
+    let below_root =
+        [&*root, folder].into_iter().find_map(|it| Path::new(file).strip_prefix(it).ok());
+    let relative = below_root.filter(|_| Path::new(file).is_absolute()).and_then(Path::to_str);
+    confined("", relative.unwrap_or(file)).ok_or(OUTSIDE)?;
+    let path = root.join(file);
+    let existing = path.ancestors().find(|it| it.symlink_metadata().is_ok());
+    match existing.and_then(|it| it.canonicalize().ok()) {
+        Some(target) if target.starts_with(&root) => Ok(folder.join(file)),
+        _ => Err(format!("the path leads through a symbolic link; {OUTSIDE}")),
     }
+}
+
+/// Reads an included file, and returns its canonical path and its text.
+fn read_included(path: &Path) -> Result<(PathBuf, String), String> {
     refuse_special_file(path)?;
     Ok((path.canonicalize().unwrap_or_else(|_| path.into()), read_text(path)?))
 }

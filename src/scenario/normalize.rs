@@ -123,6 +123,7 @@ impl Normalizer<'_> {
     /// Normalizes a table whose keys are paths. `are_axes` is `true` for the `vary` table itself.
     fn paths(&mut self, table: &mut Table, are_axes: bool) {
         self.rename_keys(table, |this, key, span| Some(this.path(key, span).0));
+        let mut expanded = 0;
         for entry in &mut table.entries {
             let (_, position) = self.path(&entry.key, entry.key_span);
             if !are_axes && entry.key == REMOVE {
@@ -140,7 +141,7 @@ impl Normalizer<'_> {
                     }
                 }
             } else {
-                expand_ranges(&mut entry.node, &position.kinds, self.out);
+                expand_ranges(&mut entry.node, &position.kinds, &mut expanded, self.out);
                 if let Toml::List(values) = &mut entry.node.value {
                     values.iter_mut().for_each(|value| self.value(value, &position));
                 }

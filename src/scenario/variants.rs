@@ -6,6 +6,7 @@ use super::cascading_errors::plan_of;
 use super::check::check_scenario;
 use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Item, Span, Table, override_value};
+use super::expansion_limits::check_expansion;
 use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
@@ -144,6 +145,9 @@ impl VariantChecker<'_> {
     }
 
     fn errors(&self, root: &Table) -> Vec<Diagnostic> {
+        if let Err(error) = check_expansion(root) {
+            return vec![error];
+        }
         let mut found = self.no_errors.clone();
         check_scenario(self.plugins.vocabulary(), root, self.start, &mut found);
         plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);

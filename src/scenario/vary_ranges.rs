@@ -13,6 +13,9 @@ use winstorm_base::parse::decimal;
 
 /// The maximum number of varied values in one scenario. Each is checked as a whole scenario.
 pub(crate) const VALUES_MAX: usize = 1000;
+/// The number of values from ranges after which no further range of a file is expanded. It exceeds
+/// [`VALUES_MAX`], because options and including files can remove varied paths.
+const EXPANDED_MAX: usize = 10 * VALUES_MAX;
 const BILLION: u64 = 1_000_000_000;
 
 /// A type of value that can form a range: how to convert it to an integer, and back.
@@ -45,8 +48,14 @@ const SCALES: [Scale; 6] = [
 ];
 
 /// Replaces each range in `node`, the values of a varied path, by the values that it stands for.
-/// `kinds` are the kinds of value that the path accepts.
-pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnostics) {
+/// `kinds` are the kinds of value that the path accepts. `expanded` counts the values that the
+/// ranges of the file have produced.
+pub(crate) fn expand_ranges(
+    node: &mut Item,
+    kinds: &[Kind],
+    expanded: &mut usize,
+    out: &mut Diagnostics,
+) {
     let is_array = matches!(node.value, Toml::List(_));
     let (mut all, mut has_range) = (Vec::new(), false);
     for item in node.items() {
@@ -56,7 +65,13 @@ pub(crate) fn expand_ranges(node: &mut Item, kinds: &[Kind], out: &mut Diagnosti
         };
         has_range = true;
         match range {
+            Ok(_) if *expanded > EXPANDED_MAX => {
+                let message = format!("a sweep can have at most {VALUES_MAX} values");
+                out.add(Diagnostic::new(item.span, message).based_on(Basis::Value));
+                break;
+            }
             Ok(values) => {
+                *expanded += values.len();
                 if values.len() == 1 {
                     let warning = Diagnostic::new(item.span, "this range has only one value");
                     out.warn(warning.hint("the step is larger than the range"));

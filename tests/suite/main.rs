@@ -93,6 +93,7 @@ mod tidy;
 mod timer_phases;
 mod traces;
 mod unfinished_intervals;
+mod untrusted_files;
 mod verdicts;
 mod walkthroughs;
 mod windows;

@@ -61,8 +61,12 @@ fn an_endless_file_is_an_error() {
         "host.more = { on = 'office', registry = '/dev/zero' }",
     ] {
         std::fs::write(&path, format!("{BASE}{added}")).expect("written");
-        assert!(output(&path).contains("it is a device or a pipe"), "{}", output(&path));
+        assert!(output(&path).contains("in the scenario's folder"), "{}", output(&path));
     }
+    let socket = "host.more = { on = 'office', registry = 'socket' }";
+    let _socket = std::os::unix::net::UnixListener::bind(folder.path().join("socket"));
+    std::fs::write(&path, format!("{BASE}{socket}")).expect("written");
+    assert!(output(&path).contains("it is a device or a pipe"), "{}", output(&path));
     let large = std::fs::File::create(folder.path().join("large.reg")).expect("created");
     large.set_len(winstorm_base::NAMED_BYTES_MAX + 1).expect("a sparse file");
     let host = "host.more = { on = 'office', registry = 'large.reg' }";

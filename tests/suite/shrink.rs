@@ -156,7 +156,7 @@ fn file_paths_are_relative_to_the_output() {
     fixture.write("more", "10.2.0.9 files #PRE\n");
     // No investigator explains why a lookup succeeds, so the result carries a warning.
     fixture.run_command(1, "--budget 1h --out to/small.toml");
-    assert_contains(&fixture.read("to/small.toml"), &["\"../own\"", "# Warning: the cause"]);
+    assert_contains(&fixture.read("to/small.toml"), &["\"own\"", "# Warning: the cause"]);
     assert!(failure_of(&fixture.plan("to/small.toml"), 1).is_some());
 }
 

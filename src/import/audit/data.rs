@@ -174,9 +174,6 @@ fn comma(at: usize) -> &'static str {
 fn cell(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        // Any host on the network can choose a name, so prevent a spreadsheet from evaluating it as
-        // a formula.
-        Value::String(text) if text.starts_with(['=', '+', '-', '@']) => format!("'{text}"),
         Value::String(text) => text.clone(),
         Value::Array(all) => Vec::from_iter(all.iter().map(cell)).join(" "),
         other => other.to_string(),

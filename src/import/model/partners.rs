@@ -11,6 +11,8 @@ use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 /// The valid range of a push partner's `after_changes` setting, the number of changes after which
 /// the partner is notified.
 const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;
+/// The longest pull interval that is imported. It is longer than any run.
+const PULL_INTERVAL_MAX: SimDuration = SimDuration::from_days(999);
 const DAY: SimDuration = SimDuration::from_days(1);
 /// Time by which all hosts have booted and registered their names.
 const STARTUP_TIME: SimDuration = SimDuration::from_mins(10);
@@ -106,6 +108,16 @@ impl ImportedNetwork {
                              of {count}"
                         ));
                         *count = limit;
+                    }
+                    if let Some(SettingValue::Time(time)) = how.get_mut(key)
+                        && *time > PULL_INTERVAL_MAX
+                    {
+                        self.findings.guesses.push(format!(
+                            "{address} pulls from {other} every {} (the limit) instead of every {}",
+                            PULL_INTERVAL_MAX.to_exact_string(),
+                            time.to_exact_string()
+                        ));
+                        *time = PULL_INTERVAL_MAX;
                     }
                     how.retain(|own, value| match *value {
                         SettingValue::Flag(on) => on != (*own == "on_start" && key == "interval"),

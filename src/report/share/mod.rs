@@ -21,11 +21,12 @@ mod blocks;
 pub use blocks::{BlockList, SeedBlock};
 
 use super::folder::{
-    BLOCKS, BLOCKS_HEAD, BLOCKS_TEMP_PREFIX, Folder, is_complete, is_replaceable, is_shared,
+    BLOCKS, BLOCKS_HEAD, BLOCKS_TEMP_PREFIX, Folder, ensure_no_links, is_complete, is_replaceable,
+    is_shared, open_lock,
 };
 use super::output::{OutputDisk, OutputError, RealDisk, failed, remove};
 use super::sweep::{RowWriter, SweepHeader, resume_rows};
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -205,8 +206,7 @@ impl SharedSweep {
     /// Returns an error if the folder is not writable or does not support locks.
     pub fn lock_for_merge(&self) -> Result<MergeGuard<'_>, OutputError> {
         let path = self.blocks.join(MERGE_LOCK);
-        let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
-        let lock = file.and_then(|file| file.lock().map(|()| file));
+        let lock = open_lock(&path).and_then(|file| file.lock().map(|()| file));
         Ok(MergeGuard { share: self, _lock: lock.map_err(failed("lock", &path))? })
     }
 
@@ -250,6 +250,8 @@ impl SharedSweep {
 
     fn read(catalogue: &Catalogue, dir: &Path) -> Result<SharedSweep, ShareError> {
         let blocks = dir.join(BLOCKS);
+        ensure_no_links(dir, dir)?;
+        ensure_no_links(dir, &blocks)?;
         let path = blocks.join(BLOCKS_HEAD);
         let head = fs::read(&path).map_err(failed("read", &path))?;
         let is_valid = |sweep: &Sweep| {
@@ -351,7 +353,10 @@ impl MergeGuard<'_> {
     /// Returns an error if the stamp file cannot be written.
     pub fn mark_merged(self, list: &BlockList, metrics: &[String]) -> Result<(), OutputError> {
         let path = self.share.blocks.join(MERGED);
-        fs::write(&path, self.stamp(list, metrics)).map_err(failed("write", &path))
+        remove(&path)?;
+        RealDisk
+            .write_new(&path, self.stamp(list, metrics).as_bytes())
+            .map_err(failed("write", &path))
     }
 
     fn stamp(&self, list: &BlockList, metrics: &[String]) -> String {

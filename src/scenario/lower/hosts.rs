@@ -20,6 +20,9 @@ use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
+/// The number of errors after which the remaining hosts of a template are skipped.
+const TEMPLATE_ERRORS_MAX: usize = 1000;
+
 impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
         let mut members: SortedMap<usize, Vec<usize>> = SortedMap::new();
@@ -59,7 +62,11 @@ impl PlanBuilder<'_> {
             self.drop_overlapping_names(entry, &mut names);
             let first_group = self.plan.groups.len();
             let first_host = self.plan.hosts.len();
+            let errors_before = self.out.len();
             for made in &names {
+                if self.out.len() >= errors_before + TEMPLATE_ERRORS_MAX {
+                    break;
+                }
                 let own = self.innermost_entry(&members, index, &made.name);
                 let merged = self.host_entry(own).expect("the index is that of an entry");
                 let is_shared = self.group_entries.last() == Some(&own)

@@ -89,6 +89,7 @@ pub(crate) fn lower(
         reserved: SortedSet::new(),
         address_pools: Vec::new(),
         next_address: Vec::new(),
+        selected: 0,
         islands: Vec::new(),
         host_entries: &host_entries,
         group_entries: Vec::new(),

@@ -15,6 +15,9 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 /// The maximum number of host names listed in a diagnostic.
 const LISTED: usize = 24;
 
+/// The maximum number of hosts that all selectors of a scenario may select together.
+const SELECTED_MAX: usize = 50_000_000;
+
 impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
@@ -99,6 +102,9 @@ impl PlanBuilder<'_> {
         if let Some(&host) = self.hosts_by_name.get(text) {
             return Some(vec![host]);
         }
+        if self.selected > SELECTED_MAX {
+            return None; // The selector that exceeded the limit has been reported.
+        }
         let all = self.plan.host_refs();
         let mut found: Vec<HostRef> = if let Some(name) = text.strip_prefix("subnet ") {
             let subnet = self.subnet(&text_node(name.trim(), span))?;
@@ -109,6 +115,7 @@ impl PlanBuilder<'_> {
             set.ok()?
         } else if text.contains('{') {
             let names = self.template(text, span)?;
+            self.count_selected(names.len(), span)?;
             return names.iter().map(|made| self.host(&text_node(&made.name, span))).collect();
         } else {
             let is_meant = |host: &HostRef| match text {
@@ -124,7 +131,21 @@ impl PlanBuilder<'_> {
             self.unknown_host(text, span);
             return None;
         }
+        self.count_selected(found.len(), span)?;
         Some(found)
+    }
+
+    /// Adds `hosts` to the number of selected hosts, and reports an error if it exceeds the limit.
+    fn count_selected(&mut self, hosts: usize, span: Span) -> Option<()> {
+        self.selected += hosts;
+        if self.selected > SELECTED_MAX {
+            let message = format!(
+                "the selectors of a scenario can select at most {SELECTED_MAX} hosts in total"
+            );
+            self.out.refuse_literal(span, message, "this selector exceeds the limit");
+            return None;
+        }
+        Some(())
     }
 
     /// Expands a template to its names, or reports an error.

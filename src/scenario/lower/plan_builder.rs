@@ -73,6 +73,8 @@ pub struct PlanBuilder<'a> {
     pub(super) plain_labels: SortedMap<String, String>,
     /// The location of the fault or step being read.
     pub(super) current_span: Span,
+    /// The number of hosts that all selectors so far have selected.
+    pub(super) selected: usize,
     /// The deferred checks that warn about faults and steps without an effect. The checks run once
     /// the plan is complete.
     pub(super) no_effect_checks: Vec<(Span, Box<dyn Fn(&PlanBuilder<'_>) -> NoEffectReason>)>,
