@@ -8,9 +8,14 @@ use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::expand::{TEXT_BYTES_MAX, longest, size};
 use crate::language::EACH_OF;
 use crate::lower::enclosing_template;
+use crate::plugins::Plugins;
+use crate::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 
 /// The maximum number of hosts in a scenario: a million clients, and their servers.
 const HOSTS_MAX: usize = 1_100_000;
+/// The maximum number of hosts that are configured individually, such as WINS servers. Each has its
+/// own copy of its entry's settings, and may have all the others as partners.
+const INDIVIDUAL_HOSTS_MAX: usize = 2000;
 /// The maximum number of names in all templates, including those that only select hosts.
 const ALL_NAMES_MAX: usize = 10_000_000;
 /// The approximate memory that a value takes in addition to its text.
@@ -23,17 +28,28 @@ const ITEM_BYTES: usize = 64;
 /// # Errors
 ///
 /// Returns an error at the entry that first exceeds a limit.
-pub(crate) fn check_expansion(root: &Table) -> Result<(), Diagnostic> {
+pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Diagnostic> {
     let mut totals = Totals::default();
     for entry in root.entries.iter().filter(|it| it.key != "vary" && it.key != "small") {
         totals.add_item(&entry.node)?;
     }
+    let mut all_values = 0;
     for axis in &root.inner("vary").entries {
         let values = axis.node.items().len().max(axis.node.keys().entries.len());
         totals.add_bytes(axis.key.len().saturating_mul(values), axis.key_span)?;
+        all_values += values;
+        if all_values > EXPANDED_MAX {
+            let message = format!("a sweep can have at most {VALUES_MAX} values");
+            return Err(Diagnostic::new(axis.key_span, message));
+        }
+    }
+    let hosts = root.inner("host");
+    for entry in &hosts.entries {
+        if plugins.setups().any(|setup| setup.configures_individually(entry.node.keys())) {
+            totals.add_individual_hosts(entry)?;
+        }
     }
     // Finding the template that an entry overrides is slow, so try an upper bound first.
-    let hosts = root.inner("host");
     let templates = hosts.entries.iter().filter(|it| it.key.contains('{'));
     let largest = templates.map(|it| memory_of(&it.node)).max().unwrap_or(0);
     let mut bound = totals;
@@ -57,6 +73,7 @@ pub(crate) fn check_expansion(root: &Table) -> Result<(), Diagnostic> {
 struct Totals {
     names: usize,
     hosts: usize,
+    individual_hosts: usize,
     bytes: usize,
 }
 
@@ -98,6 +115,22 @@ impl Totals {
             return Err(Diagnostic::new(entry.key_span, message).hint(hint));
         }
         self.add_bytes(host_text(entry), entry.key_span)
+    }
+
+    fn add_individual_hosts(&mut self, entry: &Entry) -> Result<(), Diagnostic> {
+        let count = host_count(entry);
+        self.individual_hosts += count;
+        if self.individual_hosts > INDIVIDUAL_HOSTS_MAX {
+            let message = format!(
+                "a scenario can have at most {INDIVIDUAL_HOSTS_MAX} individually configured hosts, \
+                 such as WINS servers"
+            );
+            return Err(Diagnostic::new(entry.key_span, message));
+        }
+        self.add_bytes(
+            memory_of(&entry.node).saturating_mul(count.saturating_sub(1)),
+            entry.key_span,
+        )
     }
 
     fn add_bytes(&mut self, bytes: usize, span: Span) -> Result<(), Diagnostic> {

@@ -101,7 +101,7 @@ impl<'a> Includer<'a> {
 
     /// Checks the limits on expansion, because merging files expands their host templates.
     fn is_within_limits(&mut self, table: &Table) -> bool {
-        let Err(error) = check_expansion(table) else { return true };
+        let Err(error) = check_expansion(self.plugins, table) else { return true };
         self.has_gaps = true;
         self.out.add(error);
         false

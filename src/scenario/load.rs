@@ -72,7 +72,7 @@ fn load_checked(
         return Err(diagnostics);
     }
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
-    if let Err(error) = check_expansion(&root) {
+    if let Err(error) = check_expansion(plugins, &root) {
         diagnostics.add(error);
         return Err(diagnostics);
     }
@@ -143,7 +143,7 @@ fn check_incomplete(
     syntax_errors: &[Span],
     out: &mut Diagnostics,
 ) {
-    if check_expansion(root).is_err()
+    if check_expansion(plugins, root).is_err()
         || check_required_plugins(plugins, root, &mut out.emptied()).is_err()
     {
         return;
@@ -270,7 +270,7 @@ impl SweepPlan {
         let (plugins, comment) = (self.plan.plugins(), self.plan.opening_comment.clone());
         let plan =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index])
-                .and_then(|root| check_expansion(&root).map(|()| root))
+                .and_then(|root| check_expansion(plugins, &root).map(|()| root))
                 .map_err(|error| diagnostics.add(error))
                 .map(|root| {
                     let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);

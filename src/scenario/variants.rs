@@ -145,7 +145,7 @@ impl VariantChecker<'_> {
     }
 
     fn errors(&self, root: &Table) -> Vec<Diagnostic> {
-        if let Err(error) = check_expansion(root) {
+        if let Err(error) = check_expansion(self.plugins, root) {
             return vec![error];
         }
         let mut found = self.no_errors.clone();

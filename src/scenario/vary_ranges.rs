@@ -13,9 +13,9 @@ use winstorm_base::parse::decimal;
 
 /// The maximum number of varied values in one scenario. Each is checked as a whole scenario.
 pub(crate) const VALUES_MAX: usize = 1000;
-/// The number of values from ranges after which no further range of a file is expanded. It exceeds
-/// [`VALUES_MAX`], because options and including files can remove varied paths.
-const EXPANDED_MAX: usize = 10 * VALUES_MAX;
+/// The number of values from ranges after which no further range is expanded, and the file is
+/// rejected. It exceeds [`VALUES_MAX`], because options and including files can remove varied paths.
+pub(crate) const EXPANDED_MAX: usize = 10 * VALUES_MAX;
 const BILLION: u64 = 1_000_000_000;
 
 /// A type of value that can form a range: how to convert it to an integer, and back.
@@ -59,17 +59,13 @@ pub(crate) fn expand_ranges(
     let is_array = matches!(node.value, Toml::List(_));
     let (mut all, mut has_range) = (Vec::new(), false);
     for item in node.items() {
-        let Some(range) = item.text().and_then(|text| values_of(text, kinds)) else {
+        let text = item.text().filter(|_| *expanded <= EXPANDED_MAX);
+        let Some(range) = text.and_then(|text| values_of(text, kinds)) else {
             all.push(item.clone());
             continue;
         };
         has_range = true;
         match range {
-            Ok(_) if *expanded > EXPANDED_MAX => {
-                let message = format!("a sweep can have at most {VALUES_MAX} values");
-                out.add(Diagnostic::new(item.span, message).based_on(Basis::Value));
-                break;
-            }
             Ok(values) => {
                 *expanded += values.len();
                 if values.len() == 1 {

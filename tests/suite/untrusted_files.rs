@@ -48,6 +48,7 @@ fn limits_apply_before_expansion() {
     let alternative = alternative.trim_end_matches(',');
     for (text, message) in [
         (repeated(12, template), "at most 10000000 names"),
+        ("host.'d{1..9999}' = { on = 'big', wins = {} }".into(), "2000 individually"),
         (repeated(2, template), "at most 1100000 hosts"),
         ("include = ['1.toml', '2.toml', '3.toml']".into(), "at most 1100000 hosts"),
         (format!("vary.size.large = {{ {alternative} }}"), "at most 1100000 hosts"),
@@ -64,6 +65,7 @@ fn limits_apply_before_expansion() {
         (format!("vary.{longer} = '1s..1000s step 1s'"), "64 MiB"),
         (repeated(20_000, |n| format!("vary.k{n} = '1s..1000s step 1s'\n")), "1000 values"),
     ] {
+        println!("{text:.80}");
         write(here, "a.toml", &format!("{HEAD}{SERVER}{text}"));
         assert_contains(&run(here, 2, "check a.toml"), &[message]);
     }
@@ -121,19 +123,19 @@ fn shrink_copies_the_files_that_its_result_needs() {
 fn sweep_tables_contain_no_formulas() {
     let folder = temp_dir();
     let here = folder.path();
-    write(here, "a.toml", &format!("{HEAD}{SERVER}vary.title = ['=1+1', '-1']"));
+    write(here, "a.toml", &format!("{HEAD}{SERVER}vary.title = ['=1+1', '@a']"));
     run(here, 0, "sweep a.toml --seeds 1..1 --out out");
-    assert_contains(&read_file(here.join("out/runs.csv")), &[",'=1+1,", ",-1,"]);
+    assert_contains(&read_file(here.join("out/runs.csv")), &[",'=1+1,", ",'@a,"]);
 }
 
 #[test]
 fn links_in_an_output_folder_are_not_followed() {
     for (command, link, target) in [
-        ("run", ".writer.1.lock", "../elsewhere/x"),
-        ("run", ".report.html.1.part", "../elsewhere/x"),
-        ("run", "charts", "../elsewhere"),
-        ("run", "registry/wins.reg", "../../elsewhere/x"),
-        ("sweep --seeds 1..1", "unfinished-1.jsonl", "../elsewhere/x"),
+        ("run --out", ".writer.1.lock", "../elsewhere/x"),
+        ("run --out", ".report.html.1.part", "../elsewhere/x"),
+        ("run --out", "charts", "../elsewhere"),
+        ("run --out", "registry/wins.reg", "../../elsewhere/x"),
+        ("sweep --seeds 1..1 --out", "unfinished-1.jsonl", "../elsewhere/x"),
         ("sweep --seeds 1..1 --share", "blocks", "../elsewhere"),
     ] {
         let folder = temp_dir();
@@ -144,7 +146,7 @@ fn links_in_an_output_folder_are_not_followed() {
         fs::create_dir_all(link.parent().expect("a folder")).expect("created");
         fs::create_dir(here.join("elsewhere")).expect("created");
         symlink(target, link).expect("a link");
-        let output = run(here, 2, &format!("{command} a.toml --out out"));
+        let output = run(here, 2, &format!("{command} out a.toml"));
         assert_contains(&output, &["is a symbolic link"]);
         assert_eq!(fs::read_dir(here.join("elsewhere")).expect("a folder").count(), 0);
     }

@@ -90,6 +90,7 @@ pub(crate) fn lower(
         address_pools: Vec::new(),
         next_address: Vec::new(),
         selected: 0,
+        bytes_read: 0,
         islands: Vec::new(),
         host_entries: &host_entries,
         group_entries: Vec::new(),

@@ -10,6 +10,9 @@ use crate::values::{self, is_article};
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet};
 
+/// The number of bytes after which a scenario cannot read further files.
+const READ_BYTES_MAX: usize = 256 << 20;
+
 /// Reads a file named by a scenario, returning its contents or an error message.
 pub(crate) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
@@ -75,6 +78,8 @@ pub struct PlanBuilder<'a> {
     pub(super) current_span: Span,
     /// The number of hosts that all selectors so far have selected.
     pub(super) selected: usize,
+    /// The size of the files read so far. A file counts each time that it is used.
+    pub(super) bytes_read: usize,
     /// The deferred checks that warn about faults and steps without an effect. The checks run once
     /// the plan is complete.
     pub(super) no_effect_checks: Vec<(Span, Box<dyn Fn(&PlanBuilder<'_>) -> NoEffectReason>)>,
@@ -125,7 +130,14 @@ impl<'a> PlanBuilder<'a> {
     /// Reads a file, and leaves it to the caller to add the contents to the plan's digest.
     pub(super) fn read_undigested(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = self.out.sources.resolve(node.span, node.text()?);
-        let read = (self.files)(&path).map_err(|why| {
+        let read = match self.bytes_read > READ_BYTES_MAX {
+            true => Err(format!(
+                "a scenario can read at most {} MiB, counting each use of a file",
+                READ_BYTES_MAX >> 20
+            )),
+            false => (self.files)(&path).inspect(|bytes| self.bytes_read += bytes.len()),
+        };
+        let read = read.map_err(|why| {
             let diagnostic = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
             let note = format!("paths are relative to the folder of the scenario file{more}");
             self.out.add(diagnostic.note(note));
