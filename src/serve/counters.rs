@@ -1,6 +1,7 @@
 //! The counters of a live server.
 
-use winstorm_netbios::wins::{Observation, RequestKind};
+use winstorm_base::SortedMap;
+use winstorm_netbios::wins::{Observation, Refusal, RequestKind};
 
 /// Outcome counts for one kind of request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -26,6 +27,10 @@ pub(crate) struct LiveCounters {
     pub defended: u64,
     /// The number of registrations that burst handling acknowledged before they were processed.
     pub burst: u64,
+    /// Requests, replicas and notifications refused by an access list or a limit, by reason.
+    pub refused: SortedMap<Refusal, u64>,
+    /// Changes of holder, counted as in the log.
+    pub holder_changes: u64,
     /// Challenges started.
     pub challenges: u64,
     /// The number of name challenges to which the name's current holder responded.
@@ -70,6 +75,8 @@ impl LiveCounters {
             Observation::Answered { request, .. } => self.counts_for(request).failed += 1,
             Observation::Dropped { request, .. } => self.counts_for(request).dropped += 1,
             Observation::BurstAnswered { .. } => self.burst += 1,
+            Observation::Refused { reason, .. } => *self.refused.entry(reason).or_default() += 1,
+            Observation::HolderChanged { .. } => self.holder_changes += 1,
             Observation::ChallengeBegan { .. } => self.challenges += 1,
             Observation::ChallengeEnded { held, .. } => self.challenges_held += u64::from(held),
             Observation::Conflict { .. } => self.conflicts += 1,

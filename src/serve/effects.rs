@@ -7,6 +7,7 @@ use super::hook::{Hook, HookCall};
 use super::input::{HostInput, feed};
 use super::log::{EventLog, LogLimiter};
 use super::record::Recorder;
+use super::security_log::SecurityLog;
 use super::streams::StreamTable;
 use mio::net::UdpSocket;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -47,6 +48,7 @@ pub(super) struct LiveEffects {
     pub(super) statics_log: LogLimiter,
     /// Rate-limits the log lines that report a dynamic record rejected because of `--static-only`.
     pub(super) blocked_log: LogLimiter,
+    pub(super) security_log: SecurityLog,
     /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
     /// `None` once startup is complete.
     pub(super) deleted_at_start: Option<usize>,
@@ -177,21 +179,7 @@ impl Effects for LiveEffects {
                     );
                 }
             }
-            Observation::State { name, kind, before, after } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), ?kind, ?before, ?after, "record");
-            }
-            // A record can change without changing state.
-            Observation::ReplicaApplied { name, owner, version } => {
-                let (owner, version) = (owner.address(), version.0);
-                tracing::debug!(name = %name.to_string_in(self.code_page), %owner, version, "replica stored");
-            }
-            Observation::VersionAssigned { name, version, .. } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), version = version.0, "record version updated");
-            }
-            Observation::MembersChanged { name } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), "record addresses changed");
-            }
-            _ => {}
+            _ => self.security_log.write(observation, self.code_page, self.now.time),
         }
     }
 

@@ -91,7 +91,7 @@ pub(crate) fn served_host(
     let streams = RngFactory::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
     wins.code_page = settings.code_page;
-    wins.harden(streams.stream("serve/challenges"), settings.static_only_names());
+    wins.harden(streams.stream("serve/challenges"));
     apply_policy(settings, &mut wins);
     wins.load(loaded);
     let identity =
@@ -109,7 +109,9 @@ pub(crate) fn served_host(
 }
 
 /// Applies the security settings, at startup and after a reload.
-pub(crate) fn apply_policy(_settings: &Settings, _wins: &mut WinsServer) {}
+pub(crate) fn apply_policy(settings: &Settings, wins: &mut WinsServer) {
+    wins.set_policy(settings.policy());
+}
 
 /// Delivers `input` to the host.
 pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {

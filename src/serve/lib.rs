@@ -4,6 +4,7 @@
 //! | module | purpose |
 //! | --- | --- |
 //! | `settings` | validated settings of one server |
+//! | `access`, `security_log` | access lists and record limits; log lines for refusals and changes of holder |
 //! | `input` | the inputs of the served host |
 //! | `live` | the event loop: one thread polls every socket |
 //! | `options`, `startup` | startup options, and the resources opened at startup |
@@ -37,6 +38,7 @@
 // The servers are not built for Windows, but they share modules with the client commands.
 #![cfg_attr(windows, allow(dead_code))]
 
+mod access;
 #[cfg(unix)]
 mod backups;
 #[cfg(unix)]
@@ -71,6 +73,8 @@ mod replay;
 mod restore;
 #[cfg(unix)]
 mod scrape;
+#[cfg(unix)]
+mod security_log;
 mod sessions;
 mod settings;
 mod sockets;
@@ -83,6 +87,7 @@ pub mod survey;
 mod takeover;
 mod tap;
 
+pub use access::Network;
 #[cfg(unix)]
 pub use backups::backup_generations;
 #[cfg(unix)]

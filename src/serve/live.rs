@@ -18,6 +18,7 @@ use super::log::{EventLog, LogLimiter};
 use super::options::{LiveOptions, ServeError};
 use super::record::Recorder;
 use super::scrape::MetricsPort;
+use super::security_log::{SecurityLog, warn_of_open_access};
 use super::settings::Settings;
 use super::startup::{
     SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
@@ -168,6 +169,7 @@ impl LiveServer {
             hook_log: LogLimiter::default(),
             statics_log: LogLimiter::default(),
             blocked_log: LogLimiter::default(),
+            security_log: SecurityLog::default(),
             deleted_at_start: Some(0),
             now,
         };
@@ -235,12 +237,7 @@ impl LiveServer {
             );
         }
         self.warn_of_statics(settings);
-        if !listen.is_loopback() {
-            tracing::warn!(
-                "{listen} is reachable from other computers; WINS has no authentication, so \
-                 anyone who can reach it can register names"
-            );
-        }
+        warn_of_open_access(settings);
         Ok(())
     }
 

@@ -146,6 +146,8 @@ pub(super) fn counters(
         queries_failed = c.queries.failed,
         host_answers = c.host_answers,
         host_defended = c.defended,
+        refused = c.refused.values().sum::<u64>(),
+        holder_changes = c.holder_changes,
         burst = c.burst,
         challenges = c.challenges,
         challenges_held = c.challenges_held,

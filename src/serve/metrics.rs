@@ -1,6 +1,7 @@
 //! Formats the counters in the Prometheus text format, version 0.0.4.
 
 use super::counters::LiveCounters;
+use super::security_log::REFUSALS;
 use std::fmt::Write;
 use winstorm_base::SimTime;
 use winstorm_netbios::wins::WinsServer;
@@ -16,6 +17,7 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         ("burst_answers_total", "Registrations acknowledged in burst mode.", c.burst),
         ("challenges_total", "Name challenges sent to name owners.", c.challenges),
         ("conflicts_total", "Replicas that conflicted with a stored record.", c.conflicts),
+        ("holder_changes_total", "Changes of the address that holds a name.", c.holder_changes),
         ("replicas_total", "Replicas stored.", c.replicas),
         ("scavenged_total", "Records aged or deleted by scavenging.", c.scavenged),
         ("datagrams_received_total", "Datagrams received.", c.received),
@@ -56,6 +58,10 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
             .map(|(result, count)| (format!("{{kind=\"{kind}\",result=\"{result}\"}}"), count))
     });
     family(&mut text, "requests_total", "Client requests.", requests);
+    let refused = REFUSALS.map(|(reason, label, _)| {
+        (format!("{{reason=\"{label}\"}}"), c.refused.get(&reason).copied().unwrap_or(0))
+    });
+    family(&mut text, "refused_total", "Refusals by an access list or a record limit.", refused);
     let of = |owner| format!("{{owner=\"{owner}\"}}");
     let versions = wins.core().owner_versions().map(|(owner, version)| (of(owner), version.0));
     family(&mut text, "owner_version", "Highest version ID of each owner.", versions);

@@ -5,6 +5,7 @@
 //! and the event loop's limits are separate. A recording stores the settings as JSON, and a replay
 //! builds identical state machines from them.
 
+use super::access::{MAX_RECORDS, MAX_RECORDS_PER_CLIENT, Network, access_list, per_client_help};
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
@@ -13,8 +14,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::parse::parse_duration;
 use winstorm_base::{RngFactory, SimDuration};
 use winstorm_netbios::wins::{
-    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
-    UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_host_address,
+    BackupSettings, CommitMode, PULL_INTERVAL, Partner, PeerAccess, Policy, PullPartner,
+    PushPartner, StoreOptions, UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_host_address,
 };
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
@@ -47,10 +48,15 @@ pub struct Settings {
     #[arg(long, value_name = "IP")]
     #[serde(default)]
     pub only_dynamic: Vec<Ipv4Addr>,
-    /// Allow servers that are not partners to pull records. With w2k3, only partners receive static
-    /// mappings; older versions send them to any server.
+    /// Allow servers that are not partners to pull records, but not to change any. With w2k3, only
+    /// partners receive static mappings; older versions send them to any server.
     #[arg(long)]
     pub any_partner: bool,
+    /// Like --any-partner, and also accept records from servers that are not partners. Any such
+    /// server can then add or replace any record.
+    #[arg(long)]
+    #[serde(default)]
+    pub any_partner_writes: bool,
     /// The UDP port of the name service, also used to challenge clients.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     pub name_port: u16,
@@ -109,6 +115,34 @@ pub struct Settings {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', default_value = "WPAD,ISATAP")]
     #[serde(default)]
     pub static_only: Vec<String>,
+    /// The addresses and networks that may query, such as 192.0.2.7,10.0.0.0/8, or `none`. By
+    /// default, all may.
+    #[arg(long, value_name = "NETS", value_delimiter = ',')]
+    #[serde(default)]
+    pub allow_query: Vec<Network>,
+    /// The addresses and networks that may register, refresh and release names, or `none`. By
+    /// default, all may.
+    #[arg(long, value_name = "NETS", value_delimiter = ',')]
+    #[serde(default)]
+    pub allow_register: Vec<Network>,
+    /// Further restrict the domain controller names (suffixes 1B and 1C) to these addresses and
+    /// networks, or `none`.
+    #[arg(long, value_name = "NETS", value_delimiter = ',')]
+    #[serde(default)]
+    pub allow_domain_register: Vec<Network>,
+    /// Refuse a registration or refresh for any address other than its sender's.
+    #[arg(long)]
+    #[serde(default)]
+    pub own_address_only: bool,
+    /// The number of records, including replicas, at which new names are refused, or 0 for no limit.
+    #[arg(long, value_name = "N", default_value_t = MAX_RECORDS)]
+    #[serde(default)]
+    pub max_records: u32,
+    /// The number of records created by one sender at which its new names are refused, or 0 for no
+    /// limit. Loopback addresses are limited only if this option is given.
+    #[arg(long, value_name = "N", help = per_client_help())]
+    #[serde(default)]
+    pub max_records_per_client: Option<u32>,
     /// The seed of this server's random choices; random if not given. For tests only: anyone who
     /// knows the seed can predict the transaction IDs of challenges.
     #[arg(long, value_name = "N", default_value_t = random_seed(), hide_default_value = true)]
@@ -157,8 +191,33 @@ impl Settings {
         }
     }
 
+    /// Returns the access lists and limits.
+    pub(super) fn policy(&self) -> Policy {
+        let per_client = self.max_records_per_client.unwrap_or(MAX_RECORDS_PER_CLIENT);
+        Policy {
+            static_only: self.static_only_names().to_vec(),
+            query: access_list(&self.allow_query),
+            register: access_list(&self.allow_register),
+            domain_register: access_list(&self.allow_domain_register),
+            own_address_only: self.own_address_only,
+            non_partners: self.non_partners(),
+            max_records: (self.max_records > 0).then_some(self.max_records),
+            max_records_per_client: (per_client > 0).then_some(per_client),
+            limits_loopback: self.max_records_per_client.is_some(),
+        }
+    }
+
+    /// Returns what replication peers that are not partners may do.
+    pub(super) fn non_partners(&self) -> PeerAccess {
+        match (self.any_partner_writes, self.any_partner) {
+            (true, _) => PeerAccess::Write,
+            (_, true) => PeerAccess::Read,
+            _ => PeerAccess::None,
+        }
+    }
+
     /// Returns the names that can only have static mappings.
-    pub(super) fn static_only_names(&self) -> &[String] {
+    fn static_only_names(&self) -> &[String] {
         if self.static_only == ["none"] { &[] } else { &self.static_only }
     }
 
@@ -190,6 +249,15 @@ impl Settings {
         }
         for ip in self.only_dynamic.iter().filter(|ip| !self.partners.contains(ip)) {
             errors.push(format!("--only-dynamic {ip} is not a partner; add --partner {ip}"));
+        }
+        for (option, list) in [
+            ("--allow-query", &self.allow_query),
+            ("--allow-register", &self.allow_register),
+            ("--allow-domain-register", &self.allow_domain_register),
+        ] {
+            if list.len() > 1 && list.contains(&Network::NONE) {
+                errors.push(format!("{option}: `none` cannot be combined with other networks"));
+            }
         }
         let second = SimDuration::from_secs(1);
         if self.pull_interval < second {
@@ -234,7 +302,7 @@ impl Settings {
         profile.backup = self
             .backup_every_ns
             .map(|every| BackupSettings { every: SimDuration(every), at_stop: true });
-        profile.only_configured_partners = !self.any_partner;
+        profile.only_configured_partners = self.non_partners() == PeerAccess::None;
         profile.query_ttl = self.query_ttl.unwrap_or(profile.query_ttl);
         Some(profile)
     }

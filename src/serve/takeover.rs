@@ -67,10 +67,21 @@ pub(super) fn prepare(
     };
     let takes_address = settings.listen == old;
     let from = if takes_address { Ipv4Addr::UNSPECIFIED } else { settings.listen };
+    let retry = match takes_address {
+        true => "wait for the next copy before you stop that server",
+        false => "repeat the takeover with a new --store",
+    };
     let copy = || match copy_database(pull_options(settings, old, from), store, profile, accept) {
         Ok(DatabaseCopy { map, records, statics }) => {
             held.set(statics);
             tracing::info!(records, statics, owners = map.len(), "copied the database of {old}");
+            if statics == 0 {
+                tracing::warn!(
+                    "the copy has no static mappings. A WINS server may withhold them from a \
+                     computer that is not its partner, and clients never register them again. If \
+                     {old} has static mappings, make this computer a partner of {old} and {retry}"
+                );
+            }
             Ok(())
         }
         Err(error) if has_content(store) => {

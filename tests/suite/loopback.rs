@@ -268,7 +268,7 @@ fn two_servers_replicate() {
     let arrived = || elsewhere.query("TRAVELLER", 0x20) == Some(vec![client.address()]);
     wait_for("the record at the partner", arrived);
     // A replica that replaces another without changing state is logged too.
-    let reported = |line: &String| line.contains("replica stored") && line.contains("TRAVELLER");
+    let reported = |line: &String| line.contains("by replication") && line.contains("TRAVELLER");
     wait_for("a line about the replica", || second_server.log().iter().any(reported));
 }
 

@@ -24,8 +24,8 @@ pub(crate) mod wins_keys;
 
 use crate::nbt::{NbtClient, NbtInput, NbtOutput};
 use crate::wins::{
-    Admission, BackupReason, BurstGate, Observation, RecordState, StoreOp, StreamId, WinsInput,
-    WinsOutput, WinsServer,
+    Admission, BackupReason, BurstGate, LOOPBACK_PORT, Observation, RecordState, Refusal, StoreOp,
+    StreamId, WinsInput, WinsOutput, WinsServer,
 };
 pub use install::{NbtInstall, WinsInstall};
 use own_names::{Addressee, refusal};
@@ -43,8 +43,6 @@ use winstorm_wire::name_service::{NamePacket, PORT};
 /// most half a second of changes.
 pub const LAZY_COMMIT_INTERVAL: SimDuration = SimDuration::from_millis(500);
 
-/// The source port of packets from a host to its own server. No external datagram has this port.
-const LOOPBACK_PORT: u16 = 0;
 const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
 /// The side effects of the NetBT client and the WINS server. Methods are called in the order in
@@ -265,6 +263,11 @@ impl NameHost {
         };
         let work = match Addressee::of(bytes, self.netbt.as_ref()) {
             Addressee::Server(work) => work,
+            Addressee::Host if !server.wins.core().may_query(from) => {
+                let (from, reason) = (*from.ip(), Refusal::Query);
+                fx.observe(&Observation::Refused { name: None, from, reason });
+                return None;
+            }
             Addressee::Host => {
                 fx.host_answered();
                 self.handle_netbt(for_netbt(), now, fx);

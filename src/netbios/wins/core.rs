@@ -8,8 +8,10 @@
 
 use super::counters::Counters;
 use super::events::WinsEvent;
+use super::guard::Guard;
 use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
 use super::names::NameTable;
+use super::policy::ChangeSource;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId};
 use super::reply::NameRequest;
@@ -48,8 +50,11 @@ pub struct Core {
     pub counters: Counters,
     /// Whether the server emits a [`WinsOutput::Undo`] for each change to a record.
     pub(super) emits_undo: bool,
-    /// The names that can only have static mappings.
-    pub(super) static_only: Vec<String>,
+    /// The security policy and its bookkeeping. Simulated servers have none.
+    pub(super) guard: Option<Box<Guard>>,
+    /// The cause of the changes that are being made. Each part of the server sets it before it
+    /// changes records.
+    pub(super) source: ChangeSource,
     /// The requests that wait until the next commit makes version IDs available, oldest first.
     pub(super) postponed: VecDeque<NameRequest>,
     /// Whether a release has been postponed since `postponed` was last empty.
@@ -154,7 +159,8 @@ impl Core {
             verifications_wanted: Vec::new(),
             counters: Counters::default(),
             emits_undo: false,
-            static_only: Vec::new(),
+            guard: None,
+            source: ChangeSource::Maintenance,
             postponed: VecDeque::new(),
             has_postponed_release: false,
             versions: VersionCounter::default(),
@@ -169,6 +175,7 @@ impl Core {
         let members = kind.has_member_list().then(|| record.members.clone());
         let encode_key = |buf: &mut Vec<u8>| NameRecord::encode_key(&name, &record.scope, buf);
         let key = self.emits_undo.then(|| out.write(encode_key));
+        let audited = self.guard.is_some().then(|| record.clone());
         let old = self.names.put(record);
         match (&old, key) {
             (Some(old), _) => self.emit_undo(old, out),
@@ -181,10 +188,13 @@ impl Core {
         {
             self.observe(Observation::MembersChanged { name }, out);
         }
-        let before = old.map(|old| old.state);
+        let before = old.as_ref().map(|old| old.state);
         if before != Some(state) {
             let after = Some(state);
             self.observe(Observation::State { name, kind, before, after }, out);
+        }
+        if audited.is_some() {
+            self.audit(old.as_ref(), audited.as_ref(), out);
         }
     }
 
@@ -195,12 +205,14 @@ impl Core {
         scope: &ScopeId,
         out: &mut Outbox<WinsOutput>,
     ) -> Option<NameRecord> {
+        self.uncount(name, scope);
         let old = self.names.remove(name, scope)?;
         let key = out.write(|buf| NameRecord::encode_key(name, scope, buf));
         self.emit_undo(&old, out);
         self.store(StoreOp::Delete { key }, out);
         let (name, kind, before) = (*name, old.kind, Some(old.state));
         self.observe(Observation::State { name, kind, before, after: None }, out);
+        self.audit(Some(&old), None, out);
         Some(old)
     }
 
@@ -246,7 +258,8 @@ impl Core {
     /// server.
     pub fn owner_versions(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
         let own = std::iter::once((self.own, self.own_maximum()));
-        own.chain(self.names.owners().filter(|&(owner, _)| owner != self.own))
+        let others = self.names.owners().filter(|&(owner, _)| owner != self.own);
+        own.chain(others.map(|(owner, _)| (owner, self.complete_up_to(owner))))
     }
 
     /// Records in the table and the database that another owner has versions up to `version`.
@@ -273,7 +286,8 @@ impl Core {
 
     fn first_undecided(&self, owner: Owner) -> Option<VersionId> {
         let all = (owner, VersionId::FIRST)..=(owner, VersionId(u64::MAX));
-        self.undecided.range(all).next().map(|&(_, version)| version)
+        let waiting = self.undecided.range(all).next().map(|&(_, version)| version);
+        waiting.into_iter().chain(self.first_missed(owner)).min()
     }
 
     /// Marks a received replica as undecided, which means that it is neither stored nor rejected
@@ -309,6 +323,7 @@ impl Core {
     pub(crate) fn forget_owner(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) -> bool {
         let forgotten = self.names.forget_owner(owner);
         if forgotten {
+            self.unmark_missed(owner, VersionId::ZERO);
             self.store(StoreOp::ForgetOwner { owner }, out);
             self.log_about(WinsEvent::OwnerRemoved, EventSubject::peer(owner.address()), out);
         }

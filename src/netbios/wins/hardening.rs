@@ -1,6 +1,9 @@
-//! Defences that a server on a real network needs and that the imitated versions lack.
+//! Defenses that a server on a real network needs and that the imitated versions lack.
 //!
 //! They are not part of any [`super::WinsProfile`], so simulated servers are unaffected.
+//!
+//! A [`Policy`] sets access lists and record limits. The server's own NetBT client is exempt from
+//! both. A hardened server also reports every change of holder.
 //!
 //! *Static-only names* are those that clients look up to find a web proxy or a tunnel router
 //! (MS09-008, CVE-2009-0094). The database never holds a dynamic record for one: registrations are
@@ -8,34 +11,257 @@
 //! from queries would not suffice, because a dynamic record can obstruct a static mapping or become
 //! a part of it.
 
-use super::core::Core;
-use super::io::{Observation, WinsOutput};
-use super::record::NameRecord;
+use super::core::{Core, Ctx};
+use super::guard::Creators;
+use super::io::{Observation, RequestKind, WinsOutput};
+use super::policy::{ChangeSource, PeerAccess, Policy, Refusal};
+use super::record::{NameRecord, Owner, VersionId};
+use super::reply::NameRequest;
 use super::server::WinsServer;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, RngStream, WallTime};
-use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::Rcode;
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+/// The source port of packets from a host to its own server. No external datagram has this port.
+pub(crate) const LOOPBACK_PORT: u16 = 0;
 
 impl WinsServer {
-    /// Enables protection against attacks on a real network. Call this before
+    /// Protects challenges and release demands against forged responses. Call this before
     /// [`super::WinsInput::Start`].
     ///
-    /// Challenges and release demands then use random transaction IDs from `ids`, and accept a
-    /// response only from an address that was asked.
-    ///
-    /// `static_only` lists ASCII names that can only have static mappings. Matching ignores letter
-    /// case, padding, DNS domain, suffix and scope.
-    pub fn harden(&mut self, ids: RngStream, static_only: &[String]) {
+    /// They then use random transaction IDs from `ids`, and accept a response only from an address
+    /// that was asked.
+    pub fn harden(&mut self, ids: RngStream) {
         self.challenges.random_ids = Some(Box::new(ids));
-        self.core.static_only =
-            static_only.iter().map(|name| name.trim_end_matches('.').to_owned()).collect();
+    }
+
+    /// Enforces `policy` from the next input on, and enables [`Observation::HolderChanged`] and
+    /// [`Observation::RecordChanged`].
+    ///
+    /// The first call must precede [`super::WinsInput::Start`]. Later calls replace the policy and
+    /// keep the record counts. Existing records stay, except for dynamic records of static-only
+    /// names.
+    pub fn set_policy(&mut self, mut policy: Policy) {
+        for name in &mut policy.static_only {
+            name.truncate(name.trim_end_matches('.').len());
+        }
+        self.core.profile.only_configured_partners = policy.non_partners == PeerAccess::None;
+        let guard = self.core.guard.get_or_insert_default();
+        let is_new = |name| !guard.policy.static_only.contains(name);
+        guard.purge_due |= policy.static_only.iter().any(is_new);
+        guard.policy = policy;
     }
 }
 
+/// Access lists.
+impl Core {
+    /// Returns the policy, unless there is none or `from` is the server's own NetBT client.
+    fn policy_for(&self, from: SocketAddrV4) -> Option<&Policy> {
+        let guard = self.guard.as_ref()?;
+        (from != SocketAddrV4::new(self.own.address(), LOOPBACK_PORT)).then_some(&guard.policy)
+    }
+
+    /// Returns `true` if `from` may send name queries and node status requests.
+    pub(crate) fn may_query(&self, from: SocketAddrV4) -> bool {
+        self.policy_for(from).is_none_or(|policy| policy.query.contains(*from.ip()))
+    }
+
+    /// Returns `true` unless the policy forbids `peer`, which is not a partner, to pull records.
+    pub(super) fn non_partner_may_read(&self, peer: Ipv4Addr) -> bool {
+        self.guard.as_ref().is_none_or(|guard| guard.policy.query.contains(peer))
+    }
+
+    /// Returns `true` unless the policy forbids `peer`, which is not a partner, to supply records.
+    pub(super) fn non_partner_may_write(&self, peer: Ipv4Addr) -> bool {
+        self.guard.as_ref().is_none_or(|guard| {
+            guard.policy.non_partners == PeerAccess::Write && guard.policy.register.contains(peer)
+        })
+    }
+
+    /// Returns the access rule that `request` violates, if any.
+    pub(super) fn access_refusal(&self, request: &NameRequest) -> Option<Refusal> {
+        let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
+        if !policy.register.contains(from) {
+            Some(Refusal::Register)
+        } else if is_domain_name(request.name) && !policy.domain_register.contains(from) {
+            Some(Refusal::DomainRegister)
+        } else {
+            // A release acts on its source address, whatever address it carries.
+            let claims = request.request_kind != RequestKind::Release;
+            (policy.own_address_only && claims && request.address != from)
+                .then_some(Refusal::OtherAddress)
+        }
+    }
+}
+
+impl Ctx<'_> {
+    /// Responds to `request` with RFS_ERR and reports the reason.
+    pub(super) fn refuse_request(&mut self, request: &NameRequest, reason: Refusal) {
+        let (name, from) = (Some(request.name), *request.from.ip());
+        self.observe(Observation::Refused { name, from, reason });
+        self.answer(request, Rcode::Refused);
+    }
+}
+
+/// Record limits.
+impl Core {
+    fn is_full(&self) -> bool {
+        let limit = self.guard.as_ref().and_then(|guard| guard.policy.max_records);
+        limit.is_some_and(|limit| self.names.len() >= limit as usize)
+    }
+
+    /// Returns the limit that `request` would exceed, if any. Only a new name can exceed a limit.
+    pub(super) fn limit_refusal(&self, request: &NameRequest) -> Option<Refusal> {
+        let (policy, from) = (self.policy_for(request.from)?, *request.from.ip());
+        let creators = &self.guard.as_ref()?.creators;
+        let limit = policy.max_records_per_client;
+        let limit = limit.filter(|_| policy.limits_loopback || !from.is_loopback());
+        let reason = if self.is_full() {
+            Refusal::RecordLimit
+        } else if limit.is_some_and(|limit| creators.count(from) >= limit) {
+            Refusal::ClientLimit
+        } else {
+            return None;
+        };
+        self.names.slot(&request.name, &request.scope).is_none().then_some(reason)
+    }
+
+    /// Returns `true` if there is no room for `replica`, whose name is new. In that case, also
+    /// reports the refusal and arranges for the replica to be pulled again.
+    pub(super) fn lacks_room_for(
+        &mut self,
+        replica: &NameRecord,
+        out: &mut Outbox<WinsOutput>,
+    ) -> bool {
+        if !self.is_full() {
+            return false;
+        }
+        let from = match self.source {
+            ChangeSource::Peer(peer) => peer,
+            _ => replica.owner.address(),
+        };
+        let (name, reason) = (Some(replica.name), Refusal::RecordLimit);
+        self.observe(Observation::Refused { name, from, reason }, out);
+        self.mark_missed(replica.owner, replica.version);
+        true
+    }
+
+    /// Records that the versions of `owner` from `version` on must be pulled again.
+    pub(super) fn mark_missed(&mut self, owner: Owner, version: VersionId) {
+        if let Some(guard) = self.guard.as_mut().filter(|_| owner != self.own) {
+            let first = guard.missed.entry(owner).or_insert(VersionId(u64::MAX));
+            *first = version.max(VersionId::FIRST).min(*first);
+        }
+    }
+
+    /// Removes the mark set by `mark_missed`, if a pull that starts at version `min` covers it.
+    /// Returns whether a mark was removed.
+    pub(super) fn unmark_missed(&mut self, owner: Owner, min: VersionId) -> bool {
+        self.first_missed(owner).is_some_and(|first| min <= first)
+            && self.guard.as_mut().is_some_and(|guard| guard.missed.remove(&owner).is_some())
+    }
+
+    /// Returns the lowest version of `owner` that must be pulled again.
+    pub(super) fn first_missed(&self, owner: Owner) -> Option<VersionId> {
+        self.guard.as_ref()?.missed.get(&owner).copied()
+    }
+
+    /// Returns the version up to which no replica of `owner` was refused for lack of room.
+    pub(super) fn complete_up_to(&self, owner: Owner) -> VersionId {
+        let maximum = self.names.maximum(owner);
+        self.first_missed(owner).map_or(maximum, |first| VersionId(first.0 - 1).min(maximum))
+    }
+
+    /// Returns the version after which the next pull of `owner` starts. Refused replicas are
+    /// requested again only when there is room for them.
+    pub(super) fn pulled_up_to(&self, owner: Owner) -> VersionId {
+        if self.is_full() { self.names.maximum(owner) } else { self.complete_up_to(owner) }
+    }
+
+    /// Rebuilds the record counts at startup. The database does not store senders, so each dynamic
+    /// record of this server counts against its first address.
+    pub(super) fn count_stored_records(&mut self) {
+        let Some(guard) = &mut self.guard else { return };
+        guard.creators = Creators::default();
+        for (slot, record) in self.names.with_slots() {
+            if record.owner == self.own
+                && !record.is_static()
+                && let Some(address) = record.addresses().next()
+            {
+                guard.creators.add(slot, address);
+            }
+        }
+    }
+
+    /// Stops counting a record that is about to be deleted.
+    pub(super) fn uncount(&mut self, name: &NetbiosName, scope: &ScopeId) {
+        if let Some(guard) = &mut self.guard
+            && let Some(slot) = self.names.slot(name, scope)
+        {
+            guard.creators.remove(slot);
+        }
+    }
+}
+
+/// Reports of changes.
+impl Core {
+    /// Counts and reports the change from `old` to `new`, which the name table already reflects.
+    /// `None` means that there is no record. Does nothing unless the server has a policy.
+    pub(super) fn audit(
+        &mut self,
+        old: Option<&NameRecord>,
+        new: Option<&NameRecord>,
+        out: &mut Outbox<WinsOutput>,
+    ) {
+        let (Some(guard), Some(record)) = (&mut self.guard, new.or(old)) else { return };
+        let (name, source) = (record.name, self.source);
+        if let (None, ChangeSource::Client(sender)) = (old, source)
+            && let Some(slot) = self.names.slot(&name, &record.scope)
+        {
+            guard.creators.add(slot, sender);
+        }
+        if let (Some(old), Some(new)) = (old, new)
+            && (old.state, old.owner, old.version) == (new.state, new.owner, new.version)
+            && old.addresses().eq(new.addresses())
+        {
+            return;
+        }
+        let changed = only_in(new, old).chain(only_in(old, new)).chain(record.addresses()).next();
+        let (address, version) = (changed.unwrap_or(Ipv4Addr::UNSPECIFIED), record.version);
+        let [before, after] = [old, new].map(|record| record.map(|record| record.state));
+        let change = Observation::RecordChanged { name, before, after, address, version, source };
+        self.observe(change, out);
+
+        let new = new.filter(|new| new.is_active());
+        // A host that has released a name is still its previous holder if another host takes it.
+        let is_taken = |old: &NameRecord| {
+            old.kind.has_single_holder()
+                && new.is_some_and(|new| !old.addresses().any(|address| new.has_address(address)))
+        };
+        let old = old.filter(|old| old.is_active() || is_taken(old));
+        let is_exclusive = old
+            .zip(new)
+            .is_some_and(|(old, new)| old.kind.has_single_holder() || new.kind.has_single_holder());
+        if is_exclusive || is_domain_name(name) {
+            let (mut removed, mut added) = (only_in(old, new), only_in(new, old));
+            loop {
+                let (old, new) = (removed.next(), added.next());
+                if old.or(new).is_none() {
+                    break;
+                }
+                self.observe(Observation::HolderChanged { name, old, new, source }, out);
+            }
+        }
+    }
+}
+
+/// Static-only names.
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
     pub(super) fn is_static_only(&self, name: &NetbiosName) -> bool {
-        self.static_only.iter().any(|listed| {
+        let Some(guard) = &self.guard else { return false };
+        guard.policy.static_only.iter().any(|listed| {
             name.base().split_at_checked(listed.len()).is_some_and(|(start, rest)| {
                 start.eq_ignore_ascii_case(listed.as_bytes())
                     && matches!(rest.trim_ascii_start(), [] | [b'.' | 0, ..])
@@ -60,12 +286,16 @@ impl Core {
 
     /// Deletes the dynamic records of names that can only have static mappings. If such a name has
     /// a static group record, removes the dynamically registered members from the group.
+    ///
+    /// This scans the whole table, so it runs only once after the list has gained a name.
     pub(super) fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
-        if self.static_only.is_empty() {
+        if !self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
             return;
         }
-        let listed = self.names.iter().filter(|record| self.is_static_only(&record.name));
-        let listed: Vec<NameRecord> = listed.map(|record| record.into_owned()).collect();
+        self.source = ChangeSource::Maintenance;
+        let listed = self.names.unsorted().filter(|record| self.is_static_only(&record.name));
+        let mut listed: Vec<NameRecord> = listed.map(|record| record.into_owned()).collect();
+        listed.sort_by(|a, b| (a.name, &a.scope).cmp(&(b.name, &b.scope)));
         for mut record in listed {
             let (name, count) = (record.name, record.members.len());
             let from = record.addresses().last().unwrap_or(record.owner.address());
@@ -80,4 +310,18 @@ impl Core {
             self.observe(Observation::NameBlocked { name, from }, out);
         }
     }
+}
+
+/// Returns `true` for the names by which clients find domain controllers.
+fn is_domain_name(name: NetbiosName) -> bool {
+    matches!(name.suffix(), Suffix::DOMAIN_MASTER | Suffix::DOMAIN_CONTROLLERS)
+}
+
+/// Returns the addresses that `record` has and `other` lacks.
+fn only_in<'a>(
+    record: Option<&'a NameRecord>,
+    other: Option<&'a NameRecord>,
+) -> impl Iterator<Item = Ipv4Addr> + 'a {
+    let addresses = record.into_iter().flat_map(NameRecord::addresses);
+    addresses.filter(move |&address| other.is_none_or(|other| !other.has_address(address)))
 }

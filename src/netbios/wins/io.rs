@@ -3,6 +3,7 @@
 pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
+use super::policy::{ChangeSource, Refusal};
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime};
@@ -427,12 +428,45 @@ pub enum Observation {
         error: StaticError,
     },
     /// A registration, replica or stored record was rejected, because its name can only have a
-    /// static mapping ([`super::WinsServer::harden`]).
+    /// static mapping ([`super::Policy::static_only`]).
     NameBlocked {
         name: NetbiosName,
         /// The address behind the rejected name: the sender of a registration, the owner of a
         /// replica, or the address in a stored record.
         from: Ipv4Addr,
+    },
+    /// The server's [`super::Policy`] refused a request, a replica or an update notification.
+    Refused {
+        /// The name concerned, if any.
+        name: Option<NetbiosName>,
+        /// The sender.
+        from: Ipv4Addr,
+        reason: Refusal,
+    },
+    /// A unique or multihomed name passed to another address, or a `<1B>` or `<1C>` name gained or
+    /// lost an address. A change of several addresses is reported one pair at a time. Only a server
+    /// with a [`super::Policy`] reports this.
+    HolderChanged {
+        name: NetbiosName,
+        /// The address that lost the name, if any.
+        old: Option<Ipv4Addr>,
+        /// The address that gained the name, if any.
+        new: Option<Ipv4Addr>,
+        source: ChangeSource,
+    },
+    /// The state, addresses, owner or version of a record changed. Only a server with a
+    /// [`super::Policy`] reports this.
+    RecordChanged {
+        name: NetbiosName,
+        /// The previous state, or `None` if the record is new on this server.
+        before: Option<RecordState>,
+        /// The new state, or `None` if the record was deleted.
+        after: Option<RecordState>,
+        /// The first address that was added, or else removed, or else kept. It is 0.0.0.0 for a
+        /// group without members.
+        address: Ipv4Addr,
+        version: VersionId,
+        source: ChangeSource,
     },
     /// Static mappings were withheld from the response to a pull, because the pulling server is not
     /// a partner.

@@ -23,6 +23,7 @@ mod core;
 mod counters;
 mod events;
 mod exchanges;
+mod guard;
 mod hardening;
 mod injected_bugs;
 mod io;
@@ -35,6 +36,7 @@ pub mod model;
 mod names;
 mod operator;
 mod partners;
+mod policy;
 mod profile;
 mod query;
 mod record;
@@ -54,6 +56,7 @@ pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaC
 pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsErrorKind, LmhostsSkip};
 pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
+pub(crate) use hardening::LOOPBACK_PORT;
 pub(crate) use injected_bugs::WinsInjectedBug;
 pub use io::{
     BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
@@ -65,6 +68,7 @@ pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
 pub(crate) use partners::owner_wanted;
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
+pub use policy::{AccessList, ChangeSource, PeerAccess, Policy, Refusal};
 pub(crate) use profile::MulticastSettings;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, ProfileError, UPDATE_COUNT, WinsProfile, WinsVersion,

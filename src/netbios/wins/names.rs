@@ -102,9 +102,19 @@ impl NameTable {
 
     /// Returns the record for `name` in `scope`.
     pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<Cow<'_, NameRecord>> {
-        let hash = self.hash(name, scope);
-        let slot = self.by_name.find(hash, |slot| self.slots.is_named(slot, name, scope))?;
-        Some(self.slots.get(slot))
+        Some(self.slots.get(self.slot(name, scope)?))
+    }
+
+    /// Returns the slot number of the record for `name` in `scope`. A record keeps its slot until
+    /// it is removed.
+    #[inline]
+    pub(super) fn slot(&self, name: &NetbiosName, scope: &ScopeId) -> Option<u32> {
+        self.by_name.find(self.hash(name, scope), |slot| self.slots.is_named(slot, name, scope))
+    }
+
+    /// Returns all records with their slot numbers, in arbitrary order.
+    pub(super) fn with_slots(&self) -> impl Iterator<Item = (u32, Cow<'_, NameRecord>)> + '_ {
+        self.by_name.slots().map(|slot| (slot, self.slots.get(slot)))
     }
 
     /// Returns the records for `name` in all non-empty scopes.

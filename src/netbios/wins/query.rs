@@ -10,6 +10,7 @@
 //! query.
 
 use super::io::{Observation, RequestKind, WinsOutput};
+use super::policy::Refusal;
 use super::record::{NameKind, NameRecord, RecordState};
 use super::registration::GROUP_ADDRESS;
 use super::server::WinsServer;
@@ -69,8 +70,13 @@ impl WinsServer {
             return;
         }
         let Question { name, scope, .. } = question;
-        let masters = self.masters_asked_for(question, now);
-        let answer = self.resolve(question, now);
+        let (masters, answer, code) = if self.core.may_query(from) {
+            (self.masters_asked_for(question, now), self.resolve(question, now), Rcode::NameError)
+        } else {
+            let (name, from, reason) = (Some(*name), *from.ip(), Refusal::Query);
+            self.core.observe(Observation::Refused { name, from, reason }, out);
+            (Vec::new(), None, Rcode::Refused)
+        };
         let entries = answer.as_ref().map_or(&masters[..], AnswerAddresses::as_slice);
         let (id, responder) = (packet.id, Responder::Server);
         let bytes = out.write(|buf| match entries {
@@ -80,7 +86,7 @@ impl WinsServer {
                 compose::query_answer(question, asked, responder, ttl, entries, buf);
             }
             [] => {
-                let (code, flags) = (Rcode::NameError, packet.flags);
+                let flags = packet.flags;
                 compose::negative_query_response(id, responder, code, name, scope, flags, buf);
             }
         });

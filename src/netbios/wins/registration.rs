@@ -10,6 +10,7 @@ use super::core::{ChallengeOutcome, Core, Ctx};
 use super::injected_bugs::WinsInjectedBug;
 use super::io::{EventSubject, Observation, RequestKind, WinsEvent};
 use super::members::Members;
+use super::policy::ChangeSource;
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use std::borrow::Cow;
@@ -170,6 +171,10 @@ impl Ctx<'_> {
             self.answer(&request, code);
             return None;
         }
+        if let Some(reason) = self.core.limit_refusal(&request) {
+            self.refuse_request(&request, reason);
+            return None;
+        }
         if is_waiting {
             self.drop_request(&request);
             return None;
@@ -308,6 +313,7 @@ impl Ctx<'_> {
 
     /// Completes `request` according to the outcome of the challenge that it caused.
     pub(super) fn challenge_answered(&mut self, request: &NameRequest, outcome: ChallengeOutcome) {
+        self.core.source = ChangeSource::Client(*request.from.ip());
         match outcome {
             ChallengeOutcome::Free => self.apply_registration(request, Decision::Insert),
             ChallengeOutcome::Changed => self.answer(request, Rcode::Active),
@@ -371,6 +377,9 @@ impl Ctx<'_> {
     pub(super) fn handle_burst_request(&mut self, request: NameRequest, queued: u32) {
         if self.core.blocks(request.name, *request.from.ip(), self.out) {
             return self.answer(&request, Rcode::Refused);
+        }
+        if let Some(reason) = self.core.limit_refusal(&request) {
+            return self.refuse_request(&request, reason);
         }
         let Some(ttl) = early_ttl(&self.core.profile, queued) else {
             return self.drop_request(&request);

@@ -13,6 +13,7 @@ use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
 use super::names::{NameTable, RecordPool};
 use super::partners::{Partner, list_prevents_start};
+use super::policy::ChangeSource;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
@@ -172,6 +173,7 @@ impl WinsServer {
         let pulls = self.replication.partners().iter().any(|partner| partner.pull.is_some());
         self.core.paused = self.core.profile.pause_until_replicated && pulls;
         self.core.start_store();
+        self.core.count_stored_records();
         self.core.purge_static_only(out);
         self.scavenger.start(&self.core, now);
         self.backups.start(&self.core, now);
@@ -267,21 +269,23 @@ impl WinsServer {
             _ if too_many_addresses(packet) => {
                 ctx.log_about(WinsEvent::TooManyAddresses, EventSubject::packet(packet, from));
             }
-            _ => match (NameRequest::from_packet(packet, from), queued) {
-                (None, _) => self.on_malformed_packet(from, out),
-                (Some(request), _) if ctx.core.has_postponed_release => {
-                    ctx.postpone_request(&request)
-                }
-                (Some(request), Some(queued)) if opcode != Opcode::Release => {
-                    ctx.handle_burst_request(request, queued);
-                }
-                (Some(request), _) => self.on_request(request, now, out),
+            _ => match NameRequest::from_packet(packet, from) {
+                None => self.on_malformed_packet(from, out),
+                Some(request) => match (ctx.core.access_refusal(&request), queued) {
+                    (Some(reason), _) => ctx.refuse_request(&request, reason),
+                    _ if ctx.core.has_postponed_release => ctx.postpone_request(&request),
+                    (_, Some(queued)) if opcode != Opcode::Release => {
+                        ctx.handle_burst_request(request, queued);
+                    }
+                    _ => self.on_request(request, now, out),
+                },
             },
         }
     }
 
     /// Handles a registration, refresh or release request.
     fn on_request(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
+        self.core.source = ChangeSource::Client(*request.from.ip());
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         if request.request_kind == RequestKind::Release {
             return ctx.release(request);
@@ -307,6 +311,7 @@ impl WinsServer {
     }
 
     fn operate(&mut self, action: OperatorAction, now: Now, out: &mut Outbox<WinsOutput>) {
+        self.core.source = ChangeSource::Administrator;
         let replication = &mut self.replication;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match action {
@@ -360,6 +365,10 @@ impl Machine for WinsServer {
         if !self.running && !matches!(input, WinsInput::Start) {
             return;
         }
+        if self.running {
+            // The policy may have been replaced since the last input.
+            self.core.purge_static_only(out);
+        }
         let replication = &mut self.replication;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match input {
@@ -395,6 +404,7 @@ impl Machine for WinsServer {
             return;
         }
         self.challenge_deadlines(now, out);
+        self.core.source = ChangeSource::Maintenance;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         self.scavenger.on_deadline(ctx);
         self.backups.on_deadline(ctx);

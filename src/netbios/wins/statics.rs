@@ -9,6 +9,7 @@ use super::io::{EventSubject, Observation, WinsOutput};
 use super::lmhosts::{LmhostsEntry, parse_lmhosts};
 use super::mapping::{StaticError, StaticMapping};
 use super::members::Members;
+use super::policy::ChangeSource;
 use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
 use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
@@ -70,6 +71,7 @@ impl Ctx<'_> {
         if !(u16::from(low)..=u16::from(high)).contains(&count) {
             return Err(StaticError::AddressCount { name: mapping.name, count, low, high });
         }
+        self.core.source = ChangeSource::Administrator;
         let wanted = mapping.kind.kind();
         let version = self.core.profile.version;
         for name in mapping.names(version) {

@@ -222,6 +222,10 @@ impl ServerHistory {
             Observation::LmhostsLine { line, .. } => {
                 return unnamed(Decision, format!("cannot import line {line} of an LMHOSTS file"));
             }
+            // Simulated servers have no security policy.
+            Observation::Refused { .. }
+            | Observation::HolderChanged { .. }
+            | Observation::RecordChanged { .. } => return None,
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
             | Observation::State { .. }

@@ -151,6 +151,9 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
         decide(&rules, ctx.core.profile.migrate_on, ctx.core.own, stored.as_deref(), &incoming);
     let Some(stored) = stored.map(Cow::into_owned) else {
         return match decision {
+            Decision::Replace if ctx.core.lacks_room_for(&incoming, ctx.out) => {
+                ApplyOutcome::Unchanged
+            }
             Decision::Replace => store(None, incoming, ctx),
             _ => refuse(&incoming, ctx),
         };

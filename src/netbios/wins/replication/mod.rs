@@ -51,6 +51,7 @@ use self::verify::Verification;
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
 use super::io::{EventSubject, StreamId, WinsEvent, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
+use super::policy::ChangeSource;
 use super::record::{NameRecord, Owner};
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
@@ -311,6 +312,8 @@ impl Replication {
         apply: impl FnOnce(&mut Ctx<'_>) -> ApplyOutcome,
     ) {
         let owner = replica.owner;
+        let supplier = self.sources.get(&owner).copied().unwrap_or(owner.address());
+        ctx.core.source = ChangeSource::Peer(supplier);
         ctx.core.mark_decided(&replica);
         if apply(ctx) == ApplyOutcome::Deferred {
             self.defer(replica, ctx.core);

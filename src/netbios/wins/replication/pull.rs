@@ -18,6 +18,7 @@ use super::verify::compare;
 use super::{BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
+use crate::wins::policy::ChangeSource;
 use crate::wins::record::{NameRecord, VersionId};
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
 use std::collections::VecDeque;
@@ -71,7 +72,12 @@ impl Replication {
     /// On return, the pull is waiting for the partner, or has given up on a partner that cannot be
     /// reached.
     fn send_request(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
+        let may_write = self.may_write(partner, ctx);
         let job = self.current_job();
+        // The notifier may have lost its write access while the pull was queued.
+        if !may_write && matches!(job.kind, JobKind::Notified { .. }) {
+            return job.drop_partner(partner);
+        }
         let reversed = job.reversed_stream;
         let purpose = if job.is_verification() { Purpose::Verify } else { Purpose::Pull };
         let found = match reversed {
@@ -122,7 +128,7 @@ impl Replication {
                 }
                 continue;
             }
-            let known = ctx.core.names.maximum(owner);
+            let known = ctx.core.pulled_up_to(owner);
             if version <= known || !owner_wanted(&ctx.core.profile, owner) {
                 continue;
             }
@@ -176,6 +182,7 @@ impl Replication {
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
         self.mark_answered(stream, fetch.from);
+        ctx.core.source = ChangeSource::Peer(fetch.from);
         if verifies {
             self.verify_records(fetch, records, ctx);
         } else {
@@ -221,6 +228,7 @@ impl Replication {
         }
         let mut stored = 0;
         let mut stopped = false;
+        let is_retry = ctx.core.unmark_missed(fetch.owner, fetch.min);
         for (n, wire) in records.iter().enumerate() {
             // In a large table every lookup is a cache miss. Prefetching lets the misses overlap.
             if let Some(soon) = records.get(n + 4) {
@@ -241,7 +249,13 @@ impl Replication {
             }
         }
         self.current_job().stored += stored;
-        if stopped || self.fetch_rest(fetch, records).is_some() {
+        let partial = if stopped { None } else { self.fetch_rest(fetch, records) };
+        let upto = partial.unwrap_or(fetch.max);
+        if is_retry && (stopped || upto < ctx.core.names.maximum(fetch.owner)) {
+            // This response may not have covered every replica that was refused earlier.
+            ctx.core.mark_missed(fetch.owner, if stopped { fetch.min } else { upto.next() });
+        }
+        if stopped || partial.is_some() {
             return;
         }
         ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);

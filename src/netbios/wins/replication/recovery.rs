@@ -15,6 +15,7 @@ use super::job::{Fetch, Job, JobKind, Offer};
 use super::{Ctx, Replication};
 use crate::wins::io::EventSubject;
 use crate::wins::partners::ReplicationScope;
+use crate::wins::policy::ChangeSource;
 use crate::wins::record::{NameKind, NameRecord, Owner, VersionId};
 use crate::wire::replication::{OwnerRecord, ReplicaRecord};
 use std::borrow::Cow;
@@ -132,6 +133,7 @@ impl Replication {
             let key = (record.name, record.scope.clone());
             let record = restamp_as_owned(record, &ctx.core.profile, ctx.now.wall);
             match ctx.core.names.get(&key.0, &key.1) {
+                None if ctx.core.lacks_room_for(&record, ctx.out) => {}
                 None => {
                     ctx.core.put(record, ctx.out);
                     stored += 1;
@@ -158,6 +160,7 @@ impl Replication {
     /// Gives a new version ID to each record that recovery has queued for renumbering. Stops early
     /// if the reserved version IDs run out.
     pub(super) fn renumber(&mut self, ctx: &mut Ctx<'_>) {
+        ctx.core.source = ChangeSource::Maintenance;
         while ctx.core.versions_available() > 0
             && let Some((name, scope)) = self.recovery.to_renumber.pop_first()
         {

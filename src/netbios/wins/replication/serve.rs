@@ -6,6 +6,7 @@
 use super::apply::{in_scope, to_wire};
 use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
+use crate::wins::policy::Refusal;
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::borrow::Cow;
@@ -30,12 +31,18 @@ impl Replication {
     /// association and returns `None`.
     fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
         let peer = self.associations[&stream].peer;
-        if self.partner_index(peer).is_some() || !ctx.core.profile.only_configured_partners {
+        let is_open = !ctx.core.profile.only_configured_partners;
+        if self.partner_index(peer).is_some() || is_open && ctx.core.non_partner_may_read(peer) {
             return Some(peer);
         }
         ctx.log_about(event, EventSubject::peer(peer));
         self.abort(stream, ctx);
         None
+    }
+
+    /// Returns `true` unless the security policy forbids pulling from `peer` at its request.
+    pub(super) fn may_write(&self, peer: Ipv4Addr, ctx: &Ctx<'_>) -> bool {
+        self.partner_index(peer).is_some() || ctx.core.non_partner_may_write(peer)
     }
 
     pub(super) fn serve_map(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
@@ -98,6 +105,14 @@ impl Replication {
             return;
         }
         let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };
+        if !self.may_write(from, ctx) {
+            ctx.observe(Observation::Refused { name: None, from, reason: Refusal::ReadOnlyPeer });
+            // A persistent association also carries the peer's own pulls, which are allowed.
+            if !notification.persistent {
+                self.abort(stream, ctx);
+            }
+            return;
+        }
         ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
         let reversed = (!notification.persistent).then_some(stream);
         if self.jobs.len() >= JOBS_MAX {

@@ -7,7 +7,9 @@ use winstorm_base::SortedSet;
 
 fn harden(bench: &mut Bench, seed: u64) {
     bench.give(WinsInput::Stop);
-    bench.server.harden(RngFactory::new(seed).stream("ids"), &["WPAD.".into(), "isatap".into()]);
+    bench.server.harden(RngFactory::new(seed).stream("ids"));
+    let static_only = vec!["WPAD.".into(), "isatap".into()];
+    bench.server.set_policy(Policy { static_only, ..Policy::default() });
     bench.tickets = 0;
     bench.give(WinsInput::Start);
 }

@@ -10,6 +10,7 @@ mod hardening;
 mod housekeeping;
 mod operators;
 mod peers;
+mod policy;
 mod queries;
 mod registrations;
 mod releases;
