@@ -126,7 +126,7 @@ pub(super) fn warn_of_open_access(settings: &Settings) {
     }
 }
 
-/// Returns the cause of a change in words, and its sender if it came from the network.
+/// Returns a description of the cause of a change, and its sender if it came from the network.
 fn describe(source: ChangeSource) -> (&'static str, Option<Ipv4Addr>) {
     match source {
         ChangeSource::Client(sender) => ("a client", Some(sender)),

@@ -31,12 +31,12 @@ pub(super) struct Creators {
 
 impl Creators {
     /// Returns the number of existing records that `sender` has created.
-    pub fn count(&self, sender: Ipv4Addr) -> u32 {
+    pub(super) fn count(&self, sender: Ipv4Addr) -> u32 {
         self.counts.get(&sender).copied().unwrap_or(0)
     }
 
     /// Counts the new record in `slot` against `sender`.
-    pub fn add(&mut self, slot: u32, sender: Ipv4Addr) {
+    pub(super) fn add(&mut self, slot: u32, sender: Ipv4Addr) {
         let slot = slot as usize;
         if self.by_slot.len() <= slot {
             self.by_slot.resize(slot + 1, None);
@@ -46,7 +46,7 @@ impl Creators {
     }
 
     /// Stops counting the record in `slot`.
-    pub fn remove(&mut self, slot: u32) {
+    pub(super) fn remove(&mut self, slot: u32) {
         let Some(sender) = self.by_slot.get_mut(slot as usize).and_then(Option::take) else {
             return;
         };

@@ -19,7 +19,7 @@ pub struct Policy {
     pub domain_register: AccessList,
     /// Whether a registration or refresh must carry the address of its sender.
     pub own_address_only: bool,
-    /// What replication peers that are not partners may do.
+    /// The access of replication peers that are not partners.
     pub non_partners: PeerAccess,
     /// The number of records, of all owners and states, at which new names are refused.
     pub max_records: Option<u32>,
@@ -42,12 +42,12 @@ pub enum AccessList {
 /// The access of replication peers that are not partners.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum PeerAccess {
-    /// They are refused.
+    /// Non-partners are refused.
     #[default]
     None,
-    /// They may pull records, if they are in [`Policy::query`].
+    /// Non-partners may pull records, if they are in [`Policy::query`].
     Read,
-    /// They may also have this server pull their records, if they are in [`Policy::register`].
+    /// Non-partners may also supply records, if they are in [`Policy::register`].
     Write,
 }
 

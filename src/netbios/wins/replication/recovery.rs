@@ -132,8 +132,11 @@ impl Replication {
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             let key = (record.name, record.scope.clone());
             let record = restamp_as_owned(record, &ctx.core.profile, ctx.now.wall);
+            let is_new = ctx.core.names.slot(&key.0, &key.1).is_none();
+            if is_new && ctx.core.lacks_room_for(&record, ctx.out) {
+                continue;
+            }
             match ctx.core.names.get(&key.0, &key.1) {
-                None if ctx.core.lacks_room_for(&record, ctx.out) => {}
                 None => {
                     ctx.core.put(record, ctx.out);
                     stored += 1;

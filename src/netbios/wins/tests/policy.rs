@@ -73,7 +73,7 @@ fn domain_controllers_cannot_be_pushed_out_of_their_list() {
         }
         assert_eq!(register_for(&mut bench, 66, 100, "CORP#1B", Unique), REFUSED);
         assert_eq!(bench.members("CORP#1C"), [1, 2]);
-        assert_eq!(bench.register(66, "DESK", Unique), Reply::Positive);
+        assert_eq!(bench.register(66, "FILES", Unique), Reply::Positive);
     }
 }
 
