@@ -8,6 +8,7 @@ use super::input::{HostInput, feed};
 use super::listeners::NameSockets;
 use super::log::{BULK, EventLog};
 use super::record::Recorder;
+use super::security_log::SecurityLog;
 use super::streams::StreamTable;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
@@ -45,6 +46,7 @@ pub(super) struct LiveEffects {
     pub(super) backup_due: bool,
     /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
+    pub(super) security_log: SecurityLog,
     /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
     /// `None` once startup is complete.
     pub(super) deleted_at_start: Option<usize>,
@@ -175,21 +177,7 @@ impl Effects for LiveEffects {
                     "a server that is not a partner pulled records; static mappings were not sent"
                 );
             }
-            Observation::State { name, kind, before, after } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), ?kind, ?before, ?after, "record");
-            }
-            // A record can change without changing state.
-            Observation::ReplicaApplied { name, owner, version } => {
-                let (owner, version) = (owner.address(), version.0);
-                tracing::debug!(name = %name.to_string_in(self.code_page), %owner, version, "replica stored");
-            }
-            Observation::VersionAssigned { name, version, .. } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), version = version.0, "record version updated");
-            }
-            Observation::MembersChanged { name } => {
-                tracing::debug!(name = %name.to_string_in(self.code_page), "record addresses changed");
-            }
-            _ => {}
+            _ => self.security_log.write(observation, self.code_page, self.now.time),
         }
     }
 

@@ -21,6 +21,7 @@ use super::log::EventLog;
 use super::options::{LiveOptions, OptionLoader, ServeError};
 use super::record::Recorder;
 use super::scrape::MetricsPort;
+use super::security_log::{SecurityLog, warn_of_open_access};
 use super::settings::Settings;
 use super::startup::{
     SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
@@ -167,6 +168,7 @@ impl LiveServer {
             events: EventLog::new(version, settings.code_page),
             backup_due: false,
             hook,
+            security_log: SecurityLog::default(),
             deleted_at_start: Some(0),
             now,
         };
@@ -239,12 +241,7 @@ impl LiveServer {
         self.warn_of_statics(settings);
         let others = &self.options.other_addresses;
         others.iter().for_each(|address| tracing::info!("also listening at {address}"));
-        if let Some(listen) = [listen].iter().chain(others).find(|it| !it.is_loopback()) {
-            tracing::warn!(
-                "{listen} is reachable from other computers; WINS has no authentication, so \
-                 anyone who can reach it can register names"
-            );
-        }
+        warn_of_open_access(&self.options);
         Ok(())
     }
 
