@@ -3,9 +3,13 @@
 
 use super::restore::{sync_parent_dir, unused_path};
 use super::store_file::{StoreFile, append_to_path, backup_temp_path, has_content, journal_path};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
-use winstorm_netbios::wins::{Backup, StoreIdentity, identify, last_commit, salvage_ids};
+use winstorm_base::{SimDuration, WallTime};
+use winstorm_netbios::wins::{
+    Backup, StoreError, StoreIdentity, identify, last_commit, salvage_ids, verify_backup,
+};
 
 /// Returns the paths of all generations of `backup`, newest first.
 pub fn backup_generations(backup: &Path) -> [PathBuf; 3] {
@@ -18,17 +22,27 @@ pub(super) fn existing_backups(backup: Option<&Path>) -> Vec<PathBuf> {
     paths.filter(|path| has_content(path)).collect()
 }
 
+/// Returns the time at which the newest generation of `backup` was written.
+pub(super) fn newest_backup_time(backup: Option<&Path>) -> Option<WallTime> {
+    let seconds = existing_backups(backup).first()?.metadata().ok()?.mtime();
+    Some(WallTime(u64::try_from(seconds).ok()?.checked_mul(SimDuration::from_secs(1).0)?))
+}
+
 /// Checks that a backup can be written to `path`.
 ///
 /// The check is made in advance because the first backup may not be due for a day, and a failure
-/// could go unnoticed until the backup is needed.
+/// could go unnoticed until the backup is needed. A full disk passes, because it must not keep the
+/// server from starting.
 pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     if backup_generations(path).iter().any(|path| path.is_dir()) {
         return Err(io::ErrorKind::IsADirectory.into());
     }
     let beside = backup_temp_path(path);
-    StoreFile::replace(&beside)?;
-    fs::remove_file(beside)
+    match StoreFile::replace(&beside).map_err(|error| (error.kind(), error)) {
+        Ok(_) => fs::remove_file(beside),
+        Err((io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded, _)) => Ok(()),
+        Err((_, error)) => Err(error),
+    }
 }
 
 /// Checks that the server can safely start when the database at `store` is missing or empty, but a
@@ -98,18 +112,30 @@ pub(super) fn check_not_behind(store: &Path, backups: &[PathBuf]) -> Result<(), 
     }
 }
 
-/// Writes `backup` to a temporary file, then makes it the newest generation of `path`. Returns the
-/// number of records.
+/// Writes `backup` to a temporary file, reads it back, and then makes it the newest generation of
+/// `path`. Returns the number of records.
 pub(super) fn write_backup(backup: Backup, path: &Path) -> Result<usize, String> {
     let beside = backup_temp_path(path);
     let file = StoreFile::replace(&beside).map_err(|error| error.to_string())?;
     let written = backup.write(file).map_err(|error| error.to_string()).and_then(|written| {
+        read_back(&beside, written).map_err(|error| format!("verification failed: {error}"))?;
         // The check at startup does not cover a volume that was mounted later.
         check_same_database(&beside, &existing_backups(Some(path)))?;
         rotate(&beside, path).map_err(|error| error.to_string())?;
         Ok(written)
     });
     written.inspect_err(|_| drop(fs::remove_file(&beside)))
+}
+
+/// Checks that the backup at `path` holds `records` intact records.
+fn read_back(path: &Path, records: usize) -> Result<(), StoreError> {
+    // Evict the file from the page cache, so that the check reads the disk. This is only advice.
+    #[cfg(target_os = "linux")]
+    {
+        use nix::fcntl::{PosixFadviseAdvice::POSIX_FADV_DONTNEED, posix_fadvise};
+        let _ = posix_fadvise(fs::File::open(path)?, 0, 0, POSIX_FADV_DONTNEED);
+    }
+    verify_backup(StoreFile::read_only(path)?, records)
 }
 
 /// Makes the file `new` the newest backup by renaming it to `path`.

@@ -2,18 +2,20 @@
 //! commit).
 //!
 //! A batch is the server's own list of store operations. Two lists are passed back and forth, so no
-//! allocation is needed. A failed commit is reported, and no further commit is attempted.
+//! allocation is needed. While the disk fails, a commit does not end (see [`Disk`]). Any other
+//! failure is reported, and no further commit is attempted.
 //!
 //! When the journal has grown long, a third thread checkpoints it into the database while commits
 //! continue. The commit after which the checkpoint began is reported, because it determines the
 //! final bytes of the database file.
 
 use super::backups::write_backup;
+use super::disk::Disk;
 use mio::Waker;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, SyncSender, TryRecvError, channel, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel, sync_channel};
 use std::thread::{Builder, JoinHandle};
 use winstorm_base::Outbox;
 use winstorm_netbios::wins::{StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
@@ -32,12 +34,17 @@ pub(super) type CommitOutcome = Result<bool, StoreError>;
 /// server down.
 const OPERATIONS_MAX: usize = 2_000_000;
 
+/// The maximum number of unfinished backups: one that is running when the service stops, and the
+/// final one.
+const BACKUPS_MAX: usize = 2;
+
 /// A request to the database thread.
 #[derive(Debug)]
 enum StoreCommand {
     Commit(CommitBatch),
     /// Copies the committed state to the given file.
     Backup(PathBuf),
+    Close,
 }
 
 /// The result of a backup: the number of records written, or an error message.
@@ -46,12 +53,13 @@ pub(super) type BackupResult = Result<usize, String>;
 /// A handle to the database thread and the batches in flight.
 #[derive(Debug)]
 pub(super) struct Committer {
-    work: SyncSender<StoreCommand>,
+    /// Holds at most one commit, [`BACKUPS_MAX`] backups and the request to close.
+    work: Sender<StoreCommand>,
     done: Receiver<(CommitBatch, CommitOutcome)>,
     backup_results: Receiver<BackupResult>,
     /// The number of requested backups whose results have not been collected.
     pending_backups: usize,
-    thread: JoinHandle<Result<(), StoreError>>,
+    thread: Option<JoinHandle<Result<(), StoreError>>>,
     /// The batch that accumulates changes for the next commit.
     gathering: CommitBatch,
     /// An empty batch to be filled next.
@@ -76,17 +84,21 @@ impl Committer {
     /// # Errors
     ///
     /// Returns an error if the thread cannot be spawned.
-    pub(super) fn start(store: WinsStore, waker: Arc<Waker>) -> io::Result<Committer> {
-        let (work, commands) = sync_channel(2);
+    pub(super) fn start(
+        store: WinsStore,
+        disk: Arc<Disk>,
+        waker: Arc<Waker>,
+    ) -> io::Result<Committer> {
+        let (work, commands) = channel();
         let (report, done) = sync_channel(1);
-        // At most two results are outstanding: a backup that is running when the service stops, and
-        // the final one.
         let (backup_done, backup_results) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
+            disk.write_backlog();
             let mut writer =
                 StoreThread { store, running_checkpoint: None, operations: 0, backup_thread: None };
             for command in commands {
                 match command {
+                    StoreCommand::Close => break,
                     StoreCommand::Backup(path) => writer.backup(path, &backup_done, waker.clone()),
                     StoreCommand::Commit(mut batch) => {
                         let outcome = writer.commit(&batch);
@@ -101,6 +113,7 @@ impl Committer {
             }
             writer.close()
         })?;
+        let thread = Some(thread);
         let (gathering, spare) = Default::default();
         Ok(Committer { work, done, backup_results, pending_backups: 0, thread, gathering, spare })
     }
@@ -115,47 +128,49 @@ impl Committer {
     /// in progress.
     pub(super) fn begin(&mut self) {
         let batch = std::mem::replace(&mut self.gathering, std::mem::take(&mut self.spare));
-        // Sending blocks only while two backup requests are still queued. It fails only if the
-        // thread has ended, which `take_commit_outcome` reports.
+        // Sending fails only if the thread has ended, which `take_commit_outcome` reports.
         let _ = self.work.send(StoreCommand::Commit(batch));
     }
 
-    /// Requests a backup of everything committed so far. Returns `false` if a backup cannot be
-    /// started now.
+    /// Requests a backup of everything passed to [`Committer::begin`] so far. Returns `false` if a
+    /// backup cannot be started now.
     pub(super) fn back_up(&mut self, path: PathBuf) -> bool {
-        let begun = self.work.try_send(StoreCommand::Backup(path)).is_ok();
+        let begun = self.pending_backups < BACKUPS_MAX
+            && self.work.send(StoreCommand::Backup(path)).is_ok();
         self.pending_backups += usize::from(begun);
         begun
     }
 
-    /// Returns the result of the next finished backup, if any. If `wait` is set and a backup is
-    /// pending, blocks until it finishes.
-    pub(super) fn take_backup_result(&mut self, wait: bool) -> Option<BackupResult> {
-        let result =
-            receive(&self.backup_results, wait && self.pending_backups > 0).and_then(Result::ok);
+    /// Returns the result of the next finished backup, if any.
+    pub(super) fn take_backup_result(&mut self) -> Option<BackupResult> {
+        let result = self.backup_results.try_recv().ok();
         self.pending_backups -= usize::from(result.is_some());
         result
     }
 
-    /// Returns the outcome of the commit in progress, or `None` if it has not finished. Blocks if
-    /// `wait` is set.
-    pub(super) fn take_commit_outcome(&mut self, wait: bool) -> Option<CommitOutcome> {
-        Some(receive(&self.done, wait)?.and_then(|(batch, outcome)| {
+    /// Returns whether the result of a backup is outstanding.
+    pub(super) fn is_backing_up(&self) -> bool {
+        self.pending_backups > 0
+    }
+
+    /// Returns the outcome of the commit in progress, or `None` if it has not finished.
+    pub(super) fn take_commit_outcome(&mut self) -> Option<CommitOutcome> {
+        Some(receive(&self.done, false)?.and_then(|(batch, outcome)| {
             self.spare = batch;
             outcome
         }))
     }
 
-    /// Stops the thread and closes the database, leaving a file that is complete without its
-    /// journal.
-    ///
-    /// # Errors
-    ///
-    /// Returns an error if the disk is full or has failed. Data that was already durable is not
-    /// lost.
-    pub(super) fn close(self) -> Result<(), StoreError> {
-        drop(self.work);
-        self.thread.join().unwrap_or_else(|_| Err(thread_ended_error()))
+    /// Asks the thread to close the database, leaving a file that is complete without its journal.
+    pub(super) fn begin_close(&mut self) {
+        // Sending fails only if the thread has ended, which `take_close_outcome` reports.
+        let _ = self.work.send(StoreCommand::Close);
+    }
+
+    /// Returns the outcome of closing the database, or `None` if the thread is still running.
+    pub(super) fn take_close_outcome(&mut self) -> Option<Result<(), StoreError>> {
+        let thread = self.thread.take_if(|thread| thread.is_finished())?;
+        Some(thread.join().unwrap_or_else(|_| Err(thread_ended_error())))
     }
 }
 
@@ -235,8 +250,9 @@ mod tests {
     use super::*;
     use crate::store_file::{StoreFile, backup_temp_path};
     use mio::{Poll, Token};
+    use redb::StorageBackend;
     use std::net::Ipv4Addr;
-    use winstorm_netbios::wins::{Owner, StoreOptions, VersionId};
+    use winstorm_netbios::wins::{Owner, StoreOptions, VersionId, verify_backup};
 
     #[test]
     fn a_backup_waits_for_the_one_before_it() {
@@ -254,18 +270,23 @@ mod tests {
         store.commit().expect("room");
         let poll = Poll::new().expect("an event queue");
         let waker = Waker::new(poll.registry(), Token(0)).expect("a waker");
-        let mut committer = Committer::start(store, Arc::new(waker)).expect("a thread");
+        let mut committer =
+            Committer::start(store, Arc::default(), Arc::new(waker)).expect("a thread");
         // The service stops while a backup is being written.
         let copy = folder.path().join("copy");
         assert!(committer.back_up(copy.clone()) && committer.back_up(copy.clone()));
         assert_eq!(
-            [(); 2].map(|()| committer.take_backup_result(true)),
+            [(); 2].map(|()| committer.backup_results.recv().ok()),
             [Some(Ok(0)), Some(Ok(0))]
         );
-        assert_eq!(committer.take_backup_result(true), None, "nothing more to wait for");
+        assert_eq!(committer.take_backup_result(), None, "nothing more to wait for");
         assert!(!backup_temp_path(&copy).exists());
         let copied = WinsStore::open(open("copy")).expect("a whole database");
         assert_eq!(copied.load().expect("records").maxima.len(), 500);
-        committer.close().expect("room");
+        let verify = |records| verify_backup(open("copy"), records);
+        drop(copied);
+        assert!(verify(0).is_ok() && verify(1).is_err());
+        open("copy").set_len(8192).expect("truncated");
+        assert!(verify(0).is_err());
     }
 }

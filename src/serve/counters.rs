@@ -56,6 +56,12 @@ pub(crate) struct LiveCounters {
     pub stalled: u64,
     /// Completed database commits.
     pub commits: u64,
+    /// The number of times that changes were suspended because the disk failed or hung.
+    pub disk_failures: u64,
+    /// Registrations, refreshes and releases that were dropped because of the disk.
+    pub changes_dropped: u64,
+    /// Backups that failed.
+    pub backup_failures: u64,
     /// Changes that were not passed to the `--on-change` program.
     pub hooks_lost: u64,
 }

@@ -15,7 +15,7 @@ use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch,
 use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
-use winstorm_wire::name_service::PORT;
+use winstorm_wire::name_service::{NamePacket, Opcode, PORT};
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// Maximum number of records logged as deleted at startup. Further records are only counted.
@@ -39,6 +39,10 @@ pub(super) struct LiveEffects {
     pub(super) events: EventLog,
     /// Whether a backup should start as soon as everything stored so far is durable.
     pub(super) backup_due: bool,
+    /// The reason why changes are suspended, if the disk has failed or hangs.
+    pub(super) suspended: Option<String>,
+    /// Whether the disk has stalled, but not yet for long enough to suspend changes.
+    pub(super) disk_is_slow: bool,
     /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
     pub(super) hook_log: LogLimiter,
@@ -57,9 +61,33 @@ pub(super) struct LiveEffects {
 impl LiveEffects {
     /// Delivers an input to the host and records it, if a recording is active.
     pub(super) fn deliver(&mut self, host: &mut NameHost, input: HostInput<'_>) {
+        let Some(input) = self.screen(host, input) else { return };
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {
             recorder.input(&input, self.now, host.digest());
+        }
+    }
+
+    /// Keeps changes from the host while the disk cannot store them. Returns the input to deliver.
+    ///
+    /// Requests are dropped rather than refused, so that clients turn to their secondary server.
+    fn screen<'a>(&mut self, host: &NameHost, input: HostInput<'a>) -> Option<HostInput<'a>> {
+        let is_suspended = self.suspended.is_some();
+        let burst_queue = || host.wins().map_or(0, |it| it.core().profile.burst_queue_size);
+        let refuses =
+            is_suspended || (self.disk_is_slow && host.answers_waiting() >= burst_queue() as usize);
+        match input {
+            HostInput::Datagram { bytes, .. }
+                if refuses && is_request(bytes) && is_change(bytes) =>
+            {
+                self.counters.changes_dropped += 1;
+                None
+            }
+            HostInput::StreamData { stream, .. } if is_suspended => {
+                self.streams.close(stream, self.now.time);
+                Some(HostInput::StreamClosed { stream })
+            }
+            _ => Some(input),
         }
     }
 
@@ -93,12 +121,21 @@ impl LiveEffects {
     }
 }
 
+/// Returns whether `bytes` is a name service packet other than a query or its response.
+fn is_change(bytes: &[u8]) -> bool {
+    NamePacket::decode(bytes).is_ok_and(|packet| packet.opcode() != Opcode::Query)
+}
+
 impl Effects for LiveEffects {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }
 
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
+        // A request that arrived before the failure can still end, for example after a challenge.
+        if self.suspended.is_some() && !is_request(bytes) && is_change(bytes) {
+            return;
+        }
         // Requests go to the configured name service port; responses go to the requester's port.
         let is_own_request = is_request(bytes) && to.port() == PORT;
         let to =

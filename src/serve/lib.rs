@@ -9,6 +9,7 @@
 //! | `options`, `startup` | startup options, and the resources opened at startup |
 //! | `effects` | performs the host's outputs with real I/O |
 //! | `commit`, `store_file` | the database thread and its locked file |
+//! | `disk` | retries the file operations that a full or failing disk refuses |
 //! | `sockets`, `streams`, `flood` | UDP 137, TCP 42, and their limits |
 //! | `clock` | converts the system clocks to state machine time |
 //! | `hook` | the program that runs for every change |
@@ -29,7 +30,7 @@
 //! # Guarantees
 //!
 //! - A strict server sends a response only after its record is durable.
-//! - After SIGTERM, all changes are durable.
+//! - After SIGTERM, all changes are durable, unless the disk has failed.
 //! - No input stops the event loop.
 //!
 //! This crate is internal to winstorm and promises no stability.
@@ -48,6 +49,8 @@ mod commit;
 mod copy;
 #[cfg(unix)]
 mod counters;
+#[cfg(unix)]
+mod disk;
 #[cfg(unix)]
 mod effects;
 #[cfg(unix)]

@@ -6,10 +6,14 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+mod storage;
+
+use self::storage::StorageState;
 use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
 use super::commit::Committer;
 use super::counters::LiveCounters;
+use super::disk::Disk;
 use super::effects::{DELETIONS_SHOWN, LiveEffects};
 use super::flood::{DEFAULT_RATE, RateLimiter};
 use super::hook::Hook;
@@ -21,7 +25,7 @@ use super::scrape::MetricsPort;
 use super::settings::Settings;
 use super::startup::{
     SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
-    read_statics,
+    read_statics, survive_file_size_limit,
 };
 use super::streams::StreamTable;
 use super::{log, metrics, sockets, takeover};
@@ -33,8 +37,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use winstorm_base::{Now, SimDuration, SimTime};
-use winstorm_netbios::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
-use winstorm_netbios::wins::{EventSubject, VERSION_RESERVE, WinsEvent, WinsServer};
+use winstorm_netbios::nameserver::{NameHost, Scratch};
+use winstorm_netbios::wins::WinsServer;
 
 pub(super) const NAMES: Token = Token(0);
 pub(super) const REPLICATION: Token = Token(1);
@@ -63,7 +67,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 /// # Errors
 ///
 /// Returns a [`ServeError`] if startup fails or a requested recording or backup cannot be written.
-/// A database write failure stops the service (Q134958).
+/// A full or failing disk only suspends changes, but is an error if it lasts until the stop.
 pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
     let mut options = options.clone();
     if options.backup.is_none() {
@@ -93,6 +97,7 @@ struct LiveServer {
     recording_failed: Option<ServeError>,
     /// The error of the most recent backup, if it failed.
     backup_failed: Option<ServeError>,
+    storage: StorageState,
     next_counters: SimTime,
     next_housekeeping: SimTime,
     /// The time at which the accumulated changes must be committed. Used only in lazy commit mode.
@@ -111,6 +116,7 @@ struct LiveServer {
 /// before the server begins to run.
 impl LiveServer {
     fn start(options: &LiveOptions) -> Result<LiveServer, ServeError> {
+        survive_file_size_limit()?;
         let settings = &options.settings;
         let config = settings.config().map_err(ServeError::Settings)?;
         let statics = read_statics(&options.statics, settings.code_page)?;
@@ -131,7 +137,8 @@ impl LiveServer {
             .map(|port| SocketAddrV4::new(settings.listen, port));
         let mut socket = sockets::name_socket(names).map_err(ServeError::Socket)?;
         let mut listener = sockets::replication_socket(partners).map_err(ServeError::Socket)?;
-        let (store, recorder) = open_store(options, &config)?;
+        let disk = Arc::new(Disk::default());
+        let (store, recorder) = open_store(options, &config, &disk)?;
         let loaded =
             store.load().map_err(|error| ServeError::Store(options.store.clone(), error))?;
         back_up_restored(options, &store)?;
@@ -147,7 +154,7 @@ impl LiveServer {
             .map_err(system_error("cannot set up the event queue"))?;
         let metrics =
             options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
-        let committer = Committer::start(store, Arc::new(waker))
+        let committer = Committer::start(store, disk.clone(), Arc::new(waker))
             .map_err(system_error("cannot start the database thread"))?;
         let mut clock = RealClock::start();
         let now = clock.now();
@@ -164,6 +171,8 @@ impl LiveServer {
             counters: LiveCounters::default(),
             events: EventLog::new(version, settings.code_page),
             backup_due: false,
+            suspended: None,
+            disk_is_slow: false,
             hook,
             hook_log: LogLimiter::default(),
             statics_log: LogLimiter::default(),
@@ -186,6 +195,7 @@ impl LiveServer {
             options: options.clone(),
             recording_failed: None,
             backup_failed: None,
+            storage: StorageState::new(disk, options),
             next_counters: now.time + options.counters_every.unwrap_or(SimDuration::MAX),
             next_housekeeping: now.time + HOUSEKEEPING,
             lazy_due: None,
@@ -205,7 +215,7 @@ impl LiveServer {
     /// Starts the WINS service and imports the static mappings.
     ///
     /// Blocks until the server's first reservation of version numbers and the static mappings are
-    /// durable, so that no request is handled before then.
+    /// durable, so that no request is handled before then. Does not wait for a failing disk.
     fn begin(&mut self, settings: &Settings, statics: Vec<Vec<u8>>) -> Result<(), ServeError> {
         self.input(HostInput::Start);
         let deleted = self.effects.deleted_at_start.take().unwrap_or(0);
@@ -213,7 +223,7 @@ impl LiveServer {
             tracing::warn!("{more} more dynamic records were deleted (--static-only)");
         }
         self.commit_and_wait()?;
-        self.input(HostInput::Boot);
+        self.boot_if_due();
         for text in statics {
             if !is_imported(&text, self.wins_server()) {
                 self.input(HostInput::Statics { text: &text });
@@ -307,21 +317,22 @@ impl LiveServer {
     }
 
     fn run_iteration(&mut self) -> Result<(), ServeError> {
-        self.poll_commit(false)?;
+        self.poll_commit()?;
+        self.boot_if_due();
         self.receive_datagrams();
         self.deliver_stream_events();
         self.accept_connections();
         self.read_streams();
-        if self.host.next_deadline().is_some_and(|at| at <= self.effects.now.time) {
+        if self.host_deadline().is_some_and(|at| at <= self.effects.now.time) {
             self.input(HostInput::Deadline);
         }
         self.deliver_stream_events();
         if self.effects.now.time >= self.next_housekeeping {
             self.housekeeping();
         }
-        self.poll_commit(false)?;
+        self.poll_commit()?;
         self.commit_if_due();
-        self.back_up(false);
+        self.back_up();
         if self.signals.counters.swap(false, Ordering::Relaxed) {
             self.show_counters();
         }
@@ -338,12 +349,17 @@ impl LiveServer {
         self.effects.deliver(&mut self.host, input);
     }
 
+    /// Returns the host's next deadline. Deadlines wait while the server is suspended.
+    fn host_deadline(&self) -> Option<SimTime> {
+        self.host.next_deadline().filter(|_| self.effects.suspended.is_none())
+    }
+
     /// Returns how long to wait for an event.
     fn timeout(&mut self) -> Duration {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
             return Duration::ZERO;
         }
-        let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
+        let deadlines = [self.host_deadline(), self.lazy_due].into_iter().flatten();
         let at = deadlines.fold(self.next_housekeeping, SimTime::min);
         Duration::from_nanos(at.since(self.update_clock().time).0)
     }
@@ -437,6 +453,7 @@ impl LiveServer {
         }
         self.deliver_stream_events();
         self.check_recording();
+        self.clock.log_jump();
         if let Some(every) = self.options.counters_every
             && now >= self.next_counters
         {
@@ -457,9 +474,11 @@ impl LiveServer {
     }
 
     fn answer_scrapes(&mut self) {
+        let health = self.health();
         let (Some(port), Some(wins)) = (&mut self.metrics, self.host.wins()) else { return };
         let LiveEffects { counters, now, .. } = &self.effects;
-        port.serve_ready(self.poll.registry(), || metrics::exposition(counters, wins, now.time));
+        let page = || metrics::exposition(counters, &health, wins, *now);
+        port.serve_ready(self.poll.registry(), &health.problems, page);
     }
 
     fn show_counters(&self) {
@@ -481,99 +500,8 @@ impl LiveServer {
     }
 }
 
-/// Health.
+/// Shutdown.
 impl LiveServer {
-    /// Returns a sentence for each reason why the server is unhealthy.
-    fn health_problems(&self) -> Vec<String> {
-        Vec::new()
-    }
-}
-
-/// Commits, backups and shutdown.
-impl LiveServer {
-    /// Handles the outcome of the commit in progress, if it has finished. Blocks until then if
-    /// `wait` is set.
-    fn poll_commit(&mut self, wait: bool) -> Result<(), ServeError> {
-        if !self.host.is_committing() {
-            return Ok(());
-        }
-        match self.effects.committer.take_commit_outcome(wait) {
-            None => Ok(()),
-            Some(Ok(checkpoint)) => {
-                self.effects.counters.commits += 1;
-                // Let the disk write the next batch while the responses are being sent.
-                let next = self.options.settings.strict && self.host.is_dirty();
-                if next {
-                    self.effects.committer.begin();
-                }
-                self.input(HostInput::Durable { checkpoint, next });
-                Ok(())
-            }
-            Some(Err(error)) => {
-                let now = self.effects.now.time;
-                self.effects.events.write(WinsEvent::DatabaseError, EventSubject::SERVER, now);
-                Err(ServeError::Store(self.options.store.clone(), error))
-            }
-        }
-    }
-
-    /// Starts a commit if one is due.
-    ///
-    /// In strict mode, changes are committed immediately. In lazy mode they accumulate for a while
-    /// first, unless the server is running out of reserved version numbers or a backup is due.
-    fn commit_if_due(&mut self) {
-        if !self.host.is_dirty() || self.host.is_committing() {
-            return;
-        }
-        let short = self.wins_server().core().versions_available() <= VERSION_RESERVE / 2;
-        if !self.options.settings.strict && !short && !self.effects.backup_due {
-            let due = *self.lazy_due.get_or_insert(self.effects.now.time + LAZY_COMMIT_INTERVAL);
-            if self.effects.now.time < due {
-                return;
-            }
-        }
-        self.lazy_due = None;
-        self.commit();
-    }
-
-    /// Starts a backup if one is due and all changes have been committed. Also handles the results
-    /// of any backups that have finished.
-    fn back_up(&mut self, wait: bool) {
-        let durable = !self.host.is_dirty() && !self.host.is_committing();
-        let begins = self.effects.backup_due && durable;
-        if begins && let Some(path) = &self.options.backup {
-            self.effects.backup_due = !self.effects.committer.back_up(path.clone());
-        }
-        while let Some(result) = self.effects.committer.take_backup_result(wait) {
-            let path = self.options.backup.clone().unwrap_or_default();
-            let ok = result.is_ok();
-            match &result {
-                Ok(records) => tracing::info!(records, "backup written to {}", path.display()),
-                Err(why) => tracing::error!("--backup {}: {why}", path.display()),
-            }
-            self.backup_failed =
-                result.err().map(|why| ServeError::Backup(path, io::Error::other(why)));
-            self.input(HostInput::BackupDone { ok });
-        }
-    }
-
-    fn commit(&mut self) {
-        self.input(HostInput::Commit);
-        self.effects.committer.begin();
-    }
-
-    fn commit_and_wait(&mut self) -> Result<(), ServeError> {
-        loop {
-            if self.host.is_committing() {
-                self.poll_commit(true)?;
-            } else if self.host.is_dirty() {
-                self.commit();
-            } else {
-                return Ok(());
-            }
-        }
-    }
-
     /// Stops the service, writing all changes to disk and closing the streams.
     fn finish(mut self, outcome: Result<(), ServeError>) -> Result<(), ServeError> {
         let outcome = outcome.and_then(|()| {
@@ -581,7 +509,7 @@ impl LiveServer {
             self.input(HostInput::Stop);
             self.deliver_stream_events();
             self.commit_and_wait()?;
-            self.back_up(true);
+            self.finish_backups();
             Ok(())
         });
         self.drain_streams();
@@ -593,9 +521,7 @@ impl LiveServer {
         if let Some(hook) = self.effects.hook.take() {
             hook.finish();
         }
-        let closed = self.effects.committer.close();
-        let outcome = outcome
-            .and(closed.map_err(|error| ServeError::Store(self.options.store.clone(), error)));
+        let outcome = outcome.and(self.close_store());
         let recorded = match (self.recording_failed, &outcome) {
             (Some(error), _) => Err(error),
             (None, Ok(())) => {

@@ -2,12 +2,26 @@
 
 use super::counters::LiveCounters;
 use std::fmt::Write;
-use winstorm_base::SimTime;
-use winstorm_netbios::wins::WinsServer;
+use winstorm_base::{Now, SimDuration, SimTime, WallTime};
+use winstorm_netbios::wins::{RecordState, WinsServer};
+
+/// The health of a live server.
+#[derive(Debug)]
+pub(super) struct Health {
+    /// A sentence for each reason why the server is unhealthy.
+    pub(super) problems: Vec<String>,
+    /// Whether changes are suspended because of the disk.
+    pub(super) is_suspended: bool,
+    /// The number of failed file operations, including retries.
+    pub(super) disk_errors: u64,
+    /// The time of the newest good backup.
+    pub(super) last_backup: Option<WallTime>,
+}
 
 /// Returns the complete metrics page. This runs on the event loop, so its cost must not depend on
 /// the number of records.
-pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> String {
+pub(super) fn exposition(c: &LiveCounters, health: &Health, wins: &WinsServer, now: Now) -> String {
+    let Now { time: now, wall } = now;
     let mut text = String::new();
     let records = wins.core().names.len() as u64;
     for (name, help, value) in [
@@ -37,6 +51,12 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         ),
         ("streams_stalled_total", "Connections closed because the peer stalled.", c.stalled),
         ("commits_total", "Database commits.", c.commits),
+        ("healthy", "1 if /health reports no problem, else 0.", health.problems.is_empty().into()),
+        ("suspended", "1 while the disk prevents changes, else 0.", health.is_suspended.into()),
+        ("disk_failures_total", "Times that the disk failed or hung.", c.disk_failures),
+        ("disk_errors_total", "Failed file operations, including retries.", health.disk_errors),
+        ("changes_dropped_total", "Requests dropped because of the disk.", c.changes_dropped),
+        ("backup_failures_total", "Backups that failed.", c.backup_failures),
         (
             "hooks_lost_total",
             "Changes that were not passed to the --on-change program.",
@@ -63,6 +83,36 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
     let lags = pulls.map(|(from, at)| (format!("{{partner=\"{from}\"}}"), now.since(at).secs()));
     let help = "Time since the last complete pull from a partner, or since the server started.";
     family(&mut text, "replication_lag_seconds", help, lags);
+    let pulls = wins.replication().partner_statuses().filter_map(|it| {
+        let labels = format!("{{partner=\"{}\"}}", it.partner.address);
+        let ago = now.since(it.last_success?);
+        Some((labels, SimDuration(wall.0.saturating_sub(ago.0)).secs()))
+    });
+    let help = "Unix time of the last successful pull from a partner since the server started.";
+    family(&mut text, "last_pull_timestamp_seconds", help, pulls);
+    let backup = health.last_backup.map(|at| (String::new(), SimDuration(at.0).secs()));
+    family(
+        &mut text,
+        "last_backup_timestamp_seconds",
+        "Unix time of the last good backup.",
+        backup,
+    );
+    let states = [
+        ("active", RecordState::Active),
+        ("released", RecordState::Released),
+        ("tombstone", RecordState::Tombstone),
+    ];
+    let states = states.map(|(label, state)| {
+        (format!("{{state=\"{label}\"}}"), wins.core().names.count_in(state) as u64)
+    });
+    family(&mut text, "records_by_state", "Number of records in each state.", states);
+    let version = format!("{{version=\"{}\"}}", env!("CARGO_PKG_VERSION"));
+    family(
+        &mut text,
+        "build_info",
+        "Always 1; the label is the program's version.",
+        [(version, 1)],
+    );
     text
 }
 

@@ -90,6 +90,20 @@ pub enum ServeError {
     /// The database cannot be opened, read or written.
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),
+    /// The server was stopped while the disk was failing.
+    #[error(
+        "--store {}: cannot close the database: {why}. {outcome}. Keep the journal with the \
+         database; the next start needs both",
+        store.display()
+    )]
+    Unclosed {
+        /// The path of the database.
+        store: PathBuf,
+        /// The failure of the disk.
+        why: String,
+        /// A sentence that says which changes are saved.
+        outcome: &'static str,
+    },
     /// The old server's database cannot be copied.
     #[error(
         "--take-over {0}: cannot copy the old server's database, and no earlier copy exists: {1}"
@@ -118,7 +132,11 @@ fn advice(error: &StoreError) -> &'static str {
         }
         StoreError::OtherServer { .. } => "; use --adopt to take it over",
         StoreError::InUse => "; a database can be used by only one server at a time",
-        StoreError::OtherFormat { .. } => "; the file was not modified",
+        StoreError::OtherFormat { .. } => {
+            "; the file was not modified. To convert it, serve it with the program that wrote it \
+             and run `winstorm admin export`, then start this program with a new --store and run \
+             `winstorm admin restore`"
+        }
         _ => "",
     }
 }

@@ -1,5 +1,5 @@
-//! A minimal, non-blocking HTTP server for Prometheus that serves one `GET /metrics` per
-//! connection.
+//! A minimal, non-blocking HTTP server for Prometheus that serves one `GET /metrics` or
+//! `GET /health` per connection.
 
 use super::options::ServeError;
 use mio::net::{TcpListener, TcpStream};
@@ -47,9 +47,17 @@ impl MetricsPort {
     ///
     /// One call accepts a limited number of connections. Each accepted connection immediately
     /// raises a writable event, which causes another call that accepts any remaining ones.
-    pub(super) fn serve_ready(&mut self, registry: &Registry, page: impl Fn() -> String) {
+    /// `problems` are the reasons why the server is unhealthy.
+    pub(super) fn serve_ready(
+        &mut self,
+        registry: &Registry,
+        problems: &[String],
+        page: impl Fn() -> String,
+    ) {
         self.scrapes.retain_mut(|scrape| {
-            scrape.advance(&page).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+            scrape
+                .advance(problems, &page)
+                .is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
         });
         for (mut stream, _) in (0..SCRAPES_MAX).map_while(|_| self.listener.accept().ok()) {
             let both = Interest::READABLE | Interest::WRITABLE;
@@ -78,7 +86,7 @@ fn bind_error(at: SocketAddr, error: io::Error) -> ServeError {
 
 impl Scrape {
     /// Reads the request and writes the response, until finished or the socket would block.
-    fn advance(&mut self, page: impl Fn() -> String) -> io::Result<()> {
+    fn advance(&mut self, problems: &[String], page: impl Fn() -> String) -> io::Result<()> {
         let mut piece = [0; REQUEST_LEN_MAX];
         while self.unsent.is_empty() {
             let count = self.stream.read(&mut piece)?;
@@ -87,7 +95,7 @@ impl Scrape {
                 return Err(ErrorKind::InvalidData.into());
             }
             if self.request.windows(4).any(|end| end == b"\r\n\r\n") {
-                self.unsent = response(&self.request, &page).into_bytes();
+                self.unsent = response(&self.request, problems, &page).into_bytes();
             }
         }
         while !self.unsent.is_empty() {
@@ -98,10 +106,13 @@ impl Scrape {
     }
 }
 
-fn response(request: &[u8], page: impl Fn() -> String) -> String {
-    let (status, body) = match request.strip_prefix(b"GET /metrics") {
-        Some([b' ' | b'?', ..]) => ("200 OK", page()),
-        _ => ("404 Not Found", "only GET /metrics is supported\n".to_string()),
+fn response(request: &[u8], problems: &[String], page: impl Fn() -> String) -> String {
+    let target = request.strip_prefix(b"GET ").unwrap_or_default();
+    let (status, body) = match target.split(|byte| b" ?".contains(byte)).next() {
+        Some(b"/metrics") => ("200 OK", page()),
+        Some(b"/health") if problems.is_empty() => ("200 OK", "ok\n".to_string()),
+        Some(b"/health") => ("503 Service Unavailable", problems.join("\n") + "\n"),
+        _ => ("404 Not Found", "only GET /metrics and GET /health are supported\n".to_string()),
     };
     format!(
         "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; \

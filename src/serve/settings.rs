@@ -113,6 +113,11 @@ pub struct Settings {
     /// knows the seed can predict the transaction IDs of challenges.
     #[arg(long, value_name = "N", default_value_t = random_seed(), hide_default_value = true)]
     pub seed: u64,
+    /// Whether the times of scavenging and backups are kept in the database. This is `false` only
+    /// in recordings from before they were kept.
+    #[arg(skip = true)]
+    #[serde(default)]
+    pub keeps_schedule: bool,
 }
 
 /// The default number of responses that must be waiting for a commit before burst handling starts.

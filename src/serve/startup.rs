@@ -2,6 +2,7 @@
 //! static mappings.
 
 use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
+use super::disk::{Disk, RetryingFile};
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
@@ -10,7 +11,7 @@ use super::restore::{restore, sync_parent_dir, unused_path};
 use super::store_file::{StoreFile, journal_path};
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Poll, Registry, Token};
-use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -48,10 +49,17 @@ impl SignalFlags {
     }
 }
 
+/// Makes a write beyond the file size limit fail with an error instead of killing the process.
+pub(super) fn survive_file_size_limit() -> Result<(), ServeError> {
+    let registered = signal_hook::flag::register(SIGXFSZ, Arc::default());
+    registered.map(drop).map_err(|error| ServeError::System("cannot handle SIGXFSZ", error))
+}
+
 /// Opens the database and, if requested, starts a recording from its current contents.
 pub(super) fn open_store(
     options: &LiveOptions,
     config: &WinsConfig,
+    disk: &Arc<Disk>,
 ) -> Result<(WinsStore, Option<Recorder>), ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let file = StoreFile::open(&options.store).map_err(store_error)?;
@@ -72,10 +80,11 @@ pub(super) fn open_store(
     // A backup proves that there was a database, so an empty one must not be created.
     let store_options =
         StoreOptions { must_exist: !backups.is_empty(), ..options.settings.store_options() };
-    match WinsStore::open_journaled(file.clone(), journal, &store_options) {
+    let on_disk = |file| RetryingFile::new(file, disk);
+    match WinsStore::open_journaled(on_disk(file.clone()), on_disk(journal), &store_options) {
         Ok(store) => Ok((store, recorder)),
         Err(StoreError::Damaged(why)) => {
-            Ok((open_backup(options, &backups, why, &file)?, recorder))
+            Ok((open_backup(options, &backups, why, &file, disk)?, recorder))
         }
         Err(error) => {
             if error.is_foreign() && !had_journal {
@@ -112,6 +121,7 @@ fn open_backup(
     backups: &[PathBuf],
     mut why: String,
     _locked: &StoreFile,
+    disk: &Arc<Disk>,
 ) -> Result<WinsStore, ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let store_options = options.settings.store_options();
@@ -141,6 +151,7 @@ fn open_backup(
     }
     let file = StoreFile::open(&options.store).map_err(store_error)?;
     let journal = StoreFile::open(&journal_path(&options.store)).map_err(store_error)?;
+    let [file, journal] = [file, journal].map(|file| RetryingFile::new(file, disk));
     WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
 }
 

@@ -561,6 +561,7 @@ impl HostedWins {
             }
             StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
             StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
+            StoreOp::Schedule(it) => (9, 0, &it.numbers().map(u64::to_be_bytes).concat()),
         };
         self.fold(kind, owner.into(), NO_ADDRESS, bytes);
     }

@@ -6,7 +6,10 @@
 use super::core::{Core, Ctx};
 use super::events::WinsEvent;
 use super::io::{BackupReason, WinsOutput};
-use winstorm_base::{Now, SimTime, TimerPhase};
+use winstorm_base::{Now, SimDuration, SimTime, TimerPhase};
+
+/// The longest time after which a server that keeps a schedule repeats a failed backup.
+const RETRY: SimDuration = SimDuration::from_mins(5);
 
 /// The backup schedule of a server.
 #[derive(Clone, Debug, Default)]
@@ -16,10 +19,13 @@ pub(super) struct Backups {
 }
 
 impl Backups {
-    /// Schedules the first backup, which follows a real start by one full period.
-    pub(super) fn start(&mut self, core: &Core, now: Now) {
+    /// Schedules the first backup. It follows a real start by one full period, unless the server
+    /// keeps a schedule.
+    pub(super) fn start(&mut self, ctx: &Ctx<'_>) {
         *self = Backups::default();
-        self.schedule(core.timer_phase, core, now);
+        self.schedule(ctx.core.timer_phase, ctx.core, ctx.now);
+        let elapsed = ctx.elapsed_since(|it| it.backed_up);
+        self.next = self.next.map(|at| SimTime(at.0.saturating_sub(elapsed.0)).max(ctx.now.time));
     }
 
     /// Cancels the scheduled backups because the service is stopping. Requests a final backup if
@@ -60,10 +66,15 @@ impl Backups {
         if !std::mem::take(&mut self.under_way) {
             return;
         }
-        if !ok {
-            ctx.core.log(WinsEvent::BackupFailed, ctx.out);
+        let now = ctx.now;
+        self.schedule(TimerPhase::ZERO, ctx.core, now);
+        if ok {
+            return ctx.update_schedule(|schedule| schedule.backed_up = now.wall);
         }
-        self.schedule(TimerPhase::ZERO, ctx.core, ctx.now);
+        ctx.core.log(WinsEvent::BackupFailed, ctx.out);
+        if ctx.core.schedule.is_some() {
+            self.next = self.next.map(|at| at.min(now.time + RETRY));
+        }
     }
 
     /// Returns when the next backup is due.

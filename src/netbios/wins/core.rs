@@ -13,6 +13,7 @@ use super::names::NameTable;
 use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId};
 use super::reply::NameRequest;
+use super::schedule::Schedule;
 use super::versions::VersionCounter;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
@@ -32,6 +33,8 @@ pub struct Core {
     pub started: SimTime,
     /// The phase with which the periodic timers started.
     pub(super) timer_phase: TimerPhase,
+    /// The schedule that survives restarts, if the server keeps one.
+    pub(super) schedule: Option<Schedule>,
     /// Whether the server is ignoring requests until its first pull from a partner
     /// (`InitTimePause`, Q193887). Replication clears the flag.
     pub paused: bool,
@@ -145,6 +148,7 @@ impl Core {
             names: NameTable::default(),
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
+            schedule: None,
             paused: false,
             changes: OwnChanges::default(),
             challenges_wanted: Vec::new(),

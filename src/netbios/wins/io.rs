@@ -4,6 +4,7 @@ pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use super::schedule::Schedule;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_service::NamePacket;
@@ -257,6 +258,8 @@ pub enum StoreOp {
         /// The highest reserved version ID.
         upto: VersionId,
     },
+    /// Store the schedule. Emitted only after a call to [`super::WinsServer::keep_schedule`].
+    Schedule(Schedule),
 }
 
 /// The kinds of request a server counts.
@@ -471,7 +474,8 @@ impl StoreOp {
             StoreOp::Delete { key } => StoreOp::Delete { key: copy(key) },
             StoreOp::OwnerMaximum { .. }
             | StoreOp::ForgetOwner { .. }
-            | StoreOp::ReserveVersions { .. } => *self,
+            | StoreOp::ReserveVersions { .. }
+            | StoreOp::Schedule(_) => *self,
         }
     }
 }

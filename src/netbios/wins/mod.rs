@@ -44,6 +44,7 @@ mod release;
 pub mod replication;
 mod reply;
 mod scavenge;
+mod schedule;
 mod server;
 mod statics;
 mod store;
@@ -73,11 +74,13 @@ pub use record::{
     Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,
 };
 pub use record_bytes::RecordBytesError;
+pub use schedule::Schedule;
 pub use server::{LoadedStore, WinsConfig, WinsServer};
 pub use statics::mappings_from_lmhosts;
 pub use store::{
-    Backup, CommitSummary, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
-    VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage, salvage_ids,
+    Backup, CommitSummary, Overlay, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity,
+    StoreOptions, VERSION_JUMP, WinsStore, identify, is_database, last_commit, restore, salvage,
+    salvage_ids, verify_backup,
 };
 pub use versions::VERSION_RESERVE;
 

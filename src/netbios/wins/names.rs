@@ -19,7 +19,7 @@ pub use self::slots::RecordPool;
 
 use self::slots::RecordSlots;
 use self::sorted::SortedIndex;
-use super::record::{NameRecord, Owner, VersionId};
+use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use winstorm_base::{HashIndex, NameHash, SortedMap, SortedSet, WallTime};
@@ -37,6 +37,8 @@ pub struct NameTable {
     maxima: SortedMap<Owner, VersionId>,
     /// The keys of the records that have a scope, which are rare.
     scoped: SortedSet<(NetbiosName, ScopeId)>,
+    /// The number of records in each [`RecordState`].
+    by_state: [u32; 3],
 }
 
 /// A 16-byte index key that sorts by owner, version and slot.
@@ -95,6 +97,11 @@ impl NameTable {
         self.by_name.len()
     }
 
+    /// Returns the number of records in `state`, in constant time.
+    pub fn count_in(&self, state: RecordState) -> usize {
+        self.by_state[state as usize] as usize
+    }
+
     /// Returns whether the table has no records.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -130,7 +137,11 @@ impl NameTable {
             slot
         });
         let new_keys = IndexKeys::of(slot, &record);
+        self.by_state[record.state as usize] += 1;
         let old = self.slots.replace(slot, Some(record));
+        if let Some(old) = &old {
+            self.by_state[old.state as usize] -= 1;
+        }
         self.reindex(
             old.as_ref().map(|old| IndexKeys::of(slot, old)).unwrap_or_default(),
             new_keys,
@@ -145,6 +156,7 @@ impl NameTable {
         let slot = self.by_name.remove(hash, |slot| self.slots.is_named(slot, name, scope))?;
         let old = self.slots.replace(slot, None).expect("an indexed slot is filled");
         self.reindex(IndexKeys::of(slot, &old), IndexKeys::default());
+        self.by_state[old.state as usize] -= 1;
         self.free.push(slot);
         self.scoped.remove(&(*name, scope.clone()));
         Some(old)

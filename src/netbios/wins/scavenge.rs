@@ -17,7 +17,7 @@ use super::io::{Observation, WinsEvent};
 use super::names::StampKey;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::collections::VecDeque;
-use winstorm_base::{Now, SimTime, SortedMap, WallTime, earliest};
+use winstorm_base::{Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The maximum number of queued administrator requests for a scavenging pass. Further requests are
@@ -39,6 +39,8 @@ struct PassRequest {
 #[derive(Clone, Debug, Default)]
 struct Pass {
     request: PassRequest,
+    /// A copy of [`Scavenger::earlier_service`].
+    earlier_service: SimDuration,
     /// The latest time stamp that counts as expired in this pass.
     cutoff: WallTime,
     /// The expired owned records still to be processed, in ascending version order.
@@ -66,6 +68,8 @@ pub(super) struct Scavenger {
     /// The version ID that this server was due to assign next when the last scavenging pass ended.
     /// With the `scavenger_starts_wrong` bug, the next pass starts at this version.
     first_unscanned: VersionId,
+    /// The time in service before the last start, which counts as uptime. Zero without a schedule.
+    earlier_service: SimDuration,
 }
 
 /// The action to take for an expired record.
@@ -80,12 +84,23 @@ enum Expiry {
 
 impl Scavenger {
     /// Schedules the first scavenging pass and the first removal of owners without records. After
-    /// a real start, the first pass runs only after a full scavenging period of uptime (Q138272).
-    pub(super) fn start(&mut self, core: &Core, now: Now) {
-        let first = |period| Some(now.time + core.timer_phase.first_wait(period));
-        let next_pass = first(core.profile.scavenge_period());
-        let next_owner_cleanup = first(core.profile.verification_interval);
-        *self = Scavenger { next_pass, next_owner_cleanup, ..Scavenger::default() };
+    /// a real start, the first pass runs only after a full scavenging period of uptime (Q138272),
+    /// unless the server keeps a schedule.
+    pub(super) fn start(&mut self, ctx: &Ctx<'_>) {
+        let Ctx { core, now, .. } = ctx;
+        let earlier_service = ctx.elapsed_since(|it| it.in_service);
+        let wait = core.timer_phase.first_wait(core.profile.scavenge_period());
+        let wait = SimDuration(wait.0.saturating_sub(ctx.elapsed_since(|it| it.scavenged).0));
+        let phase =
+            core.schedule.map_or(core.timer_phase, |_| TimerPhase { elapsed: earlier_service });
+        *self = Scavenger {
+            next_pass: Some(now.time + wait),
+            next_owner_cleanup: Some(
+                now.time + phase.first_wait(core.profile.verification_interval),
+            ),
+            earlier_service,
+            ..Scavenger::default()
+        };
     }
 
     #[inline]
@@ -160,6 +175,7 @@ impl Scavenger {
         }
         self.pass = Some(Pass {
             request: wanted,
+            earlier_service: self.earlier_service,
             cutoff: ctx.now.wall,
             own: versions.into(),
             next_chunk: ctx.now.time,
@@ -205,6 +221,10 @@ impl Scavenger {
         }
         if verified > 0 {
             last.scavenging_verify = Some(ctx.now.wall);
+        }
+        if !verify_only {
+            let now = ctx.now.wall;
+            ctx.update_schedule(|schedule| schedule.scavenged = now);
         }
         let Pass { released, tombstoned, .. } = pass;
         let deleted = pass.deleted_own + pass.deleted_replicas;
@@ -313,7 +333,7 @@ impl Pass {
 
     fn step_for(&self, core: &Core, stored: &NameRecord, now: Now) -> Expiry {
         let profile = &core.profile;
-        let uptime = now.time.since(core.started);
+        let uptime = now.time.since(core.started) + self.earlier_service;
         let old_enough = uptime >= profile.replica_tombstones_wait;
         let own = stored.owner == core.own;
         match (own, stored.state) {

@@ -18,6 +18,7 @@ use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
 use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
+use super::schedule::Schedule;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, TimerPhase, earliest};
@@ -44,6 +45,8 @@ pub struct LoadedStore {
     /// The highest version ID that the server has reserved for its own records
     /// ([`super::StoreOp::ReserveVersions`]).
     pub reserve: VersionId,
+    /// The stored schedule, for [`WinsServer::keep_schedule`].
+    pub schedule: Option<Schedule>,
 }
 
 /// A WINS server.
@@ -173,8 +176,10 @@ impl WinsServer {
         self.core.paused = self.core.profile.pause_until_replicated && pulls;
         self.core.start_store();
         self.core.purge_static_only(out);
-        self.scavenger.start(&self.core, now);
-        self.backups.start(&self.core, now);
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        ctx.resume_schedule();
+        self.scavenger.start(ctx);
+        self.backups.start(ctx);
         self.check_own_address(out);
         self.replication.start(&mut Ctx { core: &mut self.core, now, out });
     }

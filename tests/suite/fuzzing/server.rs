@@ -315,6 +315,7 @@ impl Rig {
             records,
             maxima: self.maxima.iter().map(|(&owner, &version)| (owner, version)).collect(),
             reserve: self.reserve,
+            schedule: None,
         });
         self.streams.clear();
         self.backup = false;
@@ -432,6 +433,7 @@ impl Rig {
             StoreOp::OwnerMaximum { owner, version } => drop(self.maxima.insert(owner, version)),
             StoreOp::ForgetOwner { owner } => drop(self.maxima.remove(&owner)),
             StoreOp::ReserveVersions { upto } => self.reserve = upto,
+            StoreOp::Schedule(_) => {}
         }
     }
 

@@ -86,6 +86,7 @@ impl TableStore {
             records: table.iter().map(|record| record.into_owned()).collect(),
             maxima: self.maxima.iter().map(|(&owner, &version)| (owner, version)).collect(),
             reserve: self.reserve,
+            schedule: None,
         })
     }
 
@@ -109,7 +110,7 @@ impl TableStore {
     /// and returns the operation that undoes it. Returns `None` for an operation on a name record.
     fn apply_metadata(&mut self, op: &StoreOp) -> Option<StoreOp> {
         let (owner, old) = match *op {
-            StoreOp::Put { .. } | StoreOp::Delete { .. } => return None,
+            StoreOp::Put { .. } | StoreOp::Delete { .. } | StoreOp::Schedule(_) => return None,
             StoreOp::ReserveVersions { upto } => {
                 let upto = std::mem::replace(&mut self.reserve, upto);
                 return Some(StoreOp::ReserveVersions { upto });

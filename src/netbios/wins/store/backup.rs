@@ -2,8 +2,9 @@
 //! usable (Q142273).
 
 use super::changes::Changes;
-use super::error::{StoreError, from_redb};
+use super::error::{StoreError, damaged, from_redb};
 use super::options::SERVED_CACHE_BYTES;
+use super::overlay::Overlay;
 use super::tables::{self, Meta, OWNERS, RECORDS, RecordSink};
 use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
@@ -45,6 +46,28 @@ impl Backup {
             tables::each_record(&self.snapshot, &newer, meta.sequence, put)
         })
     }
+}
+
+/// Reads the backup in `file` completely, without modifying it, and checks that it holds `records`
+/// intact records.
+///
+/// # Errors
+///
+/// Returns an error if the file cannot be read, fails a checksum or is incomplete.
+pub fn verify_backup(file: impl StorageBackend, records: usize) -> Result<(), StoreError> {
+    let database = super::open_database(Overlay::new(file)?, SERVED_CACHE_BYTES)?;
+    tables::read_meta(&database)?.ok_or_else(|| damaged("its tables are missing"))?;
+    let snapshot = database.begin_read().map_err(from_redb)?;
+    tables::read_owners(&snapshot, &[]).map_err(from_redb)?;
+    let mut found = 0;
+    tables::each_record(&snapshot, &[], 0, &mut |_, _, _| {
+        found += 1;
+        Ok(())
+    })?;
+    if found != records {
+        return Err(damaged(format!("it has {found} records instead of {records}")));
+    }
+    Ok(())
 }
 
 impl std::fmt::Debug for Backup {

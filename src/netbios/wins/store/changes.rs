@@ -2,7 +2,7 @@
 
 use crate::wins::io::StoreOp;
 use crate::wins::record::{NameRecord, Owner, VersionId};
-use crate::wins::{RecordBytesError, WinsOutput};
+use crate::wins::{RecordBytesError, Schedule, WinsOutput};
 use winstorm_base::{BigEndian, Outbox, SortedMap};
 
 /// The buffer capacity in bytes that is retained between commits, enough for a few thousand
@@ -31,6 +31,8 @@ pub(super) struct Changes {
     /// The end of the most recent block of version IDs that this server reserved for its own
     /// records, or `None` if the reservation is unchanged.
     pub reserved: Option<VersionId>,
+    /// The latest schedule, or `None` if it is unchanged.
+    pub schedule: Option<Schedule>,
 }
 
 /// The first byte of a change in the journal.
@@ -41,6 +43,7 @@ enum Tag {
     Maximum = 3,
     Forget = 4,
     Reserve = 5,
+    Schedule = 6,
 }
 
 impl ChangeBuffer {
@@ -64,6 +67,7 @@ impl ChangeBuffer {
             StoreOp::OwnerMaximum { owner, version } => push_owner(owner, Some(version), buf),
             StoreOp::ForgetOwner { owner } => push_owner(owner, None, buf),
             StoreOp::ReserveVersions { upto } => push_reserve(upto, buf),
+            StoreOp::Schedule(schedule) => push_schedule(schedule, buf),
         }
     }
 
@@ -97,13 +101,19 @@ fn push_reserve(upto: VersionId, buf: &mut Vec<u8>) {
     buf.extend_from_slice(&upto.0.to_be_bytes());
 }
 
+fn push_schedule(schedule: Schedule, buf: &mut Vec<u8>) {
+    buf.push(Tag::Schedule as u8);
+    buf.extend(schedule.numbers().into_iter().flat_map(u64::to_be_bytes));
+}
+
 impl Changes {
     pub(super) fn is_empty(&self) -> bool {
-        self.records.is_empty() && self.owners.is_empty() && self.reserved.is_none()
+        self.len() == 0
     }
 
     pub(super) fn len(&self) -> usize {
-        self.records.len() + self.owners.len() + usize::from(self.reserved.is_some())
+        let others = usize::from(self.reserved.is_some()) + usize::from(self.schedule.is_some());
+        self.records.len() + self.owners.len() + others
     }
 
     fn put(&mut self, bytes: &[u8]) -> Result<(), RecordBytesError> {
@@ -118,6 +128,7 @@ impl Changes {
         self.records.extend(std::mem::take(&mut later.records));
         self.owners.extend(std::mem::take(&mut later.owners));
         self.reserved = later.reserved.take().or(self.reserved);
+        self.schedule = later.schedule.take().or(self.schedule);
     }
 
     /// Appends the changes to `buf` in the journal's encoding.
@@ -134,6 +145,9 @@ impl Changes {
         }
         if let Some(reserved) = self.reserved {
             push_reserve(reserved, buf);
+        }
+        if let Some(schedule) = self.schedule {
+            push_schedule(schedule, buf);
         }
     }
 
@@ -159,6 +173,10 @@ impl Changes {
                     self.owners.insert(owner, maximum);
                 }
                 5 => self.reserved = Some(VersionId(reader.u64().ok()?)),
+                6 => {
+                    let numbers = [reader.u64().ok()?, reader.u64().ok()?, reader.u64().ok()?];
+                    self.schedule = Some(Schedule::from_numbers(numbers));
+                }
                 _ => return None,
             }
         }

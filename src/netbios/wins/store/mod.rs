@@ -42,8 +42,9 @@ mod pages;
 mod salvage;
 mod tables;
 
-pub use self::backup::Backup;
+pub use self::backup::{Backup, verify_backup};
 pub use self::error::StoreError;
+pub use self::overlay::Overlay;
 pub use self::salvage::{
     SalvageReport, StoreIdentity, identify, last_commit, restore, salvage, salvage_ids,
 };
@@ -51,7 +52,6 @@ pub use self::salvage::{
 use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_redb};
 use self::journal::{JournalContents, StoreJournal};
-use self::overlay::Overlay;
 use self::tables::Meta;
 use super::io::{StoreOp, WinsOutput};
 use super::record::VersionId;

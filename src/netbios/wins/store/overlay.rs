@@ -15,7 +15,7 @@ const PAGE: u64 = 4096;
 
 /// A storage backend that reads from an underlying file and keeps all writes in memory.
 #[derive(Debug)]
-pub(super) struct Overlay<B> {
+pub struct Overlay<B> {
     below: B,
     above: Mutex<OverlayState>,
 }
@@ -31,7 +31,12 @@ struct OverlayState {
 }
 
 impl<B: StorageBackend> Overlay<B> {
-    pub(super) fn new(below: B) -> io::Result<Overlay<B>> {
+    /// Creates an overlay without changes.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the length of `below` cannot be read.
+    pub fn new(below: B) -> io::Result<Overlay<B>> {
         let len = below.len()?;
         let above = Mutex::new(OverlayState { len, below_len: len, pages: SortedMap::new() });
         Ok(Overlay { below, above })

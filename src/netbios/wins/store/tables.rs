@@ -10,6 +10,7 @@ use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
 use super::options::{FORMAT, StoreOptions, VERSION_JUMP};
 use crate::wins::record::{NameRecord, Owner, VersionId};
+use crate::wins::schedule::Schedule;
 use crate::wins::server::LoadedStore;
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
 use std::net::Ipv4Addr;
@@ -35,6 +36,8 @@ const JOURNAL_KEY: &str = "journal";
 /// backups. The entry is optional and is not covered by the checksum, so that programs that do not
 /// know the entry can still read the file.
 pub(super) const ID_KEY: &str = "database-id";
+/// The keys of a real server's [`Schedule`]. Like the ID, they are optional and have no checksum.
+const SCHEDULE_KEYS: [&str; 3] = ["in-service-since", "last-scavenging", "last-backup"];
 /// The key of the CRC-32 of all other entries.
 pub(super) const CHECK_KEY: &str = "check";
 
@@ -203,6 +206,12 @@ pub(super) fn write(
         if !changes.owners.is_empty() {
             write_owners(&mut transaction.open_table(OWNERS)?, &changes.owners)?;
         }
+        if let Some(schedule) = changes.schedule {
+            let mut table = transaction.open_table(META)?;
+            for (key, number) in SCHEDULE_KEYS.into_iter().zip(schedule.numbers()) {
+                table.insert(key, number)?;
+            }
+        }
         if let Some(meta) = meta {
             meta.write(&mut transaction.open_table(META)?)?;
         }
@@ -270,7 +279,19 @@ pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStor
         Ok(())
     })?;
     let maxima = read_owners(&transaction, newer).map_err(from_redb)?.into_iter().collect();
-    Ok(LoadedStore { records, maxima, ..LoadedStore::default() })
+    let stored = read_schedule(&transaction).map_err(from_redb)?;
+    let schedule = newer.iter().rev().find_map(|changes| changes.schedule).or(stored);
+    Ok(LoadedStore { records, maxima, schedule, ..LoadedStore::default() })
+}
+
+fn read_schedule(transaction: &redb::ReadTransaction) -> Result<Option<Schedule>, redb::Error> {
+    let table = transaction.open_table(META)?;
+    let mut numbers = [0; 3];
+    for (key, number) in SCHEDULE_KEYS.into_iter().zip(&mut numbers) {
+        let Some(stored) = table.get(key)? else { return Ok(None) };
+        *number = stored.value();
+    }
+    Ok(Some(Schedule::from_numbers(numbers)))
 }
 
 /// A callback that receives a record's key, the sequence number of its commit, and its body.

@@ -99,6 +99,7 @@ fn what_was_committed_is_loaded_and_nothing_else() {
         records: vec![record(2, 2)],
         maxima: vec![(partner, VersionId(9))],
         reserve: VersionId(1024),
+        schedule: None,
     };
     assert_eq!(loaded, expected);
 }

@@ -287,3 +287,48 @@ fn what_an_administrator_asks_for_during_a_pass_waits_for_its_end() {
     assert_eq!((state(&bench, "N5"), state(&bench, "T")), (Some(Released), None));
     assert!(bench.saw(WinsEvent::TombstonesForced));
 }
+
+/// Restarts a server that keeps a schedule, after it has been down for `downtime`.
+fn restart(old: &Bench, downtime: SimDuration) -> Bench {
+    let mut bench = Bench::stopped(old.server.core().profile.clone());
+    bench.now.wall = old.now.wall + downtime;
+    let records = old.names().iter().map(|it| it.into_owned()).collect();
+    bench.server.load(LoadedStore { records, ..LoadedStore::default() });
+    bench.server.keep_schedule(old.stored.iter().rev().find_map(|op| match *op {
+        StoreOp::Schedule(schedule) => Some(schedule),
+        _ => None,
+    }));
+    bench.give(WinsInput::Start);
+    bench
+}
+
+/// Returns a server whose own tombstones are kept for the first three days of uptime.
+fn scheduled() -> Bench {
+    let profile = WinsProfile::new(WinsVersion::W2k3, 0);
+    restart(&Bench::new(WinsProfile { own_tombstones_wait: true, ..profile }), SimDuration::ZERO)
+}
+
+#[test]
+fn a_server_with_a_schedule_forgets_a_name_despite_hourly_restarts() {
+    let mut bench = scheduled();
+    bench.register(1, "A", Unique);
+    for _ in 0..600 {
+        bench.wait(HOUR);
+        bench = restart(&bench, SimDuration::from_secs(1));
+    }
+    assert_eq!(state(&bench, "A"), None);
+}
+
+#[test]
+fn tombstones_are_kept_for_three_days_after_a_long_outage() {
+    let mut bench = scheduled();
+    bench.register(1, "A", Unique);
+    while state(&bench, "A") != Some(Tombstone) {
+        bench.wait(HOUR);
+    }
+    bench = restart(&bench, HOUR * 1000);
+    bench.wait(HOUR * 71);
+    assert_eq!(state(&bench, "A"), Some(Tombstone));
+    bench.wait(HOUR * 2);
+    assert_eq!(state(&bench, "A"), None);
+}

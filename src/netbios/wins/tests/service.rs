@@ -87,7 +87,7 @@ fn versions_go_on_above_the_reserve_after_a_restart() {
     let mut bench = Bench::stopped(nt40());
     let reserve = VersionId(VERSION_RESERVE);
     let maxima = vec![(Owner(OTHER), VersionId(9))];
-    bench.server.load(LoadedStore { records, maxima, reserve });
+    bench.server.load(LoadedStore { records, maxima, reserve, schedule: None });
     bench.give(WinsInput::Start);
     bench.register(2, "B", Unique);
     assert_eq!(bench.get("B").unwrap().version, VersionId(VERSION_RESERVE + 1));
