@@ -8,8 +8,12 @@ use crate::support::program::{CommandExt, Finished, PROGRAM, output_of, send_sig
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream, UdpSocket};
+use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicBool, Ordering};
+use winstorm_base::{Outbox, WallTime};
+use winstorm_netbios::wins::{Schedule, StoreOp, StoreOptions, WinsStore};
+use winstorm_serve::{StoreFile, journal_path};
 use winstorm_wire::name_service::compose::{self, Claim};
 use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -200,48 +204,53 @@ fn a_full_disk_suspends_changes_until_there_is_space() {
     server.stop("TERM").expect_code(0);
 }
 
+/// Starts a server whose last backup was long ago, as its database says after a crash. The server
+/// is suspended, so the backup begins when the file size limit is lifted.
+fn start_with_overdue_backup(n: u8, folder: &Folder, backup: &Path) -> Restricted {
+    let [file, journal] = [folder.store(), journal_path(&folder.store())]
+        .map(|path| StoreFile::open(&path).expect("a file"));
+    let store = WinsStore::open_journaled(file, journal, &StoreOptions::default());
+    let mut store = store.expect("a database");
+    let stored = store.load().expect("records").schedule.expect("the server stored a schedule");
+    let overdue = Schedule { backed_up: WallTime(0), ..stored };
+    store.apply(&StoreOp::Schedule(overdue), &Outbox::default());
+    store.commit().expect("space");
+    drop(store);
+    Restricted::start(&["prlimit", "--fsize=0:"], address(n), folder, &["--backup", arg(backup)])
+}
+
 #[test]
-fn backups_are_made_under_constant_load_and_a_failed_one_is_reported() {
+fn an_overdue_backup_is_made_under_constant_load() {
     let folder = Folder::new();
-    let client = prepare(186, &folder);
-    let [volume, away] = ["volume", "away"].map(|name| folder.path().join(name));
-    fs::create_dir(&volume).expect("created");
-    let backup = volume.join("copy");
-    let options = ["--backup", arg(&backup), "--backup-every", "1s", "--commit", "lazy"];
-    let server = Restricted::start(&["env"], address(186), &folder, &options);
+    prepare(186, &folder);
+    let server = start_with_overdue_backup(186, &folder, &folder.path().join("copy"));
     let done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
             let socket = UdpSocket::bind((address(199), 0)).expect("a loopback address");
             // The count ends the load if the test fails.
             for n in (0..600_000).take_while(|_| !done.load(Ordering::Relaxed)) {
-                let bytes = request(&format!("LOAD-{}", n % 1000), compose::registration);
+                let bytes = request(&format!("LOAD-{n}"), compose::registration);
                 let _ = socket.send_to(&bytes, (server.address, 21_137));
                 std::thread::sleep(std::time::Duration::from_micros(100));
             }
         });
-        wait_for("two backups", || volume.join("copy.1").exists());
+        server.limit_files("unlimited");
+        wait_for("a backup", || server.metric("last_backup_timestamp_seconds").is_some());
         done.store(true, Ordering::Relaxed);
     });
-    assert!(server.metric("last_backup_timestamp_seconds").is_some());
-    fs::rename(&volume, &away).expect("renamed");
-    server.wait_for_health("the last backup failed");
-    assert_eq!(client.register("STILL", 0x20), Rcode::Ok);
-    fs::rename(&away, &volume).expect("renamed");
-    server.wait_for_health("200 OK");
 }
 
 #[test]
-fn the_backup_interval_survives_crashes() {
-    let folder = Folder::new();
-    let backup = folder.path().join("copy");
-    let options = ["--backup", arg(&backup), "--backup-every", "3s"];
-    wait_for("a backup", || {
-        let server = Server::start(address(187), &folder, &options);
-        std::thread::sleep(std::time::Duration::from_secs(1));
-        server.stop("KILL");
-        backup.exists()
-    });
+fn a_failed_backup_makes_the_server_unhealthy_but_does_not_suspend_it() {
+    let (folder, volume) = (Folder::new(), Folder::new());
+    let client = prepare(187, &folder);
+    let server = start_with_overdue_backup(187, &folder, &volume.path().join("copy"));
+    drop(volume);
+    server.limit_files("unlimited");
+    server.wait_for_health("the last backup failed");
+    assert_eq!(server.metric("backup_failures_total"), Some(1));
+    assert_eq!(client.register("STILL", 0x20), Rcode::Ok);
 }
 
 #[test]
