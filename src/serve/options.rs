@@ -152,3 +152,14 @@ impl ServeError {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_format_is_refused_with_the_commands_that_convert_it() {
+        let text = ServeError::Store("db".into(), StoreError::OtherFormat { found: 1 }).to_string();
+        assert!(text.contains("winstorm admin export") && text.contains("winstorm admin restore"));
+    }
+}

@@ -43,6 +43,7 @@ mod registration;
 mod release;
 pub mod replication;
 mod reply;
+mod restarts;
 mod scavenge;
 mod schedule;
 mod server;

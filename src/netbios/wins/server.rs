@@ -103,6 +103,13 @@ impl WinsServer {
         self.core.timer_phase = phase;
     }
 
+    /// Makes the server keep its [`Schedule`] in the database. `stored` is the schedule that the
+    /// database holds, if any. Call this before [`WinsInput::Start`].
+    pub fn keep_schedule(&mut self, stored: Option<Schedule>) {
+        // Startup moves times in the future back to the present.
+        self.core.schedule = Some(stored.unwrap_or(Schedule::from_numbers([u64::MAX; 3])));
+    }
+
     /// Makes the server emit [`WinsOutput::Undo`] for every subsequent change to a record.
     pub fn enable_undo(&mut self) {
         self.core.emits_undo = true;

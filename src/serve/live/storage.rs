@@ -27,7 +27,7 @@ const FINAL_BACKUP_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// The interval at which a starting or stopping server polls the database thread.
 const WAIT_INTERVAL: Duration = Duration::from_millis(1);
 
-/// What the event loop knows about the disk and the backups.
+/// The event loop's view of the disk and the backups.
 #[derive(Debug)]
 pub(super) struct StorageState {
     disk: Arc<Disk>,
