@@ -6,6 +6,7 @@ use super::partners::Partner;
 use super::profile::WinsProfile;
 use super::policy::{ChangeSource, Refusal};
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use super::schedule::Schedule;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime};
 use winstorm_wire::name_service::NamePacket;
@@ -266,6 +267,8 @@ pub enum StoreOp {
         /// The highest reserved version ID.
         upto: VersionId,
     },
+    /// Store the schedule. Emitted only after a call to [`super::WinsServer::keep_schedule`].
+    Schedule(Schedule),
 }
 
 /// The kinds of request a server counts.
@@ -513,7 +516,8 @@ impl StoreOp {
             StoreOp::Delete { key } => StoreOp::Delete { key: copy(key) },
             StoreOp::OwnerMaximum { .. }
             | StoreOp::ForgetOwner { .. }
-            | StoreOp::ReserveVersions { .. } => *self,
+            | StoreOp::ReserveVersions { .. }
+            | StoreOp::Schedule(_) => *self,
         }
     }
 }

@@ -19,6 +19,7 @@ use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
 use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
+use super::schedule::Schedule;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, TimerPhase, earliest};
@@ -45,6 +46,8 @@ pub struct LoadedStore {
     /// The highest version ID that the server has reserved for its own records
     /// ([`super::StoreOp::ReserveVersions`]).
     pub reserve: VersionId,
+    /// The stored schedule, for [`WinsServer::keep_schedule`].
+    pub schedule: Option<Schedule>,
 }
 
 /// A WINS server.
@@ -99,6 +102,13 @@ impl WinsServer {
     /// [`WinsInput::Start`]. By default, each of these timers first waits for a full period.
     pub fn set_timer_phase(&mut self, phase: TimerPhase) {
         self.core.timer_phase = phase;
+    }
+
+    /// Makes the server keep its [`Schedule`] in the database. `stored` is the schedule that the
+    /// database holds, if any. Call this before [`WinsInput::Start`].
+    pub fn keep_schedule(&mut self, stored: Option<Schedule>) {
+        // Startup moves times in the future back to the present.
+        self.core.schedule = Some(stored.unwrap_or(Schedule::from_numbers([u64::MAX; 3])));
     }
 
     /// Makes the server emit [`WinsOutput::Undo`] for every subsequent change to a record.
@@ -175,8 +185,10 @@ impl WinsServer {
         self.core.start_store();
         self.core.count_stored_records();
         self.core.purge_static_only(out);
-        self.scavenger.start(&self.core, now);
-        self.backups.start(&self.core, now);
+        let ctx = &mut Ctx { core: &mut self.core, now, out };
+        ctx.resume_schedule();
+        self.scavenger.start(ctx);
+        self.backups.start(ctx);
         self.check_own_address(out);
         self.replication.start(&mut Ctx { core: &mut self.core, now, out });
     }
