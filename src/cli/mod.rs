@@ -18,6 +18,8 @@ macro_rules! usage_error {
     ($($text:tt)*) => { $crate::cli::exit::report_invalid_input(format_args!("error: {}", format_args!($($text)*))) };
 }
 
+#[cfg_attr(windows, path = "admin_unsupported.rs")]
+mod admin;
 mod audit;
 mod browse;
 mod capture;
@@ -133,6 +135,8 @@ enum Command {
     Browse(browse::BrowseArguments),
     /// Run a WINS server or a browser on a real network (Linux only).
     Serve(serve::ServeArguments),
+    /// Inspect and change a running WINS server (Linux only).
+    Admin(admin::AdminArguments),
     /// Replay a recording from `serve wins --record`, and verify the responses and the database.
     Replay(replay::ReplayArguments),
     /// Print the JSON schema of scenario files, for editors.
@@ -197,6 +201,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Pull(arguments) => pull::main(&arguments),
         Command::Browse(arguments) => browse::main(&arguments),
         Command::Serve(arguments) => serve::main(&arguments),
+        Command::Admin(arguments) => admin::main(&arguments),
         Command::Replay(arguments) => replay::main(&arguments),
         Command::Schema => schema::main(plugins),
         Command::Completions(arguments) => {

@@ -70,6 +70,7 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
         files.push(PathArgument::written("the temporary file of --backup", &part));
     }
     files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));
+    files.extend(arguments.control.iter().map(|path| PathArgument::written("--control", path)));
     files.extend(arguments.salvage.iter().map(|path| PathArgument::written("--salvage", path)));
     files.extend(arguments.statics.iter().map(|path| PathArgument::read("--static", path)));
     files.extend(arguments.on_change.iter().map(|path| PathArgument::read("--on-change", path)));

@@ -13,7 +13,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
 use winstorm_netbios::wins::{
-    BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
+    BackupReason, NameRecord, Observation, StaticError, StoreOp, StreamId, WinsEvent, WinsOutput,
 };
 use winstorm_wire::name_service::PORT;
 use winstorm_wire::{CodePage, NetbiosName};
@@ -50,6 +50,8 @@ pub(super) struct LiveEffects {
     /// The number of dynamic records deleted during startup because of `--static-only`. Becomes
     /// `None` once startup is complete.
     pub(super) deleted_at_start: Option<usize>,
+    /// The reason why a static mapping was last refused, for the control socket.
+    pub(super) static_refusal: Option<StaticError>,
     /// The time of the input being processed.
     pub(super) now: Now,
 }
@@ -143,6 +145,7 @@ impl Effects for LiveEffects {
                 tracing::info!(peer = %from, records, "recovered this server's own records from a partner");
             }
             Observation::StaticRefused { error } => {
+                self.static_refusal = Some(*error);
                 let mut error = error.to_string();
                 self.code_page.decode_escapes(&mut error);
                 tracing::warn!("static mapping: {error}");

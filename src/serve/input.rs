@@ -5,6 +5,7 @@
 //!
 //! Broadcasts are not handled, because a server bound to one address does not receive them.
 
+use super::control::change::Change;
 use super::settings::Settings;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -49,6 +50,11 @@ pub(crate) enum HostInput<'a> {
     StreamData { stream: StreamId, bytes: &'a [u8] },
     /// A stream was closed.
     StreamClosed { stream: StreamId },
+    /// An administrator performs an action.
+    Operator {
+        /// The action, encoded by [`Change::encode`].
+        change: &'a [u8],
+    },
     /// A deadline may have expired.
     Deadline,
     /// A commit begins, covering every store operation so far.
@@ -126,6 +132,11 @@ pub(crate) fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut
         HostInput::Deadline => return host.on_deadline(now, fx),
         HostInput::Commit => return host.commit(),
         HostInput::Durable { next, .. } => return host.made_durable(next, now, fx),
+        HostInput::Operator { change } => {
+            // Only a forged recording can hold an invalid change, and its replay then differs.
+            let Some(action) = Change::decode(change) else { return };
+            WinsInput::Operator(action)
+        }
         HostInput::Start => WinsInput::Start,
         HostInput::Stop => WinsInput::Stop,
         HostInput::StreamOpened { stream, peer } => WinsInput::StreamOpened { stream, peer },

@@ -11,6 +11,7 @@
 //! | `commit`, `store_file` | the database thread and its locked file |
 //! | `sockets`, `streams`, `flood` | UDP 137, TCP 42, and their limits |
 //! | `clock` | converts the system clocks to state machine time |
+//! | `control` | the control socket and the commands of `winstorm admin` |
 //! | `hook` | the program that runs for every change |
 //! | `record`, `replay` | records every input to a file, and replays it |
 //! | `backups`, `restore` | keeps generations of backups, and replaces a damaged or missing database with one |
@@ -45,6 +46,7 @@ pub mod client;
 mod clock;
 #[cfg(unix)]
 mod commit;
+pub mod control;
 mod copy;
 #[cfg(unix)]
 mod counters;
@@ -88,6 +90,8 @@ pub use backups::backup_generations;
 #[cfg(unix)]
 pub use browser::{BrowserOptions, serve_browser};
 pub use clock::time_of_day;
+#[doc(hidden)]
+pub use control::fuzz::fuzz_control;
 pub use copy::{DatabaseCopy, copy_database};
 #[cfg(unix)]
 pub use live::serve;

@@ -6,6 +6,8 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+mod admin;
+
 use super::backups::{check_backup_path, check_not_lost};
 use super::clock::RealClock;
 use super::commit::Committer;
@@ -84,6 +86,7 @@ struct LiveServer {
     poll: Poll,
     listener: TcpListener,
     metrics: Option<MetricsPort>,
+    control: admin::Control,
     signals: SignalFlags,
     rate_limiter: RateLimiter,
     flood_log: LogLimiter,
@@ -147,6 +150,7 @@ impl LiveServer {
             .map_err(system_error("cannot set up the event queue"))?;
         let metrics =
             options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
+        let control = admin::Control::open(options, &registry)?;
         let committer = Committer::start(store, Arc::new(waker))
             .map_err(system_error("cannot start the database thread"))?;
         let mut clock = RealClock::start();
@@ -169,6 +173,7 @@ impl LiveServer {
             statics_log: LogLimiter::default(),
             blocked_log: LogLimiter::default(),
             deleted_at_start: Some(0),
+            static_refusal: None,
             now,
         };
         let limit = options.flood_limit;
@@ -179,6 +184,7 @@ impl LiveServer {
             poll,
             listener,
             metrics,
+            control,
             signals,
             rate_limiter: RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some()),
             flood_log: LogLimiter::default(),
@@ -287,6 +293,7 @@ impl LiveServer {
                 match event.token() {
                     NAMES => self.more_datagrams = true,
                     REPLICATION => self.more_connections = true,
+                    admin::CONTROL => self.control.wake(),
                     DISK => {}
                     SIGNALS => self.signals.waker.clear(),
                     METRICS => self.answer_scrapes(),
@@ -320,6 +327,7 @@ impl LiveServer {
             self.housekeeping();
         }
         self.poll_commit(false)?;
+        self.serve_control();
         self.commit_if_due();
         self.back_up(false);
         if self.signals.counters.swap(false, Ordering::Relaxed) {
@@ -335,12 +343,18 @@ impl LiveServer {
 
     fn input(&mut self, input: HostInput<'_>) {
         self.update_clock();
+        if let HostInput::BackupDone { ok } = input {
+            self.control.backup_ended(ok);
+        }
         self.effects.deliver(&mut self.host, input);
     }
 
     /// Returns how long to wait for an event.
     fn timeout(&mut self) -> Duration {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
+            return Duration::ZERO;
+        }
+        if self.control.is_busy() {
             return Duration::ZERO;
         }
         let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
@@ -576,6 +590,7 @@ impl LiveServer {
 
     /// Stops the service, writing all changes to disk and closing the streams.
     fn finish(mut self, outcome: Result<(), ServeError>) -> Result<(), ServeError> {
+        self.control.close();
         let outcome = outcome.and_then(|()| {
             tracing::info!("stopping");
             self.input(HostInput::Stop);

@@ -23,6 +23,10 @@ pub struct LiveOptions {
     /// The database file. It is created if neither a database nor a backup exists.
     #[arg(long, value_name = "FILE", display_order = 0)]
     pub store: PathBuf,
+    /// The control socket for `winstorm admin`, which only the server's user and group can open.
+    /// The default is the path of the database followed by `.control`.
+    #[arg(long, value_name = "SOCKET", conflicts_with = "salvage", display_order = 14)]
+    pub control: Option<PathBuf>,
     /// Copy the database of this WINS server by pull replication. If --listen is the same address,
     /// wait until this computer has the address, then continue as the same owner. Otherwise, become
     /// the server's partner.

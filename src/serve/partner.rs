@@ -275,6 +275,10 @@ impl Puller {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
         let or = self.options.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
+        let winstorm = match own == *server {
+            true => "on the server's own computer, use `winstorm admin list` instead".to_string(),
+            false => format!("add --partner {own}"),
+        };
         format!(
             "most servers respond only to configured partners, so add this computer as a replication partner on the server{or}
   Windows: netsh wins server {server} add partner server={own} type=2
@@ -284,7 +288,7 @@ dn: CN={own},CN=PARTNERS
 objectClass: wreplPartner
 address: {own}
 type: 0x2
-  winstorm serve wins: add --partner {own}"
+  winstorm serve wins: {winstorm}"
         )
     }
 

@@ -9,7 +9,7 @@
 //! payload  datagram: address(4) port(2) length(varint) bytes    stream opened: stream(4) address(4)
 //!          stream data: stream(4) length(varint) bytes          other stream events: stream(4)
 //!          static mappings: length(varint) text                 durable: 1 checkpoint | 2 next(1)
-//!          others: none
+//!          operator action: length(varint) JSON                 others: none
 //! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
 //! ```
 //!
@@ -63,6 +63,7 @@ const STATICS: u8 = 12;
 const BACKUP_DONE: u8 = 13;
 const BACKUP_FAILED: u8 = 14;
 const BOOT: u8 = 15;
+const OPERATOR: u8 = 16;
 const END: u8 = 0xFF;
 
 /// The JSON header of a recording.
@@ -265,6 +266,7 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
         HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
         HostInput::StreamData { .. } => (STREAM_DATA, "data on a connection"),
         HostInput::StreamClosed { .. } => (STREAM_CLOSED, "a closed connection"),
+        HostInput::Operator { .. } => (OPERATOR, "an administrator's command"),
         HostInput::Deadline => (DEADLINE, "a timer"),
         HostInput::Commit => (COMMIT, "the start of a commit"),
         HostInput::Durable { .. } => (DURABLE, "the end of a commit"),
@@ -293,6 +295,7 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
             out.extend_from_slice(&stream.0.to_le_bytes());
             push_bytes(bytes, out);
         }
+        HostInput::Operator { change } => push_bytes(change, out),
         HostInput::StreamConnected { stream }
         | HostInput::StreamRefused { stream }
         | HostInput::StreamClosed { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),

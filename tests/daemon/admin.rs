@@ -1,1 +1,236 @@
 //! Tests of `winstorm admin` and the control socket.
+
+use crate::loopback_support::{Client, Folder, Server, address};
+use crate::support::files::arg;
+use crate::support::program::{Finished, expect_code, output_of, wait_for};
+use serde_json::Value;
+use std::fs;
+use std::io::{Read, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
+
+#[track_caller]
+fn admin(code: i32, folder: &Folder, command: &str) -> Finished {
+    let store = folder.store();
+    expect_code(
+        code,
+        &Vec::from_iter(["admin", "--store", arg(&store)].into_iter().chain(command.split(' '))),
+    )
+}
+
+fn socket(folder: &Folder) -> PathBuf {
+    folder.path().join("wins.db.control")
+}
+
+/// Starts two servers that replicate only at startup and on request.
+fn partners(numbers: [u8; 2], folders: &[Folder; 2]) -> [Server; 2] {
+    [0, 1].map(|at| partner(numbers[at], numbers[1 - at], &folders[at]))
+}
+
+fn partner(number: u8, other: u8, folder: &Folder) -> Server {
+    let (name, other) = (format!("WINS-{number}"), address(other).to_string());
+    let options = ["--name", &name, "--partner", &other, "--push-after", "never"];
+    Server::start(address(number), folder, &options)
+}
+
+/// Pulls until `client` resolves `name`, or until it no longer does.
+fn pull_until(folder: &Folder, client: &Client, name: &str, resolves: bool) {
+    wait_for(name, || {
+        admin(0, folder, "pull");
+        client.query(name, 0x20).is_some() == resolves
+    });
+}
+
+#[test]
+fn a_deleted_static_mapping_stays_deleted_after_a_crash() {
+    let folder = Folder::new();
+    let file = folder.path().join("lmhosts");
+    fs::write(&file, "192.0.2.6 OLDBOX\n").unwrap();
+    let server =
+        Server::start(address(100), &folder, &["--static", arg(&file), "--commit", "lazy"]);
+    let text = admin(0, &folder, "delete OLDBOX").stdout;
+    assert!(text.contains("tombstoned OLDBOX<00>, OLDBOX<03>, OLDBOX<20>"), "{text}");
+    assert!(text.contains("remove it there too"), "{text}");
+    server.stop("KILL");
+    assert!(admin(4, &folder, "status").stderr.contains("check that the server is running"));
+
+    // The new server replaces the stale socket.
+    assert!(socket(&folder).exists());
+    let server = Server::start(address(100), &folder, &[]);
+    assert_eq!(Client::new(address(101), &server).query("OLDBOX", 0x20), None);
+    assert_eq!(admin(0, &folder, "list --state tombstone").stdout.lines().count(), 4);
+    assert_eq!(fs::metadata(socket(&folder)).unwrap().permissions().mode() & 0o777, 0o660);
+    assert_eq!(server.stop("TERM"), Some(0));
+    assert!(!socket(&folder).exists());
+}
+
+#[test]
+fn deletions_reach_partners_and_deleting_a_replica_is_explained() {
+    let folders = [Folder::new(), Folder::new()];
+    let servers = partners([102, 103], &folders);
+    let ([owner, other], client) = (&folders, Client::new(address(101), &servers[1]));
+    for name in ["FILES", "WPAD"] {
+        admin(0, owner, &format!("add {name} 192.0.2.7"));
+        pull_until(other, &client, name, true);
+        admin(0, owner, &format!("delete {name}"));
+        admin(0, owner, "push");
+        pull_until(other, &client, name, false);
+    }
+    admin(0, owner, "add PRINT 192.0.2.8");
+    pull_until(other, &client, "PRINT", true);
+    let text = admin(0, other, "delete PRINT#20").stdout;
+    assert!(text.contains("does not replicate") && text.contains(&address(102).to_string()));
+    assert_eq!(client.query("PRINT", 0x20), None);
+    assert!(admin(0, other, "tombstone PRINT#00").stdout.contains("other servers keep it"));
+    wait_for("the consistency check", || {
+        admin(0, other, "check");
+        client.query("PRINT", 0x20).is_some()
+    });
+    let listed = admin(0, other, "partners --format json").json();
+    assert!(listed["partners"][0]["seconds_since_pull"].is_u64(), "{listed}");
+    assert!(admin(0, other, "partners").stdout.contains(&address(102).to_string()));
+}
+
+#[test]
+fn a_recording_with_commands_replays() {
+    let folder = Folder::new();
+    let [recording, export] = ["recording", "export"].map(|name| folder.path().join(name));
+    let options = ["--record", arg(&recording), "--partner", &address(105).to_string()];
+    let server = Server::start(address(104), &folder, &options);
+    for command in [
+        "add FILES 192.0.2.7",
+        "add CORP 192.0.2.7 192.0.2.8 --type domain --scope sales",
+        "add LAPTOP 192.0.2.9 --dynamic",
+        &format!("export {}", arg(&export)),
+        "delete FILES --local",
+        "delete CORP#1C --scope SALES",
+        "tombstone LAPTOP",
+        "pull",
+        "push --propagate",
+        "scavenge --force",
+        "check",
+        &format!("restore {}", arg(&export)),
+    ] {
+        admin(0, &folder, command);
+    }
+    assert!(admin(1, &folder, "add FILES#20 --type group").stderr.contains("already exists"));
+    assert!(Client::new(address(101), &server).query("FILES", 0x20).is_some());
+    assert_eq!(server.stop("TERM"), Some(0));
+    expect_code(0, &["replay", arg(&recording)]);
+}
+
+#[test]
+fn an_export_carries_a_database_to_a_new_file_and_partners_keep_up() {
+    let folders = [Folder::new(), Folder::new()];
+    let [old, other] = partners([106, 107], &folders);
+    let (client, remote) = (Client::new(address(101), &old), Client::new(address(101), &other));
+    client.register_many("PC", 300);
+    client.register("\"\\x1b[2J\\x0a\"", 0x20);
+    remote.register("REMOTE", 0x20);
+    pull_until(&folders[0], &client, "REMOTE", true);
+    let export = folders[0].path().join("export");
+    let records = |folder| {
+        let mut records = admin(0, folder, "list PC-* --format json").json()["records"].take();
+        records.as_array_mut().unwrap().iter_mut().for_each(|it| it["version"] = Value::Null);
+        records
+    };
+    let before = records(&folders[0]);
+    assert!(admin(0, &folders[0], "list").stdout.contains("\\x1b[2J\\x0a"));
+    admin(0, &folders[0], &format!("export {}", arg(&export)));
+    admin(2, &folders[0], &format!("export {}", arg(&export)));
+    // The partner sees versions that the export does not know.
+    client.register_many("LATE", 400);
+    pull_until(&folders[1], &remote, "LATE-399", true);
+    drop((old, other));
+
+    let folder = Folder::new();
+    let _new = partner(106, 107, &folder);
+    client.register("EARLY", 0x20);
+    admin(0, &folder, &format!("restore {}", arg(&export)));
+    assert_eq!(records(&folder), before);
+    assert!(client.query("REMOTE", 0x20).is_some());
+    let again = admin(0, &folder, &format!("restore {} --format json", arg(&export))).json();
+    assert_eq!(again["restored"], 0);
+    client.register("AFTER", 0x20);
+    let _other = partner(107, 106, &folders[1]);
+    pull_until(&folders[1], &remote, "AFTER", true);
+    assert!(remote.query("EARLY", 0x20).is_some());
+    let text = admin(0, &folder, &format!("delete-owner {}", address(107))).stdout;
+    assert!(text.contains("does not replicate"), "{text}");
+}
+
+#[test]
+fn clients_that_hang_or_send_garbage_disturb_nothing() {
+    let folder = Folder::new();
+    let server = Server::start(address(108), &folder, &[]);
+    let connect = |bytes: &[u8]| {
+        let mut stream = UnixStream::connect(socket(&folder)).unwrap();
+        // The server may close the connection before it has read everything.
+        let _ = stream.write_all(bytes);
+        stream
+    };
+    let requests = b"{\"command\":\"export\"}\n".repeat(2000);
+    let _hanging = Vec::from_iter((0..40).map(|n| connect(&requests[..[0, 9, 42_000][n % 3]])));
+    for garbage in [&b"\xff\x00 garbage\n"[..], &vec![b'['; 1 << 20]] {
+        let mut response = [0; 27];
+        wait_for("a free connection", || {
+            connect(garbage).read_exact(&mut response).is_ok()
+                && response.starts_with(b"{\"refused")
+        });
+    }
+    assert!(admin(0, &folder, "status").stdout.contains("healthy"));
+    Client::new(address(101), &server).register_many("PC", 1);
+    assert_eq!(server.stop("TERM"), Some(0));
+}
+
+#[test]
+fn a_second_server_leaves_the_socket_and_other_files_alone() {
+    let (folder, other) = (Folder::new(), Folder::new());
+    let _first = Server::start(address(109), &folder, &[]);
+    let second = |folder: &Folder, options: &[&str]| {
+        output_of(4, &Server::arguments(address(110), &folder.store(), options))
+    };
+    assert!(second(&folder, &[]).contains("only one server at a time"));
+    assert!(second(&other, &["--control", arg(&socket(&folder))]).contains("is listening"));
+    let file = other.path().join("notes");
+    fs::write(&file, "keep").unwrap();
+    assert!(second(&other, &["--control", arg(&file)]).contains("not a socket"));
+    assert_eq!(fs::read(&file).unwrap(), b"keep");
+    let status = admin(0, &folder, "status --format json").json();
+    assert_eq!(status["address"], address(109).to_string());
+}
+
+#[test]
+fn a_long_path_does_not_stop_the_server() {
+    let outer = Folder::new();
+    let deep = outer.path().join("d".repeat(150));
+    fs::create_dir(&deep).unwrap();
+    let folder = Folder::with_store(&deep.join("wins.db"));
+    let server = Server::start(address(111), &folder, &[]);
+    admin(0, &folder, "status");
+    drop(server);
+    let folder = Folder::with_store(&deep.join("f".repeat(150)));
+    let server = Server::start(address(111), &folder, &[]);
+    assert!(server.log().iter().any(|line| line.contains("use --control")));
+}
+
+#[test]
+fn backup_returns_when_the_backup_has_ended() {
+    let (folder, volume) = (Folder::new(), Folder::new());
+    let backup = volume.path().join("backup");
+    let _server = Server::start(address(112), &folder, &["--backup", arg(&backup)]);
+    admin(0, &folder, "backup");
+    assert!(backup.exists());
+    drop(volume);
+    assert!(admin(4, &folder, "backup").stderr.contains("the backup failed"));
+}
+
+#[test]
+fn pull_on_the_servers_own_computer_recommends_admin() {
+    let folder = Folder::new();
+    let server = Server::start(address(113), &folder, &[]);
+    let (own, port) = (server.address.to_string(), server.replication().port().to_string());
+    let text = output_of(4, &["pull", "--server", &own, "--from", &own, "--port", &port]);
+    assert!(text.contains("winstorm admin list") && !text.contains("add --partner"), "{text}");
+}

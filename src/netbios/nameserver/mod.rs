@@ -220,6 +220,12 @@ impl NameHost {
         self.server.as_ref().is_some_and(|server| server.in_flight.is_some())
     }
 
+    /// Returns the numbers of the store operations that are not durable yet. Operations are
+    /// numbered from 0, and become durable in order.
+    pub fn unsaved_operations(&self) -> std::ops::Range<u64> {
+        self.server.as_ref().map_or(0..0, |server| server.durable..server.submitted)
+    }
+
     /// Returns the number of responses that wait for a commit.
     pub fn answers_waiting(&self) -> usize {
         let waiting = |s: &HostedWins| s.waiting.answers.len() + s.gathering.answers.len();

@@ -34,7 +34,7 @@ impl WinsServer {
 
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
-    pub(super) fn is_static_only(&self, name: &NetbiosName) -> bool {
+    pub fn is_static_only(&self, name: &NetbiosName) -> bool {
         self.static_only.iter().any(|listed| {
             name.base().split_at_checked(listed.len()).is_some_and(|(start, rest)| {
                 start.eq_ignore_ascii_case(listed.as_bytes())

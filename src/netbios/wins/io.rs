@@ -109,6 +109,15 @@ pub enum OperatorAction {
     },
     /// Insert a record into the database unchecked (RAIW, `R_WinsRecordAction` with insert).
     PutRecord(PutRecord),
+    /// Store an exported record with its time stamps, bypassing all rules.
+    ///
+    /// A record that this server owns gets a new version ID, and is not stored if none is
+    /// available. A replica keeps its version ID but does not raise its owner's highest known
+    /// version, so an incomplete restore does not hide records from later pulls.
+    RestoreRecord(Box<NameRecord>),
+    /// Raise the highest known version of an owner, or the version counter if the owner is this
+    /// server. A lower value has no effect.
+    RaiseVersion { owner: Owner, version: VersionId },
     /// Import static mappings from an LMHOSTS file.
     ImportLmhosts {
         /// The contents of the LMHOSTS file, as undecoded bytes.

@@ -167,6 +167,19 @@ impl NameTable {
         self.by_name.slots().map(|slot| self.slots.get(slot))
     }
 
+    /// Returns the number of slots, occupied or free. The number never decreases.
+    pub fn slot_count(&self) -> usize {
+        self.len() + self.free.len()
+    }
+
+    /// Returns the record in `slot`, if any.
+    ///
+    /// A record keeps its slot until it is deleted. A scan of the slots therefore visits every
+    /// lasting record exactly once, even if the table changes during the scan.
+    pub fn in_slot(&self, slot: usize) -> Option<Cow<'_, NameRecord>> {
+        self.slots.is_occupied(slot).then(|| self.slots.get(slot as u32))
+    }
+
     /// Hints that `name` will be looked up soon.
     pub fn prefetch(&self, name: &NetbiosName, scope: &ScopeId) {
         self.by_name.prefetch(self.hash(name, scope));
@@ -210,6 +223,11 @@ impl NameTable {
     pub(crate) fn raise_maximum(&mut self, owner: Owner, version: VersionId) {
         let maximum = self.maxima.entry(owner).or_default();
         *maximum = version.max(*maximum);
+    }
+
+    /// Sets the highest version seen from `owner`, even to a lower value.
+    pub(crate) fn set_maximum(&mut self, owner: Owner, version: VersionId) {
+        self.maxima.insert(owner, version);
     }
 
     /// Sets the highest known version of each owner to the value given in `maxima`, or to zero if

@@ -21,6 +21,28 @@ impl Ctx<'_> {
         }
     }
 
+    /// Performs [`super::OperatorAction::RestoreRecord`].
+    pub(super) fn restore_record(&mut self, mut record: NameRecord) {
+        let owner = record.owner;
+        if owner != self.core.own {
+            let known = self.core.names.maximum(owner);
+            self.core.put(record, self.out);
+            self.core.names.set_maximum(owner, known);
+        } else if let Some(version) = self.core.assign_version(record.name, self.out) {
+            record.version = version;
+            self.core.put(record, self.out);
+        }
+    }
+
+    /// Performs [`super::OperatorAction::RaiseVersion`].
+    pub(super) fn raise_version(&mut self, owner: Owner, version: VersionId) {
+        if owner == self.core.own {
+            self.core.repair_counter(version, EventSubject::SERVER, self.out);
+        } else {
+            self.core.note_maximum(owner, version, self.out);
+        }
+    }
+
     /// Inserts a record that an administrator supplied into the database. If the administrator gave
     /// no version ID, the server assigns one. Does nothing if no version ID is available to assign.
     pub(super) fn put_record(&mut self, put: PutRecord) {

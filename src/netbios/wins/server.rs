@@ -317,6 +317,8 @@ impl WinsServer {
             OperatorAction::TombstoneRecord { name, scope } => ctx.tombstone(&name, &scope),
             OperatorAction::DeleteOwner { owner } => ctx.delete_owner(Owner(owner)),
             OperatorAction::PutRecord(record) => ctx.put_record(record),
+            OperatorAction::RestoreRecord(record) => ctx.restore_record(*record),
+            OperatorAction::RaiseVersion { owner, version } => ctx.raise_version(owner, version),
             OperatorAction::ImportLmhosts { text } => self.import_lmhosts(&text, out),
             OperatorAction::PullNow { partner } => replication.pull_now(partner, ctx),
             OperatorAction::PushNow { partner, propagate } => {

@@ -181,6 +181,7 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
     Ok(match kind {
         START => HostInput::Start,
         STOP => HostInput::Stop,
+        OPERATOR => HostInput::Operator { change: length_prefixed(r)? },
         DEADLINE => HostInput::Deadline,
         COMMIT => HostInput::Commit,
         DURABLE => {

@@ -57,6 +57,19 @@ impl Default for RecordSlots {
 }
 
 impl RecordSlots {
+    /// Returns `true` if `slot` exists and holds a record.
+    pub(super) fn is_occupied(&self, slot: usize) -> bool {
+        let (chunk, index) = (slot / SLOTS_PER_CHUNK, slot % SLOTS_PER_CHUNK);
+        match self {
+            RecordSlots::Plain(all) => {
+                all.get(chunk).and_then(|it| it.get(index)).is_some_and(Option::is_some)
+            }
+            RecordSlots::Shared(all, _) => {
+                all.get(chunk).and_then(|it| it.get(index)).is_some_and(Option::is_some)
+            }
+        }
+    }
+
     /// Returns the record in `slot`, which must be occupied.
     #[inline]
     pub(super) fn get(&self, slot: u32) -> Cow<'_, NameRecord> {

@@ -132,7 +132,15 @@ pub(in crate::wins) fn admit_replica(
     ctx: &mut Ctx<'_>,
 ) -> Option<NameRecord> {
     let mut record = from_wire(wire, owner, &ctx.core.profile, ctx.now.wall)?;
-    if !record.is_static() && ctx.core.blocks(record.name, owner.address(), ctx.out) {
+    // The tombstone of a deleted static mapping is dynamic, but must reach the mapping's replicas.
+    let deletes_mapping = || {
+        record.state == RecordState::Tombstone
+            && ctx.core.names.get(&record.name, &record.scope).is_some_and(|it| it.owner == owner)
+    };
+    if !record.is_static()
+        && !deletes_mapping()
+        && ctx.core.blocks(record.name, owner.address(), ctx.out)
+    {
         return None;
     }
     (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)

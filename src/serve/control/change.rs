@@ -1,0 +1,116 @@
+//! The recorded form of an operator action. Every change that an administrator makes is encoded,
+//! recorded and then decoded again, so a replay performs exactly the same action.
+
+use super::request::MappingType;
+use serde::{Deserialize, Serialize};
+use std::net::Ipv4Addr;
+use winstorm_netbios::wins::{
+    NameRecord, OperatorAction, Owner, PutRecord, RecordState, StaticMapping, StaticType, VersionId,
+};
+use winstorm_wire::{NetbiosName, ScopeId};
+
+/// An [`OperatorAction`] that can be stored as JSON. Recordings depend on the names of the variants
+/// and fields.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Change {
+    AddStatic {
+        key: Key,
+        kind: MappingType,
+        exact: bool,
+        addresses: Vec<Ipv4Addr>,
+    },
+    AddDynamic {
+        key: Key,
+        kind: MappingType,
+        addresses: Vec<Ipv4Addr>,
+    },
+    Delete(Key),
+    Tombstone(Key),
+    DeleteOwner(Ipv4Addr),
+    /// Restores a record that was encoded by [`NameRecord::encode`].
+    Restore(Vec<u8>),
+    RaiseVersion {
+        owner: Ipv4Addr,
+        version: u64,
+    },
+    Pull(Option<Ipv4Addr>),
+    Push {
+        partner: Option<Ipv4Addr>,
+        propagate: bool,
+    },
+    Scavenge {
+        force: bool,
+    },
+    Check,
+    Backup,
+}
+
+/// The bytes of a name and its scope.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Key([u8; 16], Vec<u8>);
+
+impl Change {
+    pub(super) fn restore(record: &NameRecord) -> Change {
+        let mut bytes = Vec::new();
+        record.encode(&mut bytes);
+        Change::Restore(bytes)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("a change has only string keys")
+    }
+
+    /// Decodes the result of [`Change::encode`]. Returns `None` if `bytes` is invalid.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<OperatorAction> {
+        Some(match serde_json::from_slice(bytes).ok()? {
+            Change::AddStatic { key, kind, exact, addresses } => {
+                let ((name, scope), kind) = (key.parts()?, kind.into());
+                OperatorAction::AddStatic(StaticMapping { name, scope, kind, exact, addresses })
+            }
+            Change::AddDynamic { key, kind, addresses } => {
+                let (name, scope) = key.parts()?;
+                OperatorAction::PutRecord(PutRecord {
+                    name,
+                    scope,
+                    kind: StaticType::from(kind).kind(),
+                    state: RecordState::Active,
+                    is_static: false,
+                    owner: None,
+                    version: None,
+                    addresses,
+                    member_owner: None,
+                })
+            }
+            Change::Delete(key) => {
+                let (name, scope) = key.parts()?;
+                OperatorAction::DeleteRecord { name, scope }
+            }
+            Change::Tombstone(key) => {
+                let (name, scope) = key.parts()?;
+                OperatorAction::TombstoneRecord { name, scope }
+            }
+            Change::DeleteOwner(owner) => OperatorAction::DeleteOwner { owner },
+            Change::Restore(record) => {
+                OperatorAction::RestoreRecord(Box::new(NameRecord::decode(&record).ok()?))
+            }
+            Change::RaiseVersion { owner, version } => {
+                OperatorAction::RaiseVersion { owner: Owner(owner), version: VersionId(version) }
+            }
+            Change::Pull(partner) => OperatorAction::PullNow { partner },
+            Change::Push { partner, propagate } => OperatorAction::PushNow { partner, propagate },
+            Change::Scavenge { force } => OperatorAction::Scavenge { force },
+            Change::Check => OperatorAction::CheckConsistency,
+            Change::Backup => OperatorAction::Backup,
+        })
+    }
+}
+
+impl Key {
+    pub(super) fn new(name: &NetbiosName, scope: &ScopeId) -> Key {
+        Key(*name.as_bytes(), scope.as_bytes().to_vec())
+    }
+
+    fn parts(&self) -> Option<(NetbiosName, ScopeId)> {
+        Some((NetbiosName::from_bytes(self.0), ScopeId::replicated(&self.1).ok()?))
+    }
+}

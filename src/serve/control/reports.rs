@@ -1,0 +1,56 @@
+//! The commands `status` and `partners`. Their cost does not depend on the number of records.
+
+use super::export::seconds;
+use super::target::Target;
+use serde_json::{Value, json};
+use winstorm_base::SimTime;
+
+pub(super) fn status(target: &impl Target) -> Value {
+    let (core, settings, problems) = (target.wins().core(), target.settings(), target.problems());
+    let owners = core
+        .owner_versions()
+        .map(|(owner, version)| json!({ "address": owner.address(), "version": version.0 }));
+    let counters = &core.counters;
+    let last_scavenging = counters.last.scavenging_admin.max(counters.last.scavenging_periodic);
+    json!({
+        "name": settings.name,
+        "address": settings.listen,
+        "program_version": env!("CARGO_PKG_VERSION"),
+        "profile": settings.profile,
+        "commit": if settings.strict { "strict" } else { "lazy" },
+        "healthy": problems.is_empty(),
+        "problems": problems,
+        "uptime_seconds": target.now().time.since(core.started).secs(),
+        "records": core.names.len(),
+        "owners": Value::from_iter(owners),
+        "queries": counters.queries.ok + counters.queries.failed,
+        "registrations": counters.registrations.unique + counters.registrations.group,
+        "refreshes": counters.refreshes.unique + counters.refreshes.group,
+        "releases": counters.releases.ok + counters.releases.failed,
+        "conflicts": counters.conflicts.unique + counters.conflicts.group,
+        "last_scavenging": last_scavenging.and_then(seconds),
+    })
+}
+
+pub(super) fn partners(target: &impl Target) -> Value {
+    let now = target.now().time;
+    let ago = |time: Option<SimTime>| time.map(|time| now.since(time).secs());
+    let partners = target.wins().replication().partner_statuses().map(|status| {
+        let state = match status {
+            _ if status.is_pulling => "pulling",
+            _ if status.is_suspended => "suspended",
+            _ if status.last_failure > status.last_success => "failing",
+            _ if status.last_success.is_some() => "ok",
+            _ => "unknown",
+        };
+        json!({
+            "address": status.partner.address,
+            "state": state,
+            "only_dynamic": status.partner.push.as_ref().is_some_and(|push| push.only_dynamic),
+            "seconds_since_pull": ago(status.last_success),
+            "seconds_since_failure": ago(status.last_failure),
+            "seconds_until_pull": status.next_pull.map(|time| time.since(now).secs()),
+        })
+    });
+    json!({ "partners": Value::from_iter(partners) })
+}
