@@ -6,6 +6,7 @@
 //! case the changes join the next commit. In strict mode, the host holds each response until its
 //! commit is durable.
 
+mod admin;
 mod connections;
 mod reload;
 mod storage;
@@ -90,6 +91,7 @@ struct LiveServer {
     listeners: Vec<TcpListener>,
     reloader: Reloader,
     metrics: Option<MetricsPort>,
+    control: admin::Control,
     signals: SignalFlags,
     rate_limiter: RateLimiter,
     options: LiveOptions,
@@ -156,6 +158,7 @@ impl LiveServer {
             .map_err(system_error("cannot set up the event queue"))?;
         let metrics =
             options.metrics.map(|at| MetricsPort::open(at, &registry, METRICS)).transpose()?;
+        let control = admin::Control::open(options, &registry)?;
         let committer = Committer::start(store, disk.clone(), Arc::new(waker))
             .map_err(system_error("cannot start the database thread"))?;
         let mut clock = RealClock::start();
@@ -178,6 +181,7 @@ impl LiveServer {
             hook,
             security_log: SecurityLog::default(),
             deleted_at_start: Some(0),
+            static_refusal: None,
             now,
         };
         let limit = options.flood_limit;
@@ -189,6 +193,7 @@ impl LiveServer {
             listeners,
             reloader,
             metrics,
+            control,
             signals,
             rate_limiter: RateLimiter::new(limit.unwrap_or(DEFAULT_RATE), limit.is_some()),
             options: options.clone(),
@@ -297,6 +302,7 @@ impl LiveServer {
                 match event.token() {
                     NAMES => self.more_datagrams = true,
                     REPLICATION => self.more_connections = true,
+                    admin::CONTROL => self.control.wake(),
                     DISK => {}
                     SIGNALS => self.signals.waker.clear(),
                     METRICS => self.answer_scrapes(),
@@ -332,6 +338,7 @@ impl LiveServer {
         }
         self.continue_reload();
         self.poll_commit()?;
+        self.serve_control();
         self.commit_if_due();
         self.back_up();
         if self.signals.counters.swap(false, Ordering::Relaxed) {
@@ -347,6 +354,9 @@ impl LiveServer {
 
     fn input(&mut self, input: HostInput<'_>) {
         self.update_clock();
+        if let HostInput::BackupDone { ok } = input {
+            self.control.backup_ended(ok);
+        }
         self.effects.deliver(&mut self.host, input);
     }
 
@@ -358,6 +368,9 @@ impl LiveServer {
     /// Returns how long to wait for an event.
     fn timeout(&mut self) -> Duration {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
+            return Duration::ZERO;
+        }
+        if self.control.is_busy() {
             return Duration::ZERO;
         }
         let deadlines = [self.host_deadline(), self.lazy_due, self.reload_deadline()];
@@ -451,6 +464,7 @@ impl LiveServer {
         if let Some(notifier) = &self.reloader.notifier {
             notifier.stopping();
         }
+        self.control.close();
         let outcome = outcome.and_then(|()| {
             tracing::info!("stopping");
             self.input(HostInput::Stop);

@@ -10,7 +10,7 @@
 //!          stream data: stream(4) length(varint) bytes          other stream events: stream(4)
 //!          static mappings: length(varint) text                 durable: 1 checkpoint | 2 next(1)
 //!          reloaded settings or mapping: length(varint) bytes
-//!          others: none
+//!          operator action: length(varint) JSON                 others: none
 //! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
 //! ```
 //!
@@ -72,6 +72,7 @@ const STATICS: u8 = 12;
 const BACKUP_DONE: u8 = 13;
 const BACKUP_FAILED: u8 = 14;
 const BOOT: u8 = 15;
+const OPERATOR: u8 = 16;
 const SETTINGS: u8 = 20;
 const MAPPING: u8 = 21;
 const END: u8 = 0xFF;
@@ -309,6 +310,7 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
         HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
         HostInput::StreamData { .. } => (STREAM_DATA, "data on a connection"),
         HostInput::StreamClosed { .. } => (STREAM_CLOSED, "a closed connection"),
+        HostInput::Operator { .. } => (OPERATOR, "an administrator's command"),
         HostInput::Deadline => (DEADLINE, "a timer"),
         HostInput::Commit => (COMMIT, "the start of a commit"),
         HostInput::Durable { .. } => (DURABLE, "the end of a commit"),
@@ -339,6 +341,7 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
             out.extend_from_slice(&stream.0.to_le_bytes());
             push_bytes(bytes, out);
         }
+        HostInput::Operator { change } => push_bytes(change, out),
         HostInput::StreamConnected { stream }
         | HostInput::StreamRefused { stream }
         | HostInput::StreamClosed { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),

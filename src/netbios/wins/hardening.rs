@@ -259,7 +259,7 @@ impl Core {
 /// Static-only names.
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
-    pub(super) fn is_static_only(&self, name: &NetbiosName) -> bool {
+    pub fn is_static_only(&self, name: &NetbiosName) -> bool {
         let Some(guard) = &self.guard else { return false };
         guard.policy.static_only.iter().any(|listed| {
             name.base().split_at_checked(listed.len()).is_some_and(|(start, rest)| {
