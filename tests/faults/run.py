@@ -1,0 +1,61 @@
+"""Runs the cases of cases.py, each in its own network, mount and process namespaces. Started by run.sh."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cases import CASES
+from harness import run
+
+# The cases mostly wait, so several can share a core.
+CONCURRENT_CASES = 4
+UNSHARE = "unshare --net --mount --pid --fork --kill-child --mount-proc".split()
+
+
+def run_isolated(name):
+    """Runs one case in this process. The kernel kills everything that the case started when this process exits."""
+    run("ip link set lo up")
+    # libfaketime names its shared memory after the process ID, which is not unique across namespaces.
+    run("mount -t tmpfs none /dev/shm")
+    try:
+        CASES[name]()
+    except Exception:
+        traceback.print_exc()
+        for log in sorted(Path().glob("*.log")):
+            print(f"--- end of {log}", *log.read_text(errors="replace").splitlines()[-10:], sep="\n")
+        return 1
+    return 0
+
+
+def run_case(name):
+    """Runs one case in a child process, prints its result, and returns whether it passed."""
+    start = time.monotonic()
+    with tempfile.TemporaryDirectory(prefix="winstorm-faults.") as folder:
+        command = [*UNSHARE, sys.executable, "-B", os.path.abspath(__file__), "--isolated", name]
+        child = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    passed = child.returncode == 0
+    result = f"{'PASS' if passed else 'FAIL'} {name} ({time.monotonic() - start:.0f} s)"
+    print(f"{result}\n{child.stdout}", end="", flush=True)
+    return passed
+
+
+def main(names):
+    if names[:1] == ["--isolated"]:
+        return run_isolated(names[1])
+    for name in names:
+        if name not in CASES:
+            print(f"error: unknown case `{name}`; the cases are:", *CASES, sep="\n  ", file=sys.stderr)
+            return 2
+    with ThreadPoolExecutor(CONCURRENT_CASES) as pool:
+        results = list(pool.map(run_case, names or CASES))
+    print(f"{sum(results)} of {len(results)} cases passed")
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
