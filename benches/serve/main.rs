@@ -148,7 +148,7 @@ impl Server {
         let (ip, port) = (at.ip().to_string(), at.port().to_string());
         let child = Command::new(std::env::current_exe().expect("the path of this program"))
             .args(["serve", "wins", "--listen", &ip, "--name-port", &port, "--commit", commit])
-            .args(["--replication-port", &replication, "--quiet", "--store"])
+            .args(["--replication-port", &replication, "--max-records=0", "--quiet", "--store"])
             .arg(store)
             .stdin(Stdio::null())
             .spawn()

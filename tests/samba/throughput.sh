@@ -11,6 +11,9 @@
 # at least 1.3 times nmbd, which syncs nothing. Status 0: reached; 1: not; 2: it could not be measured. Says
 # SKIPPED without root, namespaces, smbtorture, nmbd or samba (Debian: samba, samba-testsuite).
 #
+# BASELINE is another build of winstorm. It runs in strict mode as a fifth server, and strict must reach 0.95 of its
+# rates. MEASUREMENTS selects rows of the table, for example "queries.64 registrations.64".
+#
 # WINSTORM and LOAD are the program and the built benches/serve; both are built if not given. The servers write to
 # memory (/dev/shm), so that what is compared is their work and not the disk: there a sync costs nothing, which
 # suits the server that syncs each change alone. TMPDIR puts them on a disk instead.
@@ -39,6 +42,7 @@ if [ "${WINSTORM_PRIVATE_NETWORK:-}" != yes ]; then
     LOAD=$(realpath "$LOAD")
     export LOAD
 fi
+[ -z "${BASELINE:-}" ] || BASELINE=$(realpath -e "$BASELINE") || die "BASELINE does not exist"
 enter_private_network "$0" "$@"
 begin
 find_winstorm
@@ -72,10 +76,17 @@ beside() {
     nsenter --net="/proc/${process[$called]}/ns/net" -- "$@"
 }
 
-for mode in strict lazy; do
-    start $mode "$winstorm" serve wins --listen $server --name $name --workgroup $domain --commit $mode \
-        --store "$work/$mode.redb" --quiet
-done
+# Starts a winstorm server: $1 is its label, $2 the program, and $3 the commit mode.
+start_winstorm() {
+    # A run registers millions of names. Older builds have no limit and no such option.
+    local unlimited=
+    "$2" serve wins --help | grep -q -- --max-records && unlimited=--max-records=0
+    start $1 "$2" serve wins --listen $server --name $name --workgroup $domain --commit $3 \
+        --store "$work/$1.redb" --quiet $unlimited
+}
+
+for mode in strict lazy; do start_winstorm $mode "$winstorm" $mode; done
+[ -z "${BASELINE:-}" ] || start_winstorm baseline "$BASELINE" strict
 
 mkdir -p "$work/nmbd"
 {
@@ -112,13 +123,14 @@ wait_beside() {
     tail "$work/$1.log" >&2
     die "$1 does not answer"
 }
-contenders="strict lazy nmbd ad"
+contenders="strict ${BASELINE:+baseline} lazy nmbd ad"
 for called in $contenders; do wait_beside $called; done
 # nmbd and samba register names of their own first.
 sleep 2
 
 # What is asked, in the order of the table.
 asked="torture.bench-wins torture.bench mixed.64 mixed.1000 registrations.64 queries.64 queries.1000"
+asked=${MEASUREMENTS:-$asked}
 
 # One measurement: a line of raw figures.
 one() {
@@ -167,7 +179,7 @@ awk -v asked="$asked" -v contenders="$contenders" '
     }
     function ratio(ours, theirs) { return theirs > 0 ? ours / theirs : 0 }
     function goal(text, got, wanted) {
-        printf("%s %-50s %6.2f  (goal %.1f)\n", (got >= wanted ? "reached" : "SHORT  "), text, got, wanted) > verdicts
+        printf("%s %-50s %6.2f  (goal %g)\n", (got >= wanted ? "reached" : "SHORT  "), text, got, wanted) > verdicts
         if (got < wanted) short++
     }
     {
@@ -184,6 +196,8 @@ awk -v asked="$asked" -v contenders="$contenders" '
             s = median("strict " what[i]); l = median("lazy " what[i])
             n = median("nmbd " what[i]); a = median("ad " what[i])
             printf "| %s | %d | %d | %d | %d | %.2f | %.2f |\n", what[i], s, l, n, a, ratio(s, a), ratio(l, n)
+            if (contenders ~ /baseline/)
+                goal("strict beside the baseline, " what[i], ratio(s, median("baseline " what[i])), 0.95)
             if (what[i] ~ /^(queries|torture.bench$)/) {
                 goal("strict beside nmbd, " what[i], ratio(s, n), 1.3)
                 goal("lazy beside nmbd, " what[i], ratio(l, n), 1.3)

@@ -15,6 +15,7 @@ use crate::{target_dir, winstorm};
 
 const TOPICS: &str = "\
 topics (see results/README.md):
+  admin [RECORDS]              how long `winstorm admin` commands delay queries
   audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
   browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT, and then `speed`
@@ -34,6 +35,10 @@ topics (see results/README.md):
 pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
     match *args {
         [] => println!("{TOPICS}"),
+        ["admin", ref args @ ..] => {
+            sh.set_var("WINSTORM", winstorm(sh, "dist")?);
+            cmd!(sh, "unshare --net python3 tests/measure/admin.py {args...}").run()?;
+        }
         [topic @ ("audit" | "engines" | "page"), ref args @ ..] => {
             let profile = if topic == "audit" { "dist" } else { "release" };
             sh.set_var("WINSTORM", winstorm(sh, profile)?);
