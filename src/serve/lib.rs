@@ -22,6 +22,7 @@
 //! | `counters`, `log` | counters and logging |
 //! | `metrics`, `scrape` | the counters in Prometheus format, and the port that serves them |
 //! | `copy`, `takeover` | copies another server's database to a file, and starts from the copy |
+//! | `fuzz` | entry points for the fuzz targets |
 //! | `platform` | differences between Unix and Windows |
 //!
 //! Only this crate and the command line use sockets, threads, clocks and files.
@@ -52,6 +53,9 @@ mod counters;
 mod effects;
 #[cfg(unix)]
 mod flood;
+#[cfg(unix)]
+#[doc(hidden)]
+pub mod fuzz;
 #[cfg(unix)]
 mod hook;
 mod input;
