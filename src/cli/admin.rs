@@ -107,7 +107,8 @@ fn socket_path(arguments: &AdminArguments) -> Result<PathBuf, Exit> {
 
 /// Returns the control socket of the server that the configuration file describes.
 fn configured_socket(config: &Path) -> Result<PathBuf, Exit> {
-    Err(usage_error!("--config {}: not implemented", config.display()))
+    let options = super::serve_config::WinsArguments::from_config(Some(config.into())).load();
+    Ok(options.map_err(super::exit::report_invalid_input)?.control_socket())
 }
 
 fn report(error: ControlError) -> Exit {

@@ -87,6 +87,11 @@ pub struct LiveOptions {
 pub type OptionLoader = Box<dyn Fn() -> Result<LiveOptions, String>>;
 
 impl LiveOptions {
+    /// Returns the path of the control socket.
+    pub fn control_socket(&self) -> PathBuf {
+        self.control.clone().unwrap_or_else(|| crate::control::default_socket_path(&self.store))
+    }
+
     /// Returns the options with the settings that `--backup` and `--take-over` imply.
     pub fn effective(mut self) -> LiveOptions {
         if self.backup.is_none() {

@@ -2,9 +2,9 @@
 //! static mappings.
 
 use super::backups::{check_not_behind, check_same_database, existing_backups, write_backup};
+use super::disk::{Disk, RetryingFile};
 use super::hook::Hook;
 use super::listeners::NameSockets;
-use super::disk::{Disk, RetryingFile};
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::log::BULK;
 use super::options::{LiveOptions, ServeError};

@@ -101,6 +101,7 @@ impl Server {
     }
 
     /// Like [`Server::spawn`], but nothing reads the log until [`Server::read_log`] is called.
+    #[allow(dead_code, reason = "only tests/daemon uses this")]
     pub(crate) fn spawn_unread(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
         let child = winstorm(&Server::arguments(address, &folder.store(), options)).start();
         Server { address, child, log: Arc::default() }

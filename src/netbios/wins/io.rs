@@ -3,8 +3,8 @@
 pub(super) use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
-use super::profile::WinsProfile;
 use super::policy::{ChangeSource, Refusal};
+use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use super::schedule::Schedule;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -2,7 +2,6 @@
 
 use super::LiveServer;
 use crate::control::change::Change;
-use crate::control::default_socket_path;
 use crate::control::socket::ControlPort;
 use crate::control::target::{BackupProgress, Target};
 use crate::input::HostInput;
@@ -29,7 +28,7 @@ impl Control {
     ///
     /// A failure is an error only if `--control` was given; otherwise it is logged.
     pub(super) fn open(options: &LiveOptions, registry: &Registry) -> Result<Control, ServeError> {
-        let path = options.control.clone().unwrap_or_else(|| default_socket_path(&options.store));
+        let path = options.control_socket();
         let port = match ControlPort::open(&path, registry, CONTROL) {
             Ok(port) => Some(port),
             Err(error) if options.control.is_some() => {
@@ -105,7 +104,7 @@ impl Target for LiveServer {
     }
 
     fn disk_error(&self) -> Option<String> {
-        None
+        self.effects.suspended.clone()
     }
 
     fn problems(&self) -> Vec<String> {
@@ -125,6 +124,6 @@ impl Target for LiveServer {
     }
 
     fn reload_outcome(&self) -> Option<Result<(), String>> {
-        Some(Ok(()))
+        self.reloader.outcome()
     }
 }

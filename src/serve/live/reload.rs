@@ -64,8 +64,8 @@ pub(super) struct Reloader {
     reader: Option<JoinHandle<Result<Loaded, String>>>,
     /// The comparison of the database with the static files, while it is in progress.
     statics: Option<StaticFiles>,
-    /// Whether the most recent reload failed.
-    has_failed: bool,
+    /// The reason why the most recent reload failed, if it did.
+    error: Option<String>,
     pub(super) notifier: Option<Notifier>,
 }
 
@@ -74,21 +74,27 @@ impl Reloader {
     pub(super) fn new(load: OptionLoader) -> io::Result<Reloader> {
         let requested = reload_flag()?;
         let notifier = Notifier::from_environment()?;
-        Ok(Reloader { load, requested, reader: None, statics: None, has_failed: false, notifier })
+        Ok(Reloader { load, requested, reader: None, statics: None, error: None, notifier })
+    }
+
+    /// Returns the outcome of the most recent reload, or `None` while it is in progress.
+    pub(super) fn outcome(&self) -> Option<Result<(), String>> {
+        let has_mappings = self.statics.as_ref().is_some_and(|it| it.mappings.len() > 0);
+        (self.reader.is_none() && !has_mappings).then(|| self.error.clone().map_or(Ok(()), Err))
     }
 }
 
 impl fmt::Debug for Reloader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Reloader").field("has_failed", &self.has_failed).finish_non_exhaustive()
+        f.debug_struct("Reloader").field("error", &self.error).finish_non_exhaustive()
     }
 }
 
 impl LiveServer {
     /// Reads the configuration file and the static mappings again, and logs the outcome.
     ///
-    /// If the static files are large, returns `Ok` while they are still being read, and only the
-    /// log shows the outcome.
+    /// If the static files are large, returns `Ok` while they are still being read, and
+    /// [`Reloader::outcome`] has the result later.
     ///
     /// # Errors
     ///
@@ -169,11 +175,16 @@ impl LiveServer {
     }
 
     fn finish_reload(&mut self, loaded: Result<Loaded, String>) -> Result<(), String> {
+        // New settings can change records, which a failing disk could not save.
+        let loaded = match &self.effects.suspended {
+            Some(why) => Err(format!("the database cannot be written: {why}")),
+            None => loaded,
+        };
         let outcome = loaded.map(|(options, statics)| self.apply_reload(options, statics));
         if let Err(why) = &outcome {
             tracing::error!("reload failed; the running settings are unchanged: {why}");
         }
-        self.reloader.has_failed = outcome.is_err();
+        self.reloader.error = outcome.clone().err();
         self.report_status();
         outcome
     }
@@ -217,7 +228,8 @@ impl LiveServer {
     /// Returns `true` if mappings can be entered without using up the version IDs that clients
     /// need. Otherwise, a commit must reserve more of them first.
     fn has_spare_versions(&self) -> bool {
-        self.wins_server().core().versions_available() > VERSION_RESERVE / 4
+        self.effects.suspended.is_none()
+            && self.wins_server().core().versions_available() > VERSION_RESERVE / 4
     }
 
     fn next_report(&self) -> Option<SimTime> {
@@ -228,7 +240,7 @@ impl LiveServer {
         let Some(mut notifier) = self.reloader.notifier.take() else { return };
         let mut status = vec![format!("serving {} records", self.wins_server().core().names.len())];
         status.extend(self.health_problems());
-        status.extend(self.reloader.has_failed.then(|| "the last reload failed".into()));
+        status.extend(self.reloader.error.is_some().then(|| "the last reload failed".into()));
         notifier.report(&status.join("; "), self.reloader.reader.is_none(), self.effects.now.time);
         self.reloader.notifier = Some(notifier);
     }
