@@ -3,8 +3,8 @@
 #
 #     fuzz/run.sh name_service|replication|control [SECONDS [LIBFUZZER-OPTION...]]
 #
-# The default is 600 seconds. The corpus stays in fuzz/corpus/TARGET. An input that causes a panic or a hang is saved in
-# fuzz/artifacts/TARGET, and the exit status is then not 0. Needs a C++ compiler; stable Rust is sufficient.
+# The default is 600 seconds. The corpus stays in fuzz/corpus/TARGET. An input that causes a panic or a hang is saved
+# in fuzz/artifacts/TARGET, and the exit status is then not 0. Needs a C++ compiler; stable Rust is sufficient.
 # `cargo +nightly fuzz run TARGET` works too.
 
 set -euo pipefail

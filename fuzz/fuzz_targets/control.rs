@@ -2,7 +2,7 @@
 
 #![no_main]
 
-/// One request for each command, in an order in which they succeed.
+/// A request for each command. Later requests use the records that earlier ones create.
 const REQUESTS: &str = r#"{"command":"status"}
 {"command":"add","name":"HOST#20","addresses":["10.0.0.7"],"type":"unique","dynamic":true}
 {"command":"add","name":"MULTI","addresses":["10.0.0.7","10.0.0.8"],"type":"multihomed","scope":"A.B"}

@@ -2,8 +2,8 @@
 
     WINSTORM=target/dist/winstorm unshare --net python3 tests/measure/admin.py [RECORDS]
 
-Needs root for the private network. RECORDS defaults to a million. The exit status is 1 if a query takes more than 50 ms
-during a command. The first row shows the delays that the machine itself causes.
+Needs root for the private network. RECORDS defaults to a million. The exit status is 1 if a query takes more than
+50 ms during a command. The first row shows the delays that the machine itself causes.
 """
 
 import os
