@@ -79,13 +79,13 @@ fn deletions_reach_partners_and_deleting_a_replica_is_explained() {
     }
     admin(0, owner, "add PRINT 192.0.2.8");
     pull_until(other, &client, "PRINT", true);
-    let text = admin(0, other, "delete PRINT#20").stdout;
+    let text = admin(0, other, "delete PRINT#00").stdout;
     assert!(text.contains("does not replicate") && text.contains(&address(102).to_string()));
-    assert_eq!(client.query("PRINT", 0x20), None);
-    assert!(admin(0, other, "tombstone PRINT#00").stdout.contains("other servers keep it"));
+    assert_eq!(client.query("PRINT", 0x00), None);
+    assert!(admin(0, other, "tombstone PRINT#03").stdout.contains("other servers keep it"));
     wait_for("the consistency check", || {
         admin(0, other, "check");
-        client.query("PRINT", 0x20).is_some()
+        client.query("PRINT", 0x00).is_some()
     });
     let listed = admin(0, other, "partners --format json").json();
     assert!(listed["partners"][0]["seconds_since_pull"].is_u64(), "{listed}");

@@ -20,7 +20,7 @@ pub(super) const FORMAT_VERSION: u32 = 1;
 pub(super) const LINE_MAX: usize = 8 << 10;
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-/// One line of an export.
+/// A line of an export.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ExportLine {

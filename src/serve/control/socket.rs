@@ -61,7 +61,7 @@ impl ControlPort {
     ///
     /// # Errors
     ///
-    /// Fails if `path` is anything other than a new file or a socket on which nobody listens.
+    /// Fails if `path` is anything other than a new file or a socket on which no process listens.
     pub(crate) fn open(path: &Path, registry: &Registry, token: Token) -> io::Result<ControlPort> {
         remove_stale_socket(path)?;
         let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
