@@ -83,8 +83,9 @@ fn deletions_reach_partners_and_deleting_a_replica_is_explained() {
     assert!(text.contains("does not replicate") && text.contains(&address(102).to_string()));
     assert_eq!(client.query("PRINT", 0x00), None);
     assert!(admin(0, other, "tombstone PRINT#03").stdout.contains("other servers keep it"));
-    wait_for("the consistency check", || {
-        admin(0, other, "check");
+    admin(0, other, &format!("delete-owner {}", address(102)));
+    wait_for("the deleted replica", || {
+        admin(0, other, "pull");
         client.query("PRINT", 0x00).is_some()
     });
     let listed = admin(0, other, "partners --format json").json();

@@ -205,8 +205,8 @@ fn removal_notes(target: &impl Target, record: &NameRecord, is_tombstoned: bool)
     if !is_own && !is_tombstoned {
         notes.push(format!(
             "{owner} owns this name, so the deletion does not replicate: other servers keep the \
-             record, and it returns here when its owner changes it, or possibly after a \
-             consistency check. To remove it everywhere, delete it on {owner}"
+             record, and it returns here when its owner changes it. To remove it everywhere, \
+             delete it on {owner}"
         ));
     } else if !is_tombstoned {
         notes.push("no tombstone was left, so partners keep their copies".into());

@@ -22,7 +22,7 @@ host.client = { on = "office", nbt = { servers = ["prn"] } }
 "#;
 
 /// Arguments that mark a command as one that needs a real network.
-const NEEDS_NETWORK: [&str; 5] = ["serve", "admin", "browse", "status", "--server"];
+const NEEDS_NETWORK: [&str; 4] = ["serve", "browse", "status", "--server"];
 
 type Test = fn(&Shell) -> Result<()>;
 
