@@ -235,3 +235,19 @@ fn pull_on_the_servers_own_computer_recommends_admin() {
     let text = output_of(4, &["pull", "--server", &own, "--from", &own, "--port", &port]);
     assert!(text.contains("winstorm admin list") && !text.contains("add --partner"), "{text}");
 }
+
+#[test]
+fn reload_reports_its_outcome_and_config_locates_the_socket() {
+    let folder = Folder::new();
+    let [config, lmhosts] = ["wins.toml", "lmhosts"].map(|name| folder.path().join(name));
+    fs::write(&config, "store = 'wins.db'\ncontrol = 'socket'\nstatic = ['lmhosts']\n").unwrap();
+    fs::write(&lmhosts, "").unwrap();
+    let server = Server::start(address(114), &folder, &["--config", arg(&config)]);
+    let reload = |code| output_of(code, &["admin", "reload", "--config", arg(&config)]);
+    // A file of this size is read in the background.
+    fs::write(&lmhosts, "# comment\n".repeat(20_000) + "192.0.2.6 NEWBOX\n").unwrap();
+    reload(0);
+    assert!(Client::new(address(101), &server).query("NEWBOX", 0x20).is_some());
+    fs::remove_file(&lmhosts).unwrap();
+    assert!(reload(1).contains("lmhosts"));
+}

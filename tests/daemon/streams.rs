@@ -151,7 +151,7 @@ fn an_unread_log_stops_neither_the_responses_nor_the_shutdown() {
         let backup = volume.path().join("backup");
         let options = ["--verbose", "--commit", "lazy", "--backup", arg(&backup)];
         let mut server = Server::spawn_unread(at, &folder, &options);
-        Client::new(address(167), &server).register_many("HOST", 8000);
+        Client::new(address(167), &server).register_many("HOST", 16_000);
         if read_at_last {
             server.read_log();
             server.wait_for_log("log lines were dropped");

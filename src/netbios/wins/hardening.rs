@@ -15,7 +15,7 @@ use super::core::{Core, Ctx};
 use super::guard::Creators;
 use super::io::{Observation, RequestKind, WinsOutput};
 use super::policy::{ChangeSource, PeerAccess, Policy, Refusal};
-use super::record::{NameRecord, Owner, VersionId};
+use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use super::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -294,6 +294,10 @@ impl Core {
         }
         self.source = ChangeSource::Maintenance;
         let listed = self.names.unsorted().filter(|record| self.is_static_only(&record.name));
+        // A tombstone must stay until the partners have pulled it. Only that of a group resolves.
+        let listed = listed.filter(|record| {
+            record.state != RecordState::Tombstone || record.kind == NameKind::Group
+        });
         let mut listed: Vec<NameRecord> = listed.map(|record| record.into_owned()).collect();
         listed.sort_by(|a, b| (a.name, &a.scope).cmp(&(b.name, &b.scope)));
         for mut record in listed {
