@@ -55,7 +55,8 @@ enum AdminCommand {
         /// The file to create. The default is standard output.
         file: Option<PathBuf>,
     },
-    /// Add the records of an export to the database. Existing active records are kept.
+    /// Add the records of an export to the database. Existing active records are kept, unless the
+    /// export has a static mapping that supersedes them.
     Restore {
         /// The file that `export` wrote.
         file: PathBuf,
@@ -107,8 +108,7 @@ fn socket_path(arguments: &AdminArguments) -> Result<PathBuf, Exit> {
 
 /// Returns the control socket of the server that the configuration file describes.
 fn configured_socket(config: &Path) -> Result<PathBuf, Exit> {
-    let options = super::serve_config::WinsArguments::from_config(Some(config.into())).load();
-    Ok(options.map_err(super::exit::report_invalid_input)?.control_socket())
+    super::serve_config::control_socket(config).map_err(super::exit::report_invalid_input)
 }
 
 fn report(error: ControlError) -> Exit {

@@ -13,9 +13,9 @@ use std::ffi::{OsStr, OsString};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_base::read_bytes;
-use winstorm_scenario::document::{self, Entry, Item, Toml};
+use winstorm_scenario::document::{self, Entry, Item, Table, Toml};
 use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
-use winstorm_serve::LiveOptions;
+use winstorm_serve::{LiveOptions, default_socket_path};
 
 /// The maximum size of a configuration file, in bytes. A reload reads it in the event loop.
 const FILE_BYTES_MAX: u64 = 64 << 10;
@@ -41,12 +41,6 @@ struct GivenOption {
 }
 
 impl WinsArguments {
-    /// Returns the command line `--config FILE`, with which other commands can [`load`](Self::load)
-    /// the server's options. Without a file, the command line is empty.
-    pub(super) fn from_config(config: Option<PathBuf>) -> WinsArguments {
-        WinsArguments { config, check_config: false, flags: Vec::new() }
-    }
-
     /// Reads the configuration file, if there is one, and overrides it with the command line.
     ///
     /// # Errors
@@ -56,12 +50,7 @@ impl WinsArguments {
         let Some(path) = &self.config else {
             return parse(&self.flags).map_err(|why| format!("error: {why}"));
         };
-        let text = read_bytes(path, FILE_BYTES_MAX)
-            .and_then(|bytes| String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".into()))
-            .map_err(|why| format!("error: --config {}: {why}", path.display()))?;
-        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-        let mut errors = Diagnostics::new(&path.to_string_lossy(), &text, &[], &[]);
-        let table = document::parse(&text, &mut errors);
+        let (table, mut errors) = read_file(path)?;
         if !errors.is_empty() {
             return Err(errors.to_string());
         }
@@ -81,6 +70,33 @@ impl WinsArguments {
         }
         validate(given, errors)
     }
+}
+
+/// Returns the control socket of the server that the file at `path` configures.
+///
+/// Errors in other keys are ignored, so that they cannot prevent access to a running server.
+///
+/// # Errors
+///
+/// Returns the text of the error if the file is unreadable, or has neither `control` nor `store`.
+pub(super) fn control_socket(path: &Path) -> Result<PathBuf, String> {
+    let (table, errors) = read_file(path)?;
+    let file = |key| Some(path.parent().unwrap_or(Path::new("")).join(table.text(key)?));
+    let socket = file("control").or_else(|| Some(default_socket_path(&file("store")?)));
+    socket.ok_or_else(|| match errors.is_empty() {
+        true => format!("error: --config {}: `store` is missing", path.display()),
+        false => errors.to_string(),
+    })
+}
+
+/// Reads a configuration file, and returns its entries and its syntax errors.
+fn read_file(path: &Path) -> Result<(Table, Diagnostics), String> {
+    let text = read_bytes(path, FILE_BYTES_MAX)
+        .and_then(|bytes| String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".into()))
+        .map_err(|why| format!("error: --config {}: {why}", path.display()))?;
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let mut errors = Diagnostics::new(&path.to_string_lossy(), &text, &[], &[]);
+    Ok((document::parse(&text, &mut errors), errors))
 }
 
 impl Args for WinsArguments {
@@ -120,7 +136,7 @@ impl FromArgMatches for WinsArguments {
         Ok(WinsArguments {
             check_config: matches.get_flag("check_config"),
             flags: options_command().get_arguments().filter_map(flag).collect(),
-            ..WinsArguments::from_config(matches.get_one("config").cloned())
+            config: matches.get_one("config").cloned(),
         })
     }
 

@@ -37,7 +37,8 @@ pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     if backup_generations(path).iter().any(|path| path.is_dir()) {
         return Err(io::ErrorKind::IsADirectory.into());
     }
-    let beside = backup_temp_path(path);
+    // A running server may be writing to the temporary file itself.
+    let beside = append_to_path(&backup_temp_path(path), &format!(".{}", std::process::id()));
     match StoreFile::replace(&beside).map_err(|error| (error.kind(), error)) {
         Ok(_) => fs::remove_file(beside),
         Err((io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded, _)) => Ok(()),

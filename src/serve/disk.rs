@@ -20,6 +20,10 @@ use winstorm_netbios::wins::Overlay;
 /// The time between attempts at a failed operation.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The error for a database that has been deleted or replaced.
+pub(super) const DELETED: &str = "the database or its journal was deleted or replaced; save the \
+                                  records with `winstorm admin export` before you stop the server";
+
 /// The state of the disk that holds a database and its journal, shared by all threads.
 #[derive(Debug, Default)]
 pub(super) struct Disk {
@@ -31,6 +35,8 @@ pub(super) struct Disk {
     /// The number of operations that are being retried. A backlog counts as one.
     failing: AtomicU64,
     last_error: Mutex<String>,
+    /// The database and its journal.
+    files: Mutex<Vec<StoreFile>>,
     errors: AtomicU64,
     begun: AtomicU64,
     ended: AtomicU64,
@@ -72,6 +78,12 @@ impl Disk {
     /// Returns the latest error if an operation is waiting to be retried.
     pub(super) fn error(&self) -> Option<String> {
         (self.failing.load(SeqCst) > 0).then(|| lock(&self.last_error).clone())
+    }
+
+    /// Returns `true` if the database or its journal has been deleted or replaced. Writing to it
+    /// would still succeed, but the data would be gone at the next start.
+    fn has_deleted_file(&self) -> bool {
+        lock(&self.files).iter().any(StoreFile::is_deleted)
     }
 
     /// Returns the number of failed attempts so far.
@@ -123,6 +135,12 @@ impl Disk {
 
 impl RetryingFile {
     pub(super) fn new(file: StoreFile, disk: &Arc<Disk>) -> RetryingFile {
+        let mut files = lock(&disk.files);
+        // After a restore at startup, the files that were opened first are no longer in use.
+        if files.len() == 2 {
+            files.clear();
+        }
+        files.push(file.clone());
         let (overlay, unsynced) = Default::default();
         RetryingFile(Arc::new(FileState { file, disk: disk.clone(), overlay, unsynced }))
     }
@@ -131,7 +149,10 @@ impl RetryingFile {
         let FileState { file, disk, overlay, unsynced } = &*self.0;
         let apply = || lock(unsynced).apply(change, file);
         if disk.may_wait.load(SeqCst) {
-            disk.retry(apply);
+            disk.retry(|| match matches!(change, Change::Sync) && disk.has_deleted_file() {
+                true => Err(io::Error::other(DELETED)),
+                false => apply(),
+            });
             return Ok(());
         }
         let mut backlog = lock(&disk.backlog);

@@ -186,6 +186,13 @@ impl Effects for LiveEffects {
             Observation::Pulled { from, owner, records } if owner.address() == self.address => {
                 tracing::info!(peer = %from, records, "recovered this server's own records from a partner");
             }
+            Observation::PullFailed { partner, retries, .. } => {
+                tracing::warn!(
+                    peer = %partner,
+                    retries,
+                    "a pull failed: the partner is unreachable, or refused or ended the connection"
+                );
+            }
             Observation::StaticRefused { error } => {
                 self.static_refusal = Some(*error);
                 let mut error = error.to_string();

@@ -78,7 +78,8 @@ pub struct LiveOptions {
     /// Log the counters at this interval. SIGUSR1 logs them immediately.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub counters_every: Option<SimDuration>,
-    /// Serve Prometheus metrics at /metrics on this address and port, such as 127.0.0.1:9137.
+    /// Serve Prometheus metrics at /metrics and a health check at /health on this address and port,
+    /// such as 127.0.0.1:9137.
     #[arg(long, value_name = "IP:PORT", conflicts_with = "salvage")]
     pub metrics: Option<SocketAddr>,
 }
@@ -88,7 +89,7 @@ pub type OptionLoader = Box<dyn Fn() -> Result<LiveOptions, String>>;
 
 impl LiveOptions {
     /// Returns the path of the control socket.
-    pub fn control_socket(&self) -> PathBuf {
+    pub(super) fn control_socket(&self) -> PathBuf {
         self.control.clone().unwrap_or_else(|| crate::control::default_socket_path(&self.store))
     }
 

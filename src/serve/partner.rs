@@ -275,10 +275,12 @@ impl Puller {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
         let or = self.options.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
-        let winstorm = match own == *server {
-            true => "on the server's own computer, use `winstorm admin list` instead".to_string(),
-            false => format!("add --partner {own}"),
-        };
+        if own == *server {
+            return format!(
+                "a server cannot be its own replication partner. On the computer of a winstorm \
+                 server, use `winstorm admin list` instead{or}"
+            );
+        }
         format!(
             "most servers respond only to configured partners, so add this computer as a replication partner on the server{or}
   Windows: netsh wins server {server} add partner server={own} type=2
@@ -288,7 +290,7 @@ dn: CN={own},CN=PARTNERS
 objectClass: wreplPartner
 address: {own}
 type: 0x2
-  winstorm serve wins: {winstorm}"
+  winstorm serve wins: add --partner {own}"
         )
     }
 

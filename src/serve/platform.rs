@@ -4,7 +4,9 @@
 pub use system::file_number;
 pub(super) use system::{EMPTY_FILE, read_exact_at, sync_folder, write_all_at};
 #[cfg(unix)]
-pub(super) use system::{SignalWaker, is_executable, local_address, mode, reload_flag, set_mode};
+pub(super) use system::{
+    SignalWaker, is_executable, link_count, local_address, mode, reload_flag, set_mode,
+};
 
 #[cfg(unix)]
 mod system {
@@ -27,6 +29,10 @@ mod system {
     /// same pair.
     pub fn file_number(file: &Metadata) -> Option<(u64, u64)> {
         Some((file.dev(), file.ino()))
+    }
+
+    pub(crate) fn link_count(file: &Metadata) -> u64 {
+        file.nlink()
     }
 
     pub(crate) fn is_executable(file: &Metadata) -> bool {

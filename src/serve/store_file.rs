@@ -63,6 +63,12 @@ impl StoreFile {
         }
     }
 
+    /// Returns `true` if the file no longer has a name in any directory.
+    #[cfg(unix)]
+    pub(super) fn is_deleted(&self) -> bool {
+        self.file.metadata().is_ok_and(|it| super::platform::link_count(&it) == 0)
+    }
+
     /// Opens and locks an existing file.
     ///
     /// # Errors

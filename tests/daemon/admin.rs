@@ -250,4 +250,43 @@ fn reload_reports_its_outcome_and_config_locates_the_socket() {
     assert!(Client::new(address(101), &server).query("NEWBOX", 0x20).is_some());
     fs::remove_file(&lmhosts).unwrap();
     assert!(reload(1).contains("lmhosts"));
+    output_of(0, &["admin", "add", "G#20", "--type", "group", "--config", arg(&config)]);
+    fs::write(&lmhosts, "192.0.2.6 G\n").unwrap();
+    assert!(reload(1).contains("a mapping was refused"));
+    // An error in the file does not prevent access to the server.
+    fs::write(&config, "control = 'socket'\npartnr = 1\n").unwrap();
+    output_of(0, &["admin", "status", "--config", arg(&config)]);
+}
+
+#[test]
+fn a_restore_replaces_the_old_static_mappings_that_a_partner_returned() {
+    let folders = [Folder::new(), Folder::new()];
+    let [mut server, partner] = partners([115, 116], &folders);
+    let ([old, other], client) = (&folders, Client::new(address(117), &partner));
+    admin(0, old, "add SRV#20 192.0.2.1");
+    admin(0, old, "add OLD#20 192.0.2.6");
+    pull_until(other, &client, "OLD", true);
+    let export = old.path().join("export");
+    for command in ["add SRV#20 192.0.2.2", "delete OLD#20", &format!("export {}", arg(&export))] {
+        admin(0, old, command);
+    }
+    assert_eq!(server.stop("TERM"), Some(0));
+    let new = Folder::new();
+    let server = Server::start(address(115), &new, &["--partner", &address(116).to_string()]);
+    pull_until(&new, &Client::new(address(118), &server), "OLD", true);
+    admin(0, &new, &format!("restore {}", arg(&export)));
+    pull_until(other, &client, "OLD", false);
+    assert!(admin(0, other, "list SRV").stdout.contains("192.0.2.2"));
+}
+
+#[test]
+fn a_deleted_database_is_noticed_and_can_still_be_exported() {
+    let folder = Folder::new();
+    let _server = Server::start(address(119), &folder, &[]);
+    admin(0, &folder, "add FILES#20 192.0.2.1");
+    assert!(admin(1, &folder, "add CORP#1C 192.0.2.1").stderr.contains("--type domain"));
+    fs::remove_file(folder.store()).unwrap();
+    assert!(admin(4, &folder, "add LATE#20 192.0.2.2").stderr.contains("deleted or replaced"));
+    assert!(admin(1, &folder, "scavenge").stderr.contains("cannot be written"));
+    assert!(admin(0, &folder, "export").stdout.contains("FILES"));
 }

@@ -176,6 +176,11 @@ fn mapping(wins: &WinsServer, new: &NewName) -> Result<StaticMapping, String> {
         }
     }
     let (name, exact) = (parsed.with_default_suffix(Suffix::SERVER), parsed.suffix().is_some());
+    if name.suffix() == Suffix::DOMAIN_CONTROLLERS && matches!(new.kind, MappingType::Unique) {
+        return Err(
+            "a unique <1C> name would lock out the domain controllers; use --type domain".into()
+        );
+    }
     Ok(StaticMapping { name, scope, kind: new.kind.into(), exact, addresses })
 }
 

@@ -4,24 +4,29 @@
 //! phases:
 //!
 //! 1. The version counter jumps far above the exported one, because the exporting server may have
-//!    assigned more versions since. Records that this server already owns are renumbered.
+//!    assigned more versions since.
 //! 2. The records are stored. Those that this server owns get new versions; replicas keep theirs.
-//! 3. The highest versions of the other owners are stored. Until then, pulls do not skip anything,
-//!    so an interrupted restore is harmless and can be repeated.
+//! 3. The highest versions of the other owners are stored, and the remaining records that this
+//!    server owns are renumbered. Until then, pulls do not skip anything, so an interrupted restore
+//!    is harmless and can be repeated.
 
 use super::change::Change;
 use super::export::{OwnerLine, RecordLine};
 use super::request::{SLICE, completed};
 use super::target::Target;
 use serde_json::{Value, json};
-use winstorm_netbios::wins::{Core, NameRecord, VERSION_JUMP, VersionId};
+use winstorm_netbios::wins::{Core, NameKind, NameRecord, VERSION_JUMP, VersionId};
 use winstorm_wire::CodePage;
 
 /// The highest exported version counter that is accepted. A higher one could exhaust the IDs.
 const COUNTER_MAX: u64 = 1 << 62;
 
-/// Advances the version counter. Returns the version up to which records must be renumbered.
-pub(super) fn begin(target: &mut impl Target, owners: &[OwnerLine]) -> Result<VersionId, String> {
+/// Advances the version counter, unless that has been done. Returns the version up to which records
+/// must be renumbered.
+pub(super) fn raise_counter(
+    target: &mut impl Target,
+    owners: &[OwnerLine],
+) -> Result<VersionId, String> {
     check_size(owners.len())?;
     let owner = target.wins().core().own.address();
     let Some(exported) = owners.iter().find(|line| line.address == owner) else {
@@ -58,7 +63,8 @@ pub(super) fn records(
     let (mut restored, mut skipped, mut blocked) = (0, 0, 0);
     for record in records? {
         let core = target.wins().core();
-        if !record.is_static() && core.is_static_only(&record.name) {
+        let resolves = record.is_active() || record.kind == NameKind::Group;
+        if resolves && !record.is_static() && core.is_static_only(&record.name) {
             blocked += 1;
         } else if is_wanted(core, &record) {
             target.apply(&Change::restore(&record));
@@ -92,7 +98,16 @@ fn is_wanted(core: &Core, exported: &NameRecord) -> bool {
     if is_replica && stored.owner == exported.owner {
         return exported.version > stored.version;
     }
-    exported.is_active() && (!stored.is_active() || (exported.is_static() && !stored.is_static()))
+    // A new server recovers its own records from its partners, whose copies may be out of date. A
+    // client corrects a dynamic record when it refreshes, but nothing corrects a static mapping.
+    let supersedes_static = !is_replica
+        && stored.owner == core.own
+        && stored.is_static()
+        && exported.version > stored.version
+        && (exported.is_static() || !exported.is_active());
+    supersedes_static
+        || exported.is_active()
+            && (!stored.is_active() || (exported.is_static() && !stored.is_static()))
 }
 
 fn check_size(count: usize) -> Result<(), String> {

@@ -50,6 +50,7 @@ enum Job {
         operations: u64,
     },
     Renumber {
+        result: Value,
         upto: VersionId,
         operations: u64,
     },
@@ -202,12 +203,12 @@ impl Job {
                     None => Job::DeleteOwner { owner, deleted, operations },
                 }
             }
-            Job::Renumber { upto, .. } => {
+            Job::Renumber { result, upto, .. } => {
                 let is_done = import::renumber_step(target, upto);
                 let operations = target.unsaved_operations().end;
                 match is_done {
-                    true => Job::Commit { result: json!({}), operations },
-                    false => Job::Renumber { upto, operations },
+                    true => Job::Commit { result, operations },
+                    false => Job::Renumber { result, upto, operations },
                 }
             }
             Job::Backup { is_own: false, .. } => Job::backup(target),
@@ -237,6 +238,16 @@ impl Job {
     /// Takes the first step of `request`, or returns the reason why the request is refused.
     fn start(request: Request, target: &mut impl Target, out: &mut Vec<u8>) -> Result<Job, String> {
         let needs_commit = changes_records(&request);
+        let starts_changes = matches!(
+            request,
+            Request::Pull { .. }
+                | Request::Push { .. }
+                | Request::Scavenge { .. }
+                | Request::Check {}
+        );
+        if let Some(why) = target.disk_error().filter(|_| starts_changes) {
+            return Err(format!("the database cannot be written: {why}"));
+        }
         let result = match request {
             Request::List(filter) => return Listing::new(filter, target.wins()).map(Job::List),
             Request::Export {} => return Ok(Job::List(Listing::export(target.wins(), out))),
@@ -245,8 +256,8 @@ impl Job {
                 return Ok(Job::DeleteOwner { owner, deleted: 0, operations: 0 });
             }
             Request::RestoreBegin { owners } => {
-                let upto = import::begin(target, &owners)?;
-                return Ok(Job::Renumber { upto, operations: target.unsaved_operations().end });
+                import::raise_counter(target, &owners)?;
+                json!({})
             }
             Request::Backup {} if target.wins().core().profile.backup.is_none() => {
                 return Err("the server was started without --backup; use `export` instead".into());
@@ -275,7 +286,7 @@ impl Job {
             }
             Request::Check {} => {
                 target.apply(&Change::Check);
-                completed("started a consistency check; the server logs the result", &[])
+                completed("started a consistency check; the server logs when it has finished", &[])
             }
             Request::Reload {} => {
                 let operations = target.unsaved_operations().end;
@@ -284,7 +295,12 @@ impl Job {
             Request::RestoreRecords { code_page, records } => {
                 import::records(target, &records, code_page)?
             }
-            Request::RestoreEnd { owners } => import::end(target, &owners)?,
+            Request::RestoreEnd { owners } => {
+                let upto = import::raise_counter(target, &owners)?;
+                let result = import::end(target, &owners)?;
+                let operations = target.unsaved_operations().end;
+                return Ok(Job::Renumber { result, upto, operations });
+            }
         };
         let operations = if needs_commit { target.unsaved_operations().end } else { 0 };
         Ok(Job::Commit { result, operations })

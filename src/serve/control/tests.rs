@@ -178,14 +178,14 @@ fn a_restore_renumbers_owned_records_and_raises_other_owners_last() {
     let records = records.map(|(name, owner, version)| record(name, owner, version));
     let counts = json!({ "restored": 2, "skipped": 1, "blocked": 1 });
     assert_eq!(restore(&mut server, &records)["ok"], counts);
-    let versions =
-        Vec::from_iter(list(&mut server, json!({})).iter().map(|it| it["version"].clone()));
-    assert_eq!(versions, [VERSION_JUMP + 51, VERSION_JUMP + 52, 9]);
 
     let other = Owner(Ipv4Addr::new(10, 0, 0, 6));
     assert_eq!(server.wins().core().names.maximum(other).0, 0);
     ask(&mut server, json!({ "command": "restore-end", "owners": owners }));
     assert_eq!(server.wins().core().names.maximum(other).0, 7);
+    let versions =
+        Vec::from_iter(list(&mut server, json!({})).iter().map(|it| it["version"].clone()));
+    assert_eq!(versions, [VERSION_JUMP + 52, VERSION_JUMP + 51, 9]);
     assert_eq!(restore(&mut server, &records)["ok"]["restored"], 0);
     assert_eq!(restore(&mut server, &[record("SUPERSEDED", OTHER, 6)])["ok"]["restored"], 0);
 }

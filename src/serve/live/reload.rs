@@ -64,6 +64,8 @@ pub(super) struct Reloader {
     reader: Option<JoinHandle<Result<Loaded, String>>>,
     /// The comparison of the database with the static files, while it is in progress.
     statics: Option<StaticFiles>,
+    /// Whether a reload failed because of the disk, and must be repeated when the disk recovers.
+    is_postponed: bool,
     /// The reason why the most recent reload failed, if it did.
     error: Option<String>,
     pub(super) notifier: Option<Notifier>,
@@ -74,7 +76,8 @@ impl Reloader {
     pub(super) fn new(load: OptionLoader) -> io::Result<Reloader> {
         let requested = reload_flag()?;
         let notifier = Notifier::from_environment()?;
-        Ok(Reloader { load, requested, reader: None, statics: None, error: None, notifier })
+        let (reader, statics, is_postponed, error) = Default::default();
+        Ok(Reloader { load, requested, reader, statics, is_postponed, error, notifier })
     }
 
     /// Returns the outcome of the most recent reload, or `None` while it is in progress.
@@ -116,6 +119,9 @@ impl LiveServer {
         if let Some(reader) = self.reloader.reader.take_if(|it| it.is_finished()) {
             let panicked = |_| Err("the thread that reads the --static files failed".into());
             let _ = self.finish_reload(reader.join().unwrap_or_else(panicked));
+        }
+        if self.effects.suspended.is_none() && std::mem::take(&mut self.reloader.is_postponed) {
+            self.reloader.requested.store(true, Ordering::Relaxed);
         }
         if self.reloader.reader.is_none() && self.reloader.requested.swap(false, Ordering::Relaxed)
         {
@@ -176,15 +182,19 @@ impl LiveServer {
 
     fn finish_reload(&mut self, loaded: Result<Loaded, String>) -> Result<(), String> {
         // New settings can change records, which a failing disk could not save.
+        self.reloader.is_postponed = self.effects.suspended.is_some();
         let loaded = match &self.effects.suspended {
-            Some(why) => Err(format!("the database cannot be written: {why}")),
+            Some(why) => Err(format!(
+                "the database cannot be written: {why}. The reload is repeated when the disk has \
+                 recovered"
+            )),
             None => loaded,
         };
         let outcome = loaded.map(|(options, statics)| self.apply_reload(options, statics));
         if let Err(why) = &outcome {
             tracing::error!("reload failed; the running settings are unchanged: {why}");
+            self.reloader.error = Some(why.clone());
         }
-        self.reloader.error = outcome.clone().err();
         self.report_status();
         outcome
     }
@@ -202,7 +212,7 @@ impl LiveServer {
         if every != old.counters_every {
             self.next_counters = self.effects.now.time + every.unwrap_or(SimDuration::MAX);
         }
-        self.reloader.statics = Some(statics);
+        (self.reloader.statics, self.reloader.error) = (Some(statics), None);
         self.compare_statics();
         let changed = Vec::from_iter(changed_options(&old, &self.options)).join(",");
         tracing::info!(changed = (!changed.is_empty()).then_some(changed), "reloaded");
@@ -211,6 +221,7 @@ impl LiveServer {
     /// Performs one step of the comparison of the database with the static files.
     fn compare_statics(&mut self) {
         let Some(mut statics) = self.reloader.statics.take() else { return };
+        self.effects.static_refusal = None;
         if self.has_spare_versions() {
             for mapping in statics.mappings.by_ref().take(MAPPINGS_PER_STEP) {
                 if !is_stored(&mapping, self.wins_server()) {
@@ -219,6 +230,11 @@ impl LiveServer {
                     }
                 }
             }
+        }
+        if let Some(refusal) = self.effects.static_refusal {
+            let mut why = format!("the files were reloaded, but a mapping was refused: {refusal}");
+            self.effects.code_page.decode_escapes(&mut why);
+            self.reloader.error = Some(why);
         }
         if statics.mappings.len() > 0 || !statics.log_unlisted(self.wins_server(), &self.options) {
             self.reloader.statics = Some(statics);

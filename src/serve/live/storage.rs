@@ -239,6 +239,9 @@ impl LiveServer {
             if let Some(why) = self.effects.suspended.clone() {
                 let loses = !self.options.settings.strict && self.has_unsaved_changes();
                 let outcome = match loses {
+                    _ if why == crate::disk::DELETED => {
+                        "The changes since the last backup may be lost"
+                    }
                     true => "The changes since the last commit are lost (--commit lazy)",
                     false => "Every acknowledged change is saved",
                 };
