@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 use winstorm_base::read_bytes;
 use winstorm_scenario::document::{self, Entry, Item, Table, Toml};
 use winstorm_scenario::{Diagnostic, Diagnostics, Span, nearest};
-use winstorm_serve::{LiveOptions, default_socket_path};
+use winstorm_serve::LiveOptions;
+use winstorm_serve::control::default_socket_path;
 
 /// The maximum size of a configuration file, in bytes. A reload reads it in the event loop.
 const FILE_BYTES_MAX: u64 = 64 << 10;
