@@ -25,6 +25,8 @@ pub(super) const DELETIONS_SHOWN: usize = 20;
 /// An upper bound on the length of a name records request, in bytes. Longer messages need not be
 /// decoded to tell that they are something else.
 const RECORDS_REQUEST_LEN_MAX: usize = 64;
+/// The offset of the scope in an encoded record or key, after the name and the scope's length.
+const SCOPE_OFFSET: usize = 17;
 
 /// The I/O resources through which a served host acts.
 #[derive(Debug)]
@@ -171,7 +173,14 @@ impl Effects for LiveEffects {
 
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, change: Option<RecordTransition>) {
         self.committer.gather(op, out);
-        self.notify_hook(op, out, change);
+        let (StoreOp::Put { record: key } | StoreOp::Delete { key }) = *op else { return };
+        let key = out.bytes(key);
+        let scope = NameRecord::key_len(key).map_or(&[][..], |end| &key[SCOPE_OFFSET..end]);
+        self.security_log.set_scope(scope);
+        // The program's arguments have no scope, so the name would look like the unscoped one.
+        if scope.is_empty() {
+            self.notify_hook(op, out, change);
+        }
     }
 
     fn observe(&mut self, observation: &Observation) {

@@ -7,7 +7,7 @@
 //!
 //! `TYPE` is two hexadecimal digits. `TTL` is in seconds, and is 0 for static and deleted names.
 //! Names that contain anything but letters, digits, `-`, `_` and `.` are skipped, because such
-//! programs are often shell scripts.
+//! programs are often shell scripts. Names with a NetBIOS scope are skipped too.
 //!
 //! A dedicated thread runs one instance at a time, in the order of the changes; the server never
 //! waits for it. Changes that do not fit into the queue are counted and dropped. Each instance

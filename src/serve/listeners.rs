@@ -27,6 +27,8 @@ type Transaction = (SocketAddr, [u8; 2]);
 #[derive(Debug, Default)]
 pub(super) struct NameSockets {
     sockets: Vec<UdpSocket>,
+    /// The addresses of `sockets`.
+    addresses: Vec<SocketAddr>,
     /// The index of the socket that received the most recent datagram.
     current: usize,
     /// The socket index of recent requests whose responses may be delayed by a commit or a
@@ -42,6 +44,7 @@ pub(super) fn bind(options: &LiveOptions) -> Result<(NameSockets, Vec<TcpListene
         let [udp, tcp] = [settings.name_port, settings.replication_port]
             .map(|port| SocketAddrV4::new(address, port));
         names.sockets.push(sockets::name_socket(udp).map_err(ServeError::Socket)?);
+        names.addresses.push(udp.into());
         listeners.push(sockets::replication_socket(tcp).map_err(ServeError::Socket)?);
     }
     Ok((names, listeners))
@@ -73,9 +76,14 @@ impl NameSockets {
 
     /// Sends a response from the address that received its request, or a request from the first
     /// address.
+    ///
+    /// A request to one of the server's own sockets is discarded. The server would otherwise answer
+    /// its own challenge from the database, and so defend any name registered for that address.
     pub(super) fn send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
         let index = match *bytes {
-            _ if self.sockets.len() == 1 || is_request(bytes) => 0,
+            _ if self.sockets.len() == 1 => 0,
+            _ if is_request(bytes) && self.addresses.contains(&to) => return Ok(bytes.len()),
+            _ if is_request(bytes) => 0,
             [high, low, flags, ..] if flags & OPCODE_MASK != 0 => {
                 *self.requests.iter().find_map(|it| it.get(&(to, [high, low]))).unwrap_or(&0)
             }

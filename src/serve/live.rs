@@ -44,7 +44,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use winstorm_base::{Now, SimDuration, SimTime};
-use winstorm_netbios::nameserver::{NameHost, Scratch};
+use winstorm_netbios::nameserver::{NameHost, Scratch, is_request};
 use winstorm_netbios::wins::WinsServer;
 
 pub(super) const NAMES: Token = Token(0);
@@ -394,13 +394,16 @@ impl LiveServer {
                 _ => continue,
             };
             self.effects.counters.received += 1;
-            if !self.rate_limiter.admits(*from.ip(), now.time) {
+            let bytes = &self.datagram[..length];
+            // Other senders cause challenges, so the responses must not count against the holder.
+            let is_exempt =
+                !is_request(bytes) && self.wins_server().ends_challenge(*from.ip(), bytes);
+            if !is_exempt && !self.rate_limiter.admits(*from.ip(), now.time) {
                 self.effects.counters.flood_drops += 1;
                 tracing::warn!(peer = %from.ip(), "dropped requests from an address that exceeded the rate limit");
                 continue;
             }
-            let input = HostInput::Datagram { from, bytes: &self.datagram[..length] };
-            self.effects.deliver(&mut self.host, input);
+            self.effects.deliver(&mut self.host, HostInput::Datagram { from, bytes });
         }
     }
 

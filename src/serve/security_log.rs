@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use tracing::field::display;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_netbios::wins::{ChangeSource, Observation, RecordState, Refusal};
-use winstorm_wire::CodePage;
+use winstorm_wire::{CodePage, Suffix};
 
 /// Each reason for a refusal, with its label in the metrics and its explanation in the log.
 pub(super) const REFUSALS: [(Refusal, &str, &str); 7] = [
@@ -39,11 +39,19 @@ pub(super) const REFUSALS: [(Refusal, &str, &str); 7] = [
 #[derive(Debug, Default)]
 pub(super) struct SecurityLog {
     refusals: SortedMap<Refusal, LogLimiter>,
+    /// The scope of the record whose changes are being reported.
+    scope: Vec<u8>,
 }
 
 impl SecurityLog {
+    /// Sets the scope, which may be empty, of the names in the following changes.
+    pub(super) fn set_scope(&mut self, scope: &[u8]) {
+        scope.clone_into(&mut self.scope);
+    }
+
     /// Logs `observation` if it is a refusal or a change. Names are shown in the code page `page`.
     pub(super) fn write(&mut self, observation: &Observation, page: CodePage, now: SimTime) {
+        let scope = (!self.scope.is_empty()).then(|| display(self.scope.escape_ascii()));
         match *observation {
             Observation::Refused { name, from, reason } => {
                 if let Some(left_out) = self.refusals.entry(reason).or_default().admit(now)
@@ -57,19 +65,33 @@ impl SecurityLog {
             Observation::HolderChanged { name, old, new, source } => {
                 let (cause, sender) = describe(source);
                 let shown = |it: Option<Ipv4Addr>| it.map_or("none".into(), |it| it.to_string());
-                tracing::info!(
-                    target: BULK,
-                    name = %name.to_string_in(page),
-                    old_address = %shown(old),
-                    new_address = %shown(new),
-                    sender = sender.map(display),
-                    "holder changed by {cause}"
-                );
+                macro_rules! log {
+                    () => {
+                        tracing::info!(
+                            target: BULK,
+                            name = %name.to_string_in(page),
+                            scope,
+                            old_address = %shown(old),
+                            new_address = %shown(new),
+                            sender = sender.map(display),
+                            "holder changed by {cause}"
+                        )
+                    };
+                }
+                // Each call site has its own rate limit, so new names and group members cannot
+                // suppress the line for a name that passes from one holder to another.
+                #[allow(clippy::if_same_then_else, reason = "the branches are separate call sites")]
+                if old.and(new).is_some() && name.suffix() != Suffix::DOMAIN_CONTROLLERS {
+                    log!();
+                } else {
+                    log!();
+                }
             }
             Observation::RecordChanged { name, before, after, address, version, source } => {
                 let (cause, sender) = describe(source);
                 tracing::debug!(
                     name = %name.to_string_in(page),
+                    scope,
                     address = (!address.is_unspecified()).then(|| display(address)),
                     sender = sender.map(display),
                     version = version.0,

@@ -305,6 +305,10 @@ impl Settings {
         profile.commit = if self.strict { CommitMode::Strict } else { CommitMode::Lazy };
         profile.burst_queue_size = self.burst_queue;
         profile.migrate_on = self.migrate_on;
+        // A real server does not imitate the bugs that alter or delete static mappings.
+        profile.group_overruns_static = false;
+        profile.static_1c_merges = false;
+        profile.scavenge_drops_statics = false;
         profile.backup = self
             .backup_every_ns
             .map(|every| BackupSettings { every: SimDuration(every), at_stop: true });
@@ -432,6 +436,16 @@ mod tests {
         }
         let version = Settings { profile: "nt50".into(), ..settings() };
         assert!(error_text(&version).contains("unknown WINS version `nt50`"));
+    }
+
+    #[test]
+    fn no_version_has_the_bugs_that_damage_static_mappings() {
+        for version in ["nt35", "nt351", "nt40-sp2", "nt40-sp4"] {
+            let settings = Settings { profile: version.into(), ..settings() };
+            let profile = settings.profile().expect("a known version");
+            assert!(!profile.group_overruns_static && !profile.group_overwrites_static);
+            assert!(!profile.static_1c_merges && !profile.scavenge_drops_statics);
+        }
     }
 
     #[test]

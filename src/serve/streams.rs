@@ -30,6 +30,9 @@ const NON_PARTNER_OUT_BYTES_MAX: usize = 16 << 20;
 /// Maximum length in bytes of an unsolicited message from a non-partner. Requests are shorter than
 /// 50 bytes, and an update notification takes 24 bytes per owner.
 const NON_PARTNER_MESSAGE_LEN_MAX: u64 = 4096;
+/// The number of bytes after which no further message is read from a peer that may not replicate.
+/// Starting an association and being refused takes about 100 bytes.
+const UNADMITTED_BYTES_MAX: usize = 512;
 /// Size in bytes of the kernel's send and receive buffers for a non-partner.
 const NON_PARTNER_SOCKET_BYTES: usize = 128 << 10;
 /// The time after which a stalled stream is closed. A stream is stalled while the peer accepts none
@@ -70,6 +73,8 @@ struct PeerStream {
     partner: bool,
     /// Whether the host has asked the peer for a message that may be long.
     long_message_expected: bool,
+    /// The number of bytes that the peer may still send, if it may not replicate.
+    allowance: Option<usize>,
     connected: bool,
     /// Whether the host has closed the stream. Pending bytes are still sent.
     closing: bool,
@@ -226,6 +231,7 @@ impl StreamTable {
             peer,
             partner,
             long_message_expected: false,
+            allowance: None,
             connected,
             closing: false,
             out: Vec::new(),
@@ -279,8 +285,19 @@ impl StreamTable {
             self.evict(slot, "the message is too long for a peer that is not a partner");
             return None;
         }
+        if stream.allowance == Some(0) && !stream.inbound.is_partial() {
+            self.evict(slot, "too many messages from a peer that may not replicate");
+            return None;
+        }
         let wanted = if left > 0 { left as usize } else { LENGTH_LEN - got }.min(buffer.len());
         self.read(slot, &mut buffer[..wanted], now)
+    }
+
+    /// Limits a stream to a few messages, because its peer may not replicate.
+    pub(super) fn restrict(&mut self, id: StreamId) {
+        if let Some(stream) = self.by_id.get(&id).and_then(|&slot| self.slots[slot].as_mut()) {
+            stream.allowance = Some(UNADMITTED_BYTES_MAX);
+        }
     }
 
     /// Allows long messages on a stream, because the host has requested records from the peer.
@@ -304,6 +321,7 @@ impl StreamTable {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
                     stream.last_read = now;
+                    stream.allowance = stream.allowance.map(|left| left.saturating_sub(count));
                     stream.inbound.advance(&buffer[..count], now);
                     return Some((stream.id, count));
                 }

@@ -1,9 +1,30 @@
 //! Tests of access lists, record limits and the log of changes.
 
 use crate::loopback_support::{Client, Folder, Server, address};
+use crate::streams::{associate, encoded};
+use crate::support::bytes_from;
 use crate::support::files::arg;
 use crate::support::program::{output_of, wait_for};
-use winstorm_wire::name_service::Rcode;
+use std::io::Write;
+use std::net::Ipv4Addr;
+use winstorm_netbios::wire::replication::Message;
+use winstorm_wire::name_service::compose::{self, Claim};
+use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+
+fn name(base: &str, suffix: u8) -> NetbiosName {
+    NetbiosName::new(base, Suffix(suffix)).expect("a valid name")
+}
+
+/// Returns a claim of `name` for `address`. Only a `<1C>` name is claimed as a group.
+fn claim<'a>(name: &'a NetbiosName, scope: &'a ScopeId, address: Ipv4Addr) -> Claim<'a> {
+    let nb_flags = NbFlags::new(name.suffix() == Suffix::DOMAIN_CONTROLLERS, NodeType::H);
+    Claim { id: 0, name, scope, nb_flags, address, ttl: 300_000, broadcast: false }
+}
+
+fn registration(name: NetbiosName, scope: &ScopeId, address: Ipv4Addr) -> Vec<u8> {
+    bytes_from(|out| compose::registration(&claim(&name, scope, address), out))
+}
 
 #[test]
 fn access_lists_refuse_other_senders_but_not_the_server_itself() {
@@ -114,4 +135,97 @@ fn a_takeover_without_static_mappings_warns() {
     let new = Server::start(address(154), &folders[1], &["--take-over", &old.address.to_string()]);
     let advice = format!("make this computer a partner of {}", old.address);
     assert!(new.log().iter().any(|line| line.contains("WARN") && line.contains(&advice)));
+}
+
+#[test]
+fn the_flood_limit_does_not_drop_responses_to_challenges() {
+    let folder = Folder::new();
+    let server = Server::start(address(200), &folder, &["--flood-limit=1"]);
+    let holder = Client::at_name_port(address(201), &server);
+    assert_eq!(holder.register("FILES", 0x20), Rcode::Ok);
+    for n in 202..210 {
+        let rival = Client::new(address(n), &server);
+        assert_eq!(rival.register_against("FILES", 0x20, &holder, true), Rcode::Active);
+    }
+}
+
+#[test]
+fn demands_do_not_make_the_server_give_up_its_name() {
+    let folder = Folder::new();
+    let server = Server::start(address(210), &folder, &["--name=GUARDED"]);
+    let client = Client::new(address(211), &server);
+    wait_for("the server's own name", || client.query("GUARDED", 0x20).is_some());
+    let (own, scope) = (name("GUARDED", 0x20), ScopeId::none());
+    let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: server.address };
+    for sender in [&client, &Client::new(server.address, &server)] {
+        sender.send(&bytes_from(|out| {
+            compose::registration_response(0, Rcode::Conflict, &own, &scope, 0, entry, out);
+        }));
+    }
+    client.send(&bytes_from(|out| compose::release(&claim(&own, &scope, server.address), out)));
+    assert_eq!(client.register("GUARDED", 0x20), Rcode::Active);
+    assert_eq!(client.query("GUARDED", 0x20), Some(vec![server.address]));
+}
+
+#[test]
+fn a_scoped_name_is_logged_with_its_scope_and_skips_the_hook() {
+    let folder = Folder::new();
+    let calls = folder.path().join("calls");
+    let script = folder.script(&format!("echo $2 >> {}", arg(&calls)));
+    let mut server = Server::start(address(212), &folder, &["--on-change", &script]);
+    let client = Client::new(address(213), &server);
+    let scope = ScopeId::new(b"LAB").expect("a valid scope");
+    client.send(&registration(name("SCOPED", 0x1B), &scope, client.address()));
+    assert_eq!(client.register("PLAIN", 0x1B), Rcode::Ok);
+    server.wait_for_log("name=SCOPED<1B> scope=LAB old_address=none");
+    server.wait_for_log("name=PLAIN<1B> old_address=none");
+    let called = |name| std::fs::read_to_string(&calls).is_ok_and(|text| text.contains(name));
+    wait_for("the hook", || called("PLAIN"));
+    assert!(!called("SCOPED"));
+}
+
+#[test]
+fn group_members_do_not_suppress_the_line_for_a_taken_name() {
+    let folder = Folder::new();
+    let mut server = Server::start(address(214), &folder, &["--commit=lazy"]);
+    let [holder, rival] = [215, 216].map(|n| Client::new(address(n), &server));
+    for n in 0..10 {
+        let base = format!("FILES-{n}");
+        assert_eq!([holder.register(&base, 0x20), holder.release(&base, 0x20)], [Rcode::Ok; 2]);
+    }
+    let scope = ScopeId::none();
+    for batch in 0..200 {
+        for n in 0..100 {
+            rival.send(&registration(name("CORP", 0x1C), &scope, Ipv4Addr::new(10, 0, batch, n)));
+        }
+        if let Some(n) = batch.checked_sub(190) {
+            rival.send(&registration(name(&format!("FILES-{n}"), 0x20), &scope, rival.address()));
+        }
+        rival.query("CORP", 0x1C);
+    }
+    (0..10).for_each(|n| server.wait_for_log(&format!("name=FILES-{n}<20> old_address=")));
+}
+
+#[test]
+fn a_peer_that_may_not_replicate_cannot_keep_sending() {
+    for options in [&[][..], &["--any-partner", "--allow-query=192.0.2.1"]] {
+        let folder = Folder::new();
+        let mut server = Server::start(address(217), &folder, options);
+        let (mut stream, handle) = associate(address(218), &server);
+        stream.write_all(&encoded(&Message::map_request(handle + 1)).repeat(100)).expect("sent");
+        server.wait_for_log("too many messages from a peer that may not replicate");
+    }
+}
+
+#[test]
+fn the_server_does_not_defend_a_name_registered_for_its_second_address() {
+    let (folder, [first, second]) = (Folder::new(), [219, 220].map(address));
+    let options = ["--listen", &first.to_string(), "--listen", &second.to_string()];
+    let server = Server::start(first, &folder, &options);
+    let client = Client::new(address(221), &server);
+    for (base, address) in [("FIRST", first), ("SECOND", second)] {
+        client.send(&registration(name(base, 0x20), &ScopeId::none(), address));
+        wait_for("the name", || client.query(base, 0x20) == Some(vec![address]));
+        assert_eq!(client.register(base, 0x20), Rcode::Ok);
+    }
 }

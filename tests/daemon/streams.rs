@@ -24,7 +24,7 @@ fn connect(from: Ipv4Addr, server: &Server) -> TcpStream {
     socket.into()
 }
 
-fn encoded(message: &Message) -> Vec<u8> {
+pub(crate) fn encoded(message: &Message) -> Vec<u8> {
     bytes_from(|out| message.encode(out))
 }
 
@@ -37,7 +37,7 @@ fn receive(stream: &mut TcpStream) -> ReplicationBody {
 }
 
 /// Starts an association, and returns its stream and the server's handle.
-fn associate(from: Ipv4Addr, server: &Server) -> (TcpStream, u32) {
+pub(crate) fn associate(from: Ipv4Addr, server: &Server) -> (TcpStream, u32) {
     let mut stream = connect(from, server);
     stream.write_all(&encoded(&Message::start_request(1, 5))).expect("sent");
     let ReplicationBody::StartResponse(start) = receive(&mut stream) else {

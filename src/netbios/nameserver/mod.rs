@@ -286,7 +286,11 @@ impl NameHost {
             }
             Addressee::Answer => {
                 if let Ok(packet) = &NamePacket::decode(bytes) {
-                    self.handle_netbt(NbtInput::Decoded { from, packet }, now, fx);
+                    // The client of a hardened host uses only its own server, whose responses do
+                    // not arrive here. Anything else could be a forged conflict demand.
+                    if !server.wins.core().has_policy() {
+                        self.handle_netbt(NbtInput::Decoded { from, packet }, now, fx);
+                    }
                     self.handle_wins(WinsInput::Decoded { from, packet }, now, fx);
                 } else {
                     // Only the server reacts to a malformed packet.

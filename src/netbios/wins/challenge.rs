@@ -181,22 +181,21 @@ impl WinsServer {
             }
             return;
         }
-        // The name and opcode must match the transaction.
-        let answer = packet.answer.as_ref();
-        let named = answer.and_then(|answer| answer.name.as_ref());
-        let matches = named.is_some_and(|(name, scope)| (name, scope) == exchange.cause.name());
-        if opcode != Opcode::Query || !matches {
-            return stray(out);
+        match challenge_outcome(exchange, packet) {
+            Some(outcome) => self.conclude(id, outcome, now, out),
+            None => stray(out),
         }
-        let outcome = match (packet.flags.rcode(), answer) {
-            (Rcode::Ok, Some(answer)) if answer.rr_type == TYPE_NB && answer.rdata.len() >= 6 => {
-                let addresses = answer.entries().map(|entry| entry.address).collect();
-                ChallengeOutcome::Held { addresses }
-            }
-            (Rcode::Ok, _) => return stray(out),
-            _ => ChallengeOutcome::Free,
-        };
-        self.conclude(id, outcome, now, out);
+    }
+
+    /// Returns `true` if the datagram `bytes` from `source` is a response that would end a pending
+    /// challenge.
+    pub fn ends_challenge(&self, source: Ipv4Addr, bytes: &[u8]) -> bool {
+        let Ok(packet) = NamePacket::decode(bytes) else { return false };
+        packet.flags.is_response()
+            && self.challenges.answered_by(packet.id, source).is_some_and(|exchange| {
+                !matches!(exchange.cause, Cause::Demand(_))
+                    && challenge_outcome(exchange, &packet).is_some()
+            })
     }
 
     /// Ends a challenge and passes its outcome to the registration or replica that caused it. If
@@ -223,5 +222,23 @@ impl WinsServer {
             Cause::Replica(challenge) => self.replication.challenge_ended(challenge, outcome, ctx),
             Cause::Demand(_) => {}
         }
+    }
+}
+
+/// Returns the outcome that the response `packet` gives to the challenge `exchange`, or `None` if
+/// the response is invalid or has another name or opcode.
+fn challenge_outcome(exchange: &Exchange, packet: &NamePacket<'_>) -> Option<ChallengeOutcome> {
+    let answer = packet.answer.as_ref()?;
+    let (name, scope) = answer.name.as_ref()?;
+    if packet.flags.opcode() != Opcode::Query || (name, scope) != exchange.cause.name() {
+        return None;
+    }
+    match packet.flags.rcode() {
+        Rcode::Ok if answer.rr_type == TYPE_NB && answer.rdata.len() >= 6 => {
+            let addresses = answer.entries().map(|entry| entry.address).collect();
+            Some(ChallengeOutcome::Held { addresses })
+        }
+        Rcode::Ok => None,
+        _ => Some(ChallengeOutcome::Free),
     }
 }

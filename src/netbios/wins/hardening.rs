@@ -62,6 +62,17 @@ impl Core {
         (from != SocketAddrV4::new(self.own.address(), LOOPBACK_PORT)).then_some(&guard.policy)
     }
 
+    /// Returns `true` if the server enforces a [`Policy`].
+    pub(crate) fn has_policy(&self) -> bool {
+        self.guard.is_some()
+    }
+
+    /// Returns `true` if `peer`, which is not a partner, may pull or supply records.
+    pub fn admits_non_partner(&self, peer: Ipv4Addr) -> bool {
+        !self.profile.only_configured_partners
+            && (self.non_partner_may_read(peer) || self.non_partner_may_write(peer))
+    }
+
     /// Returns `true` if `from` may send name queries and node status requests.
     pub(crate) fn may_query(&self, from: SocketAddrV4) -> bool {
         self.policy_for(from).is_none_or(|policy| policy.query.contains(*from.ip()))

@@ -465,7 +465,7 @@ pub enum Observation {
     },
     /// A unique or multihomed name passed to another address, or a `<1B>` or `<1C>` name gained or
     /// lost an address. A change of several addresses is reported one pair at a time. Only a server
-    /// with a [`super::Policy`] reports this.
+    /// with a [`super::Policy`] reports this. The preceding [`StoreOp`] has the name's scope.
     HolderChanged {
         name: NetbiosName,
         /// The address that lost the name, if any.

@@ -7,7 +7,7 @@
 use super::core::Core;
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime, SortedMap};
-use winstorm_wire::{NetbiosName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// How long the server caches its list of domain master browsers (RAIW 3.1.1).
 const CACHE_LIFETIME: SimDuration = SimDuration::from_mins(3);
@@ -30,7 +30,7 @@ impl DomainMasters {
     ) -> &[(NetbiosName, Ipv4Addr)] {
         if self.built_at.is_none_or(|built| now.time.since(built) >= CACHE_LIFETIME) {
             *self = DomainMasters { built_at: Some(now.time), by_scope: SortedMap::new() };
-            for record in core.names.iter().filter(|it| it.name.suffix() == Suffix::DOMAIN_MASTER) {
+            for record in core.names.domain_masters() {
                 let holder = record.holder(core.own, now.wall);
                 let list = self.by_scope.entry(record.scope.clone()).or_default();
                 list.extend(holder.map(|address| (record.name, address)));

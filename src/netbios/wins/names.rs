@@ -23,7 +23,7 @@ use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use winstorm_base::{HashIndex, NameHash, SortedMap, SortedSet, WallTime};
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Every record a WINS server knows.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +37,8 @@ pub struct NameTable {
     maxima: SortedMap<Owner, VersionId>,
     /// The keys of the records that have a scope, which are rare.
     scoped: SortedSet<(NetbiosName, ScopeId)>,
+    /// The slots of the `<1B>` records.
+    domain_masters: SortedMap<(NetbiosName, ScopeId), u32>,
     /// The number of records in each [`RecordState`].
     by_state: [u32; 3],
 }
@@ -131,6 +133,11 @@ impl NameTable {
         keys.filter_map(|(name, scope)| self.get(name, scope))
     }
 
+    /// Returns the `<1B>` records in name order, in any state.
+    pub(super) fn domain_masters(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> {
+        self.domain_masters.values().map(|&slot| self.slots.get(slot))
+    }
+
     /// Stores `record` and returns the record that it replaced. Also raises the owner's maximum
     /// version.
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
@@ -143,6 +150,9 @@ impl NameTable {
             self.by_name.insert(hash, slot);
             if !record.scope.is_none() {
                 self.scoped.insert((record.name, record.scope.clone()));
+            }
+            if record.name.suffix() == Suffix::DOMAIN_MASTER {
+                self.domain_masters.insert((record.name, record.scope.clone()), slot);
             }
             slot
         });
@@ -168,7 +178,9 @@ impl NameTable {
         self.reindex(IndexKeys::of(slot, &old), IndexKeys::default());
         self.by_state[old.state as usize] -= 1;
         self.free.push(slot);
-        self.scoped.remove(&(*name, scope.clone()));
+        let key = (*name, scope.clone());
+        self.scoped.remove(&key);
+        self.domain_masters.remove(&key);
         Some(old)
     }
 
@@ -297,5 +309,30 @@ impl IndexKeys {
     fn of(slot: u32, record: &NameRecord) -> IndexKeys {
         let stamp = (record.stamp != WallTime::NEVER).then(|| StampKey::new(record.stamp, slot));
         IndexKeys { version: Some(VersionKey::new(record.owner, record.version, slot)), stamp }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wins::tests::unique_record;
+
+    #[test]
+    fn the_index_of_domain_masters_agrees_with_the_table() {
+        let mut table = NameTable::default();
+        for n in 0..200u8 {
+            let mut record = unique_record(&format!("D{}", n % 11), n.into());
+            record.name = record.name.with_suffix(Suffix(0x1B + n % 2));
+            if n % 3 == 0 {
+                record.scope = ScopeId::new(b"lab").expect("a valid scope");
+            }
+            if n % 5 == 0 {
+                table.remove(&record.name, &record.scope);
+            } else {
+                table.put(record);
+            }
+            let scanned = table.iter().filter(|it| it.name.suffix() == Suffix::DOMAIN_MASTER);
+            assert!(table.domain_masters().eq(scanned));
+        }
     }
 }

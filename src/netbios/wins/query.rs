@@ -18,7 +18,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
-    NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
+    ENTRIES_MAX, NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -105,7 +105,8 @@ impl WinsServer {
         }
         let flags = NbFlags::new(false, NodeType::B);
         let masters = self.domain_masters(&question.scope, now).iter();
-        masters.map(|&(_, address)| NbEntry { flags, address }).collect()
+        // One entry more than fits is enough to mark the response as truncated.
+        masters.take(ENTRIES_MAX + 1).map(|&(_, address)| NbEntry { flags, address }).collect()
     }
 
     fn resolve(&mut self, question: &Question, now: Now) -> Option<AnswerAddresses> {

@@ -32,6 +32,9 @@ impl LiveServer {
                     return;
                 }
                 Some((peer, Ok(stream))) => {
+                    if !is_partner(peer) && !self.wins_server().core().admits_non_partner(peer) {
+                        self.effects.streams.restrict(stream);
+                    }
                     self.effects.counters.accepted += 1;
                     self.input(HostInput::StreamOpened { stream, peer });
                 }
