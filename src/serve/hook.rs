@@ -188,8 +188,8 @@ impl HookCall {
 fn safe_name(name: &NetbiosName) -> Option<&str> {
     let base = name.base();
     let safe = |b: &u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.');
-    // A leading hyphen would be interpreted as an option.
-    let fits = !base.is_empty() && base.iter().all(safe) && base[0] != b'-';
+    // A leading hyphen would be interpreted as an option, and a leading dot as a path.
+    let fits = !base.is_empty() && base.iter().all(safe) && !b"-.".contains(&base[0]);
     std::str::from_utf8(base).ok().filter(|_| fits)
 }
 

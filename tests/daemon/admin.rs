@@ -261,7 +261,7 @@ fn reload_reports_its_outcome_and_config_locates_the_socket() {
 #[test]
 fn a_restore_replaces_the_old_static_mappings_that_a_partner_returned() {
     let folders = [Folder::new(), Folder::new()];
-    let [mut server, partner] = partners([115, 116], &folders);
+    let [server, partner] = partners([115, 116], &folders);
     let ([old, other], client) = (&folders, Client::new(address(117), &partner));
     admin(0, old, "add SRV#20 192.0.2.1");
     admin(0, old, "add OLD#20 192.0.2.6");
