@@ -28,8 +28,8 @@ use super::scrape::MetricsPort;
 use super::security_log::{SecurityLog, warn_of_open_access};
 use super::settings::Settings;
 use super::startup::{
-    SignalFlags, back_up_restored, create_poll, finish_recording, is_imported, open_store,
-    read_statics, survive_file_size_limit,
+    NAMES, REPLICATION, SIGNALS, SignalFlags, back_up_restored, create_poll, finish_recording,
+    is_imported, open_store, read_statics, survive_file_size_limit,
 };
 use super::static_files::StaticFiles;
 use super::streams::StreamTable;
@@ -47,10 +47,8 @@ use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_netbios::nameserver::{NameHost, Scratch, is_request};
 use winstorm_netbios::wins::WinsServer;
 
-pub(super) const NAMES: Token = Token(0);
-pub(super) const REPLICATION: Token = Token(1);
+// `startup` defines the remaining tokens below 4.
 const DISK: Token = Token(2);
-pub(super) const SIGNALS: Token = Token(3);
 const METRICS: Token = Token(4);
 const FIRST_STREAM: usize = 8;
 

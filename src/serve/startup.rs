@@ -5,7 +5,6 @@ use super::backups::{check_not_behind, check_same_database, existing_backups, wr
 use super::disk::{Disk, RetryingFile};
 use super::hook::Hook;
 use super::listeners::NameSockets;
-use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::log::BULK;
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
@@ -27,6 +26,10 @@ use winstorm_netbios::wins::{
     mappings_from_lmhosts, parse_lmhosts,
 };
 use winstorm_wire::CodePage;
+
+pub(super) const NAMES: Token = Token(0);
+pub(super) const REPLICATION: Token = Token(1);
+pub(super) const SIGNALS: Token = Token(3);
 
 /// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
 const SKIPS_SHOWN: usize = 20;

@@ -185,6 +185,7 @@ impl From<MappingType> for StaticType {
 /// Logs a completed action, and returns the result object for it. `notes` describe consequences
 /// that the administrator may not expect.
 pub(super) fn completed(message: &str, notes: &[String]) -> Value {
+    #[cfg(unix)]
     tracing::info!(target: crate::log::BULK, "admin: {message}");
     json!({ "message": message, "notes": notes })
 }
