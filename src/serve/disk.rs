@@ -13,7 +13,7 @@ use super::store_file::StoreFile;
 use redb::StorageBackend;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use winstorm_netbios::wins::Overlay;
 
@@ -35,8 +35,9 @@ pub(super) struct Disk {
     /// The number of operations that are being retried. A backlog counts as one.
     failing: AtomicU64,
     last_error: Mutex<String>,
-    /// The database and its journal.
-    files: Mutex<Vec<StoreFile>>,
+    /// The database and its journal. The references are weak, because a file keeps its lock while
+    /// it is open, and a restore at startup opens the files again.
+    files: Mutex<Vec<Weak<FileState>>>,
     errors: AtomicU64,
     begun: AtomicU64,
     ended: AtomicU64,
@@ -83,7 +84,7 @@ impl Disk {
     /// Returns `true` if the database or its journal has been deleted or replaced. Writing to it
     /// would still succeed, but the data would be gone at the next start.
     fn has_deleted_file(&self) -> bool {
-        lock(&self.files).iter().any(StoreFile::is_deleted)
+        lock(&self.files).iter().filter_map(Weak::upgrade).any(|it| it.file.is_deleted())
     }
 
     /// Returns the number of failed attempts so far.
@@ -135,14 +136,10 @@ impl Disk {
 
 impl RetryingFile {
     pub(super) fn new(file: StoreFile, disk: &Arc<Disk>) -> RetryingFile {
-        let mut files = lock(&disk.files);
-        // After a restore at startup, the files that were opened first are no longer in use.
-        if files.len() == 2 {
-            files.clear();
-        }
-        files.push(file.clone());
         let (overlay, unsynced) = Default::default();
-        RetryingFile(Arc::new(FileState { file, disk: disk.clone(), overlay, unsynced }))
+        let state = Arc::new(FileState { file, disk: disk.clone(), overlay, unsynced });
+        lock(&disk.files).push(Arc::downgrade(&state));
+        RetryingFile(state)
     }
 
     fn change(&self, change: Change<&[u8]>) -> io::Result<()> {

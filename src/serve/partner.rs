@@ -277,8 +277,8 @@ impl Puller {
         let (own, server) = (*local.unwrap_or(self.options.from).ip(), self.options.server.ip());
         if own == *server {
             return format!(
-                "a server cannot be its own replication partner. On the computer of a winstorm \
-                 server, use `winstorm admin list` instead{or}"
+                "most servers respond only to configured partners, and cannot be their own partner. \
+                 On the computer of a winstorm server, use `winstorm admin list` instead{or}"
             );
         }
         format!(
