@@ -30,8 +30,8 @@ impl WinsServer {
     /// Protects challenges and release demands against forged responses. Call this before
     /// [`super::WinsInput::Start`].
     ///
-    /// They then use random transaction IDs from `ids`, and accept a response only from an address
-    /// that was asked.
+    /// The server then takes their transaction IDs from `ids`, and accepts a response only from an
+    /// address that was asked.
     pub fn harden(&mut self, ids: RngStream) {
         self.challenges.random_ids = Some(Box::new(ids));
     }
