@@ -6,7 +6,7 @@ use winstorm_scenario::metrics::impact::ImpactKind::{
     Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower,
 };
 use winstorm_scenario::metrics::impact::{
-    AdverseEffect, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
+    AdverseEffect, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed, PairOutcome,
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
 use winstorm_scenario::{
@@ -41,6 +41,7 @@ struct TrackedNeed {
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
     harmed: SortedMap<HostRef, HostHarm>,
+    outcomes: SortedMap<HostRef, PairOutcome>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
     /// to.
     healed: SimTime,
@@ -99,6 +100,12 @@ impl ImpactCollector {
         // names, only the address identifies the target.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
+        let outcome = need.outcomes.entry(HostRef(lookup.client)).or_default();
+        if lookup.started >= self.since {
+            outcome.after = Some(ended.found.to_vec());
+        } else if !ended.found.is_empty() {
+            outcome.before = ended.found.to_vec();
+        }
         match lookup.started < self.since {
             true => need.record_before(ended, is_by_address),
             false => need.record_after(ended),
@@ -132,6 +139,10 @@ impl ImpactCollector {
             for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
                 touched.insert(host);
                 cut_off.extend((own.harm <= Elsewhere).then_some(host));
+            }
+            for (host, mut outcome) in tracked.outcomes {
+                outcome.harm = tracked.harmed.get(&host).map(|own| own.harm);
+                impact.pairs.insert((plan.name_of(host).into(), name), outcome);
             }
             let is_uninformative = matches!(need.harm(), Some(NotAsked))
                 || need.harm() == Some(FailedBefore) && need.before.always_failed();

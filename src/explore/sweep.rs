@@ -311,6 +311,7 @@ fn run_one(
     (result.series, result.histograms) = (Vec::new(), Vec::new());
     (result.interruptions, result.events_by_time) = (Vec::new(), Vec::new());
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
+    result.impact.iter_mut().for_each(|impact| impact.pairs.clear());
     Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }
 

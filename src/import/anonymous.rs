@@ -67,11 +67,12 @@ impl_anonymize! {
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
     PartnerFact { at partner; pull push }
-    DhcpServerFact { at server options scopes reservations; }
+    DhcpServerFact { at server options scopes reservations; software }
     ScopeFact { at subnet name ranges excluded options; active }
     ReservationFact { at address name options; }
-    OptionFacts { wins netbios_scope router dns domain; node_type netbios lease }
-    ZoneFact { at name servers addresses aliases controller wins; dynamic_update }
+    OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
+    AlternativeOptions { at options; unknown settled_by }
+    ZoneFact { at name servers addresses aliases controller wins; dynamic_update software }
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
         at name addresses workgroup options search names; is_samba by_dhcp is_proxy server_type profile

@@ -148,6 +148,8 @@ pub struct DhcpServerFact {
     pub at: Citation,
     /// The host that runs the server.
     pub server: Option<MachineRef>,
+    /// The program that serves DHCP, as a value of a scenario's `dhcp_server.software`.
+    pub software: Option<&'static str>,
     /// The server-wide options, which apply unless a scope overrides them.
     pub options: OptionFacts,
     pub scopes: Vec<ScopeFact>,
@@ -206,6 +208,22 @@ pub struct OptionFacts {
     pub domain: Option<String>,
     /// The lease time (option 51). [`SimDuration::MAX`] means infinite.
     pub lease: Option<SimDuration>,
+    /// Other values that may apply instead, because the source does not settle them.
+    pub alternatives: Vec<AlternativeOptions>,
+}
+
+/// Options that may apply in place of those that a parser chose.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AlternativeOptions {
+    /// The line that leaves the value open.
+    pub at: Citation,
+    /// What is unknown, such as "which clients belong to the class". The text contains nothing
+    /// specific to the file.
+    pub unknown: &'static str,
+    /// The file or command that would settle the value.
+    pub settled_by: &'static str,
+    /// The options that would differ. All others are `None`.
+    pub options: OptionFacts,
 }
 
 /// A forward DNS zone.
@@ -217,6 +235,8 @@ pub struct ZoneFact {
     pub name: String,
     /// The fully qualified names of the zone's servers, primary first.
     pub servers: Vec<String>,
+    /// The program that serves the zone, as a value of a scenario's `dns_server.software`.
+    pub software: Option<&'static str>,
     /// The A records, with names relative to the zone, such as `files` or `a.b`. Records at the
     /// zone's apex are excluded.
     pub addresses: Vec<(Citation, String, Ipv4Addr)>,
@@ -429,6 +449,7 @@ impl OptionFacts {
             dns: own.dns.or(wider.dns),
             domain: own.domain.or(wider.domain),
             lease: own.lease.or(wider.lease),
+            alternatives: [own.alternatives, wider.alternatives].concat(),
         }
     }
 }

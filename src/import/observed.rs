@@ -254,6 +254,7 @@ fn options_of(lease: &SeenLease) -> OptionFacts {
         dns: non_empty(&lease.dns_servers),
         domain: lease.domain.clone(),
         lease: lease.lease_time,
+        alternatives: Vec::new(),
     }
 }
 

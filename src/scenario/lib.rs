@@ -156,8 +156,8 @@ pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub(crate) use target::CONDITION_NODES_HELP;
 pub use target::{DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use types::{
-    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, ParameterOverride,
-    Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
+    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, ImpactGuess, KbPlan,
+    ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
 pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};

@@ -11,7 +11,7 @@ use super::installed::InstalledPlan;
 use super::source::ScenarioSource;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
-use super::types::{BundlePlan, KbPlan, VaryPlan};
+use super::types::{BundlePlan, ImpactGuess, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
 use crate::metrics::Note;
@@ -62,6 +62,8 @@ pub struct Plan {
     pub impact_since: Option<SimTime>,
     /// Limitations that readers of the impact analysis need to know about.
     pub impact_caveats: Vec<String>,
+    /// The guesses on which the impact analysis rests.
+    pub impact_guesses: Vec<ImpactGuess>,
     /// The settings that a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

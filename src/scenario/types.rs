@@ -131,3 +131,14 @@ pub enum Port {
     /// A TCP port.
     Tcp(u16),
 }
+
+/// A value of the scenario that no source confirms, with the other values that it may have.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct ImpactGuess {
+    /// What was guessed, such as "the operating system of PRESS".
+    pub unknown: String,
+    /// The file or command that would settle the guess.
+    pub settled_by: String,
+    /// The other possibilities. Each is a list of `path=value` overrides.
+    pub alternatives: Vec<Vec<String>>,
+}

@@ -67,6 +67,7 @@ mod reference;
 mod registries;
 mod regressions;
 mod report;
+mod retirement;
 mod role_causes;
 mod rule_coverage;
 mod run_reporting;

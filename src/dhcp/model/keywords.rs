@@ -260,6 +260,27 @@ static SERVER: Spec = Spec {
                 "The scopes from which the server leases addresses.",
             ),
             key(
+                "software",
+                Keyword(&[
+                    "windows",
+                    "dhcpd",
+                    "kea",
+                    "dnsmasq",
+                    "udhcpd",
+                    "cisco-ios",
+                    "cisco-asa",
+                    "fortigate",
+                    "mikrotik",
+                    "openwrt",
+                    "opnsense",
+                    "pfsense",
+                    "openvpn",
+                    "other",
+                ]),
+                "The program that serves DHCP. It selects the commands that `winstorm retire` \
+                 prints, and does not affect the simulation. Default: `other`.",
+            ),
+            key(
                 "lease",
                 Interval,
                 "The duration of a lease. Default: 3 or 8 days, depending on the Windows version.",

@@ -139,6 +139,11 @@ static SERVER: Spec = spec(
              in `records`. Default: none.",
         ),
         key(
+            "software",
+            Keyword(&["windows", "bind", "samba", "dnsmasq", "other"]),
+            "The program that serves DNS. Default: `windows`.",
+        ),
+        key(
             "global_names_first",
             Switch,
             "Whether GlobalNames is searched before the zone of the queried name. Default: `true`.",

@@ -9,7 +9,9 @@ use super::cause::BlamedSetting;
 use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
+use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_wire::NetbiosName;
 
 metrics! {
     CUT_OFF = latest "impact.cut_off", "Hosts that lose a name", "hosts", Less, has_impact,
@@ -46,6 +48,22 @@ pub struct Impact {
     /// The lookups that the change affected or whose results are inconclusive. There is one item
     /// for each combination of name and host entry in the scenario.
     pub needs: Vec<NameNeed>,
+    /// The outcome for each host and each name that it looked up, by the host's name in the
+    /// scenario. Only the result of a single run has them, and they are not saved.
+    #[serde(skip)]
+    pub pairs: SortedMap<(String, NetbiosName), PairOutcome>,
+}
+
+/// The results of one host's last lookups of one name before and after the change.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct PairOutcome {
+    /// The addresses that the last successful lookup before the change returned, if any.
+    pub before: Vec<Ipv4Addr>,
+    /// The addresses that the last lookup after the change returned, or `None` if there was no
+    /// such lookup.
+    pub after: Option<Vec<Ipv4Addr>>,
+    /// The worst effect of the change, if it had one.
+    pub harm: Option<ImpactKind>,
 }
 
 /// The lookup results for one name, requested by the hosts of one scenario entry.

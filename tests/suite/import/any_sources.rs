@@ -105,7 +105,7 @@ fn options() -> impl Strategy<Value = OptionFacts> {
                 netbios,
                 router,
                 domain,
-                lease: None,
+                ..OptionFacts::default()
             }
         })
 }

@@ -1,0 +1,11 @@
+//! Tests that predictions about retiring WINS are right for real files, or say that they may not be.
+
+mod captures;
+mod checklist;
+mod dhcp;
+mod dns_servers;
+mod linux;
+mod routers;
+mod samba_wins;
+mod uncertainty;
+mod windows;

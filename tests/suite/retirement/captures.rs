@@ -1,0 +1,1 @@
+//! Tests captures in the forms in which people have them.

@@ -1,0 +1,1 @@
+//! Tests the search for a fix and the checklist that `winstorm retire` writes.

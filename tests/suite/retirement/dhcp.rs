@@ -1,0 +1,1 @@
+//! Tests the options that an imported DHCP server gives to each client.

@@ -1,0 +1,1 @@
+//! Tests DNS servers other than Microsoft's.

@@ -1,0 +1,1 @@
+//! Tests the import of Linux hosts, and the recorded rehearsal.

@@ -1,0 +1,1 @@
+//! Tests Samba's WINS servers against measurements of the real ones.

@@ -1,0 +1,1 @@
+//! Tests how guesses and unread sources appear in a prediction.
