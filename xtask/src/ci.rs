@@ -58,6 +58,7 @@ const STEPS: &[Step] = &[
     step("test", Always, Foreground(|sh| Ok(cmd!(sh, "cargo test --no-fail-fast").run()?))),
     step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
     step("faults", Always, Background(&["tests/faults/run.sh"])),
+    step("rehearsal", Always, Background(&["tests/rehearsal/live.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("pages", Always, Foreground(pages)),
     step("tables", Always, Foreground(tables)),

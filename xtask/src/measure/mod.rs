@@ -27,6 +27,7 @@ topics (see results/README.md):
   page                         what --out costs, and how soon the page opens
   injected-bugs [BUG..]        how well injected bugs are found, shrunk and explained
   real-traffic FOLDER          our codecs and profiles against a folder of captures
+  rehearsal [SEED..]           predictions and checklists against live Samba, BIND and dnsmasq
   scale                        100,000 and 1,000,000 clients
   serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
   speed COMMIT                 the main job and the network benchmark of HEAD against COMMIT";
@@ -58,6 +59,10 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         }
         ["injected-bugs", ref bugs @ ..] => swarms::injected_bugs(sh, bugs)?,
         ["real-traffic", folder] => real_traffic(sh, std::fs::canonicalize(folder)?)?,
+        ["rehearsal", ref seeds @ ..] => {
+            sh.set_var("WINSTORM", winstorm(sh, "release")?);
+            cmd!(sh, "bash tests/rehearsal/live.sh {seeds...}").run()?;
+        }
         ["scale"] => cost::scale(sh)?,
         ["serve", ref args @ ..] => cmd!(sh, "bash tests/samba/throughput.sh {args...}").run()?,
         ["speed", commit] => build::speed(&build::Checkout::pair(sh, commit)?)?,
