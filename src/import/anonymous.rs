@@ -60,7 +60,7 @@ macro_rules! impl_anonymize {
 
 impl_anonymize! {
     Export {
-        file database_of records servers dhcp lmhosts zones clients lookups answers warnings;
+        file database_of records servers dhcp lmhosts host_file zones clients lookups answers warnings;
         format code_page
     }
     Citation { file; line }
@@ -75,9 +75,12 @@ impl_anonymize! {
     ZoneFact { at name servers addresses aliases controller wins; dynamic_update software }
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
-        at name addresses workgroup options search names; is_samba by_dhcp is_proxy server_type profile
+        at name addresses workgroup options search names;
+        is_samba is_windows by_dhcp is_proxy server_type profile
     }
     LookupFact { at client name; every asks_wins needs_wins is_unanswered dns_denied skips_dns is_for_dns }
+    HostFile { stem folder settings; kind }
+    HostSettings { tags realm aliases name_servers search hosts; order smb_order }
     LmhostsMapping { name address keywords; exact }
     LmhostsKeywords { domain group; preload multihomed }
 }

@@ -3,6 +3,10 @@
 //! Nothing is merged, weighed or filled in here. `None` means that the export does not state the
 //! value.
 
+mod host_file;
+
+pub use host_file::{HostFile, HostFileKind, HostSettings};
+
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -29,8 +33,10 @@ pub struct Export {
     pub servers: Vec<WinsServerFact>,
     /// The DHCP servers, without duplicates.
     pub dhcp: Vec<DhcpServerFact>,
-    /// The mappings of an LMHOSTS file, in order. The file does not identify its host.
+    /// The mappings of an LMHOSTS file, in order.
     pub lmhosts: Vec<(Citation, LmhostsMapping)>,
+    /// The settings in the file, if it is a configuration file of one host.
+    pub host_file: Option<HostFile>,
     /// The forward DNS zones.
     pub zones: Vec<ZoneFact>,
     /// The hosts that the export describes, either through their own settings or as entries in a
@@ -276,6 +282,8 @@ pub struct ClientFact {
     pub workgroup: Option<String>,
     /// Whether the host is known to be Samba.
     pub is_samba: bool,
+    /// Whether the host's packets show that it runs some version of Windows.
+    pub is_windows: bool,
     /// Whether the host's first address is leased by DHCP.
     pub by_dhcp: Option<bool>,
     /// The host's name resolution settings.
@@ -367,6 +375,7 @@ impl Export {
     pub fn is_empty(&self) -> bool {
         let has_wins = self.database_of.is_some() || self.records.len() + self.servers.len() > 0;
         !has_wins
+            && self.host_file.as_ref().is_none_or(|it| it.settings == HostSettings::default())
             && self.dhcp.len() + self.lmhosts.len() + self.zones.len() + self.clients.len() == 0
     }
 }

@@ -145,6 +145,7 @@ impl Export {
             search: Some(host.dns_suffixes.clone()).filter(|it| it.len() > 1).unwrap_or_default(),
             server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
+            is_windows: host.system().is_some_and(|system| system.text.starts_with("Windows")),
             names: own,
             ..ClientFact::default()
         });

@@ -353,7 +353,7 @@ fn hosts_report_their_own_settings() {
         (samba.name.as_deref(), samba.workgroup.as_deref()),
         (Some("VAULT"), Some("POTTERY"))
     );
-    assert_eq!((samba.addresses.len(), samba.options.node_type), (1, Some(NodeType::M)));
+    assert_eq!((samba.addresses.len(), samba.options.node_type), (1, None));
     assert_eq!(samba.options.wins, Some(vec![ip(9, 1), ip(9, 2)]));
     let server = &read_text("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
     assert_eq!(server.settings["renewal_interval"].1, Time(secs(86_400)));
@@ -467,6 +467,9 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "netsh-options.txt" => "netbios = false",
             "netsh-wins.txt" => "migrate_on = true",
             "smb.conf" => "vault",
+            "hosts" => "10.7.3.44 kiln4",
+            "nsswitch.conf" => "dns.order = [\"hosts\", \"netbios\", \"dns\"]",
+            "resolv.conf" => "pottery.example",
             "zone.dns" => "wins_cache = \"15min\"",
             _ => panic!("no expected text is listed for {name}"),
         };

@@ -22,6 +22,8 @@ pub struct ResolverConfig {
     pub search: Vec<DnsName>,
     /// The hosts file.
     pub hosts_file: SortedMap<DnsName, Ipv4Addr>,
+    /// The computer names in the host's `lmhosts` file.
+    pub lmhosts: SortedMap<NetbiosName, Ipv4Addr>,
 }
 
 /// An input to a resolver.

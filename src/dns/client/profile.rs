@@ -13,6 +13,8 @@ use winstorm_wire::Suffix;
 pub enum NameSource {
     /// The hosts file.
     HostsFile,
+    /// Samba's `lmhosts` file. Windows reads LMHOSTS as a part of `Netbios` and `Wins` instead.
+    Lmhosts,
     /// DNS, with each suffix in turn.
     Dns,
     /// The local link, by LLMNR.
@@ -21,7 +23,7 @@ pub enum NameSource {
     Mdns,
     /// All NetBIOS methods, in the order that the node type specifies.
     Netbios,
-    /// NetBIOS, restricted to LMHOSTS and WINS servers.
+    /// NetBIOS, restricted to WINS servers and, on Windows, LMHOSTS.
     Wins,
     /// NetBIOS, restricted to broadcast.
     Broadcast,
@@ -226,7 +228,7 @@ impl ResolverProfile {
     /// winbind, and smbclient's default `name resolve order`.
     pub(crate) fn glibc() -> ResolverProfile {
         ResolverProfile {
-            smb_order: sequential(&[Wins, Sockets, Broadcast]),
+            smb_order: sequential(&[Lmhosts, Wins, Sockets, Broadcast]),
             sockets_suffix: Suffix::SERVER,
             retries: Rounds(2, 5000),
             devolution: 0,
@@ -278,7 +280,7 @@ impl ResolverProfile {
                 Llmnr => self.llmnr,
                 Mdns => self.mdns,
                 Netbios => !self.netbios_last,
-                HostsFile | Dns | Wins | Broadcast | Sockets => true,
+                HostsFile | Lmhosts | Dns | Wins | Broadcast | Sockets => true,
             });
             !stage.is_empty()
         });

@@ -141,6 +141,10 @@ impl NameSearch {
                 let line = self.name.as_ref().and_then(|name| config.hosts_file.get(name)).copied();
                 self.accept_addresses(line.as_slice(), HostsFile);
             }
+            NameSource::Lmhosts => {
+                let line = config.lmhosts.get(&self.netbios_name).copied();
+                self.accept_addresses(line.as_slice(), Lmhosts);
+            }
             NameSource::Dns if cx.state.servers().is_empty() => self.way = NoDnsServer,
             NameSource::Dns => {
                 self.way = if self.name.is_some() { NoDnsSuffix } else { NoDnsName };

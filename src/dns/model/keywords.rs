@@ -7,7 +7,7 @@ use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, paramete
 
 keyword_enum! { NameSource {
     "hosts" => HostsFile, "dns" => Dns, "llmnr" => Llmnr, "mdns" => Mdns, "netbios" => Netbios, "wins" => Wins,
-    "broadcast" => Broadcast, "sockets" => Sockets,
+    "broadcast" => Broadcast, "sockets" => Sockets, "lmhosts" => Lmhosts,
 } }
 
 pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
@@ -66,8 +66,8 @@ static CLIENT: Spec = Spec {
             key(
                 "smb_order",
                 ORDER,
-                "The sources that file sharing queries, in order; `sockets` means all of `order`. \
-                 Default: the order of the host's operating system.",
+                "The sources that file sharing queries, in order; `sockets` means all of `order`, \
+                 and `lmhosts` means the lines of `nbt.lmhosts`. Default: the order of the host's operating system.",
             ),
             key(
                 "library",

@@ -4,10 +4,12 @@ use super::keywords::PARAMETERS;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// Keys that have an effect only if the host has a DNS server.
 const SERVER_KEYS: [&str; 6] =
@@ -61,6 +63,7 @@ pub(super) fn read_resolver(
         servers: dns_addresses(builder, table.items("servers")),
         code_page: builder.plan.code_page,
         hosts_file: hosts_file(builder, table.items("hosts_file")),
+        lmhosts: lmhosts(builder, host),
         profile,
     };
     warn_unused_resolver_keys(builder, host, &config, table);
@@ -94,6 +97,19 @@ fn hosts_file(builder: &mut PlanBuilder<'_>, lines: &[Item]) -> SortedMap<DnsNam
         } else {
             let hint = "write an address and a name, such as \"10.0.0.9 files\"";
             builder.out.refuse(line.span, "this is not a valid hosts file line", hint);
+        }
+    }
+    names
+}
+
+/// Returns the computer names in `nbt.lmhosts`. The first line that matches a name counts.
+fn lmhosts(builder: &PlanBuilder<'_>, host: HostRef) -> SortedMap<NetbiosName, Ipv4Addr> {
+    let nbt = builder.plan.nbt_of(host).filter(|it| it.profile.uses_lmhosts);
+    let mut names = SortedMap::new();
+    for line in nbt.iter().flat_map(|it| &it.lmhosts).flat_map(|file| file.mappings()) {
+        let both = [Suffix::WORKSTATION, Suffix::SERVER].map(|it| line.name.with_suffix(it));
+        for name in both.into_iter().filter(|&it| !line.exact || it == line.name) {
+            names.entry(name).or_insert(line.address);
         }
     }
     names

@@ -2,8 +2,8 @@
 
 use super::lines::{LineIssue, lines};
 use super::{
-    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
-    wins_dat, winsdmp, zone,
+    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, ldb, lmhosts, netsh,
+    smb_conf, tdb, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use thiserror::Error;
@@ -73,7 +73,9 @@ type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export)
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
 /// a tie, the format listed later wins.
-const FORMATS: [TextFormat; 13] = [
+const FORMATS: [TextFormat; 15] = [
+    ("resolv.conf", Writer::Hand, host_files::is_typical_of_resolv, host_files::read_resolv),
+    ("nsswitch.conf", Writer::Hand, host_files::is_typical_of_nsswitch, host_files::read_nsswitch),
     ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", Writer::Hand, zone::is_typical, zone::read),
     ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
@@ -91,8 +93,8 @@ const FORMATS: [TextFormat; 13] = [
 
 /// Reads a file that is not a packet capture.
 ///
-/// `name` goes into every citation. Otherwise it is used only to recognize `lmhosts.sam` and to
-/// name a zone that does not name itself.
+/// `name` goes into every citation. Otherwise it is used only to recognize `lmhosts.sam` and hosts
+/// files, and to name a zone or a host that the file itself does not name.
 ///
 /// # Errors
 ///

@@ -1,11 +1,12 @@
 //! Imports the LMHOSTS files of Windows and Samba, using [`winstorm_netbios::wire::lmhosts`].
 //!
 //! In `NAME#20`, Samba sees a suffix and Windows a comment. A file that uses keywords is taken to
-//! be a Windows file.
+//! be a Windows file. Hosts files have the same shape, and are told apart here.
 
-use super::fields::{address, contains_any};
+use super::fields::{address, before_comment, contains_any};
+use super::host_files;
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
-use crate::facts::Export;
+use crate::facts::{Export, HostFileKind, HostSettings};
 use winstorm_netbios::wire::lmhosts::{
     LmhostsErrorKind, LmhostsLine, LmhostsSkip, lint_line, read_lines,
 };
@@ -23,6 +24,12 @@ pub(super) fn is_typical(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     let is_entry = |line: &ExportLine| is_typical(&line.text.to_lowercase());
     let of_windows = lines(text).filter(is_entry).any(|line| contains_any(line.text, &KEYWORDS));
+    let name = export.base_name();
+    let is_hosts = name.contains("hosts") || !of_windows && lines(text).any(is_typical_of_hosts);
+    if is_hosts && !name.contains("lmhosts") {
+        return host_files::read_hosts(text, export);
+    }
+    export.set_host_file(HostFileKind::Lmhosts, HostSettings::default());
     export.each_line(text, &[], |line, export| {
         entry(line, of_windows, export)?;
         match lint_line(line.text, true, export.code_page) {
@@ -33,6 +40,13 @@ pub(super) fn read(text: &str, export: &mut Export) {
             )),
         }
     });
+}
+
+/// Returns `true` if the line has an IPv6 address, `localhost` or a fully qualified name.
+fn is_typical_of_hosts(line: ExportLine) -> bool {
+    let mut words = before_comment(line.text, '#').split_whitespace();
+    words.next().is_some_and(|first| first.parse::<std::net::Ipv6Addr>().is_ok())
+        || is_typical(line.text) && words.any(|name| name == "localhost" || name.contains('.'))
 }
 
 fn parsed(line: &str, page: CodePage) -> Option<Result<LmhostsLine, LmhostsSkip>> {

@@ -13,6 +13,7 @@ mod dhcp_xml;
 mod dhcpd;
 mod dnsmasq;
 mod fields;
+mod host_files;
 mod ipconfig;
 mod ldb;
 mod lines;

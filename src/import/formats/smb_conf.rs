@@ -4,8 +4,12 @@ use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{address, is_among, starts_with_any};
 use super::lines::{LineIssue, LineResult, lines};
-use crate::facts::{Citation, ClientFact, Export, SettingValue, WinsServerFact};
-use winstorm_wire::name_service::NodeType;
+use crate::facts::{
+    Citation, ClientFact, Export, HostFileKind, HostSettings, SettingValue, WinsServerFact,
+};
+use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, unique_in_order};
+use winstorm_wire::{CodePage, Suffix};
 
 /// The prefixes of the lines that `testparm` prints before the settings.
 const FRAME: [&str; 5] =
@@ -14,6 +18,8 @@ const FRAME: [&str; 5] =
 #[derive(Default)]
 struct SmbConf {
     machine: ClientFact,
+    settings: HostSettings,
+    code_page: CodePage,
     /// The line that sets `wins support = yes`, if any.
     serves: Option<Citation>,
     lifetime: Option<(Citation, SettingValue)>,
@@ -32,6 +38,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let has_support = settings
         .any(|(key, value)| key_of(key) == "winssupport" && matches!(flag(value.trim()), Ok(true)));
     let mut conf = SmbConf { has_support, ..Default::default() };
+    conf.code_page = export.code_page;
     let mut all = lines(text).filter(|line| !line.text.starts_with(['#', ';']));
     while let Some(line) = all.next() {
         let mut whole = line.text.to_string();
@@ -47,7 +54,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let at = export.cite_file();
     let mut machine = ClientFact { at, is_samba: true, ..conf.machine };
     if machine.options.wins.is_none() && conf.serves.is_none() {
-        (machine.options.wins, machine.options.node_type) = (Some(Vec::new()), None);
+        machine.options.wins = Some(Vec::new());
     }
     export.servers.extend(conf.serves.map(|at| WinsServerFact {
         at,
@@ -58,6 +65,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         ..Default::default()
     }));
     export.clients.push(machine);
+    export.set_host_file(HostFileKind::SmbConf, conf.settings);
 }
 
 /// Normalizes a key. Samba ignores both case and whitespace in keys.
@@ -104,39 +112,30 @@ impl SmbConf {
             }
             "netbiosname" => machine.name = Some(value.to_uppercase()),
             "workgroup" => machine.workgroup = Some(value.to_uppercase()),
-            "realm" => machine.options.domain = Some(fields::dns_name(value)?),
+            "realm" => self.settings.realm = Some(fields::dns_name(value)?),
+            "netbiosaliases" => {
+                let name = |it: &&str| fields::name_in_capitals(self.code_page, it, Suffix::SERVER);
+                self.settings.aliases = list.iter().map(name).collect::<Result<_, _>>()?;
+            }
             "winssupport" => self.serves = flag(value)?.then_some(at),
             "winsproxy" => machine.is_proxy = flag(value)?,
             "disablenetbios" => machine.options.netbios = Some(!flag(value)?),
             "netbiosscope" => machine.options.set("", NETBIOS_SCOPE, &[value])?,
             "winsserver" => {
-                let untagged: Vec<&str> =
-                    list.iter().filter_map(|one| one.rsplit(':').next()).collect();
-                machine.options.wins = Some(fields::addresses(&untagged)?);
-                if untagged != list {
-                    return Err(LineIssue::warning(
-                        "tags are ignored, and the servers are treated as one list",
-                    ));
-                }
+                let untagged = list.iter().filter_map(|one| one.rsplit(':').next());
+                let servers = fields::addresses(&Vec::from_iter(untagged))?;
+                self.settings.tags = tags(&list, &servers);
+                machine.options.wins = Some(servers);
             }
             "maxwinsttl" => {
                 let time = Some(fields::duration(value)?).filter(|time| !time.is_zero());
                 self.lifetime = time.map(|time| (at, SettingValue::Time(time)));
             }
             "nameresolveorder" => {
-                let place = |way| list.iter().position(|word| is_among(word, way));
-                machine.options.node_type = Some(match (place("wins"), place("bcast")) {
-                    (None, _) => return Err(unsimulated),
-                    (_, None) => NodeType::P,
-                    (wins, broadcast) if broadcast < wins => NodeType::M,
-                    _ => NodeType::H,
-                });
-                if place("host hosts").is_none() {
-                    machine.options.dns = Some(Vec::new());
-                    return Err(LineIssue::warning(
-                        "without `host`, Samba does not query DNS, so this host gets a DNS server \
-                         only from a DHCP lease",
-                    ));
+                let sources = Vec::from_iter(list.iter().map(|word| source(word)));
+                self.settings.smb_order = Some(unique_in_order(sources.iter().flatten().copied()));
+                if sources.contains(&None) {
+                    return Err("expected `lmhosts`, `wins`, `host` or `bcast`".into());
                 }
             }
             "interfaces" => interfaces(&list, machine)?,
@@ -149,7 +148,7 @@ impl SmbConf {
                     "any system that this program updates also depends on WINS",
                 ));
             }
-            "remoteannounce" | "remotebrowsesync" | "minwinsttl" | "netbiosaliases" => {
+            "remoteannounce" | "remotebrowsesync" | "minwinsttl" => {
                 return Err(unsimulated);
             }
             "include" | "configfile" => {
@@ -162,6 +161,27 @@ impl SmbConf {
         }
         Ok(())
     }
+}
+
+/// Translates a word of `name resolve order` to a source of a scenario's `dns.smb_order`.
+fn source(word: &str) -> Option<&'static str> {
+    let sources = [
+        ("lmhosts", "lmhosts"),
+        ("wins", "wins"),
+        ("host hosts", "sockets"),
+        ("bcast", "broadcast"),
+    ];
+    sources.into_iter().find(|(words, _)| is_among(word, words)).map(|(_, source)| source)
+}
+
+/// Groups `servers` by the tags of their entries in `list`. Returns nothing if there is only one
+/// group.
+fn tags(list: &[&str], servers: &[Ipv4Addr]) -> Vec<Vec<Ipv4Addr>> {
+    let mut groups: SortedMap<&str, Vec<_>> = SortedMap::new();
+    for (entry, &server) in list.iter().zip(servers) {
+        groups.entry(entry.split_once(':').map_or("*", |(tag, _)| tag)).or_default().push(server);
+    }
+    if groups.len() > 1 { groups.into_values().collect() } else { Vec::new() }
 }
 
 /// Reads the host's addresses from `interfaces`, ignoring the device names and subnets that the

@@ -100,9 +100,11 @@ impl ImportedNetwork {
             let none = OptionFacts::default();
             let netbios = if host.profile == Some("samba") { &none } else { &lease };
             self.configure_netbios(address, host, netbios);
-            self.configure_dns(host, &lease, zone.as_ref());
+            let realm = host.settings.realm.clone().filter(|it| self.zones.contains_key(it));
+            self.configure_dns(host, &lease, realm.as_ref().or(zone.as_ref()));
             let (serves, has_dhcp) = (servers.contains(&address), dhcp.contains(&address));
             self.choose_profile(address, host, serves, has_dhcp);
+            self.configure_orders(host, &lease);
         }
         self.machines = machines;
     }

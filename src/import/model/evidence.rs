@@ -82,7 +82,7 @@ impl ImportedNetwork {
             self.findings.add_conflict(what, (&"name not found", at), (&comma_list(&data), &by));
             return true;
         }
-        lookup.skips_dns && !lookup.is_for_dns
+        lookup.skips_dns && !lookup.is_for_dns && self.explain_skipped_dns(lookup)
     }
 
     /// Returns the address to which NetBIOS resolves each computer name and static mapping,
@@ -176,6 +176,8 @@ impl ImportedNetwork {
         let counted = |n: usize, what| (n > 0).then(|| pluralize(n as u64, what));
         let versions =
             self.machines.values().filter(|it| it.guessed.contains_key("profile")).count();
+        let netbios_only =
+            self.machines.values().filter(|it| it.guessed.contains_key("lookups.by")).count();
         let masks = self.subnets.values().filter(|it| it.at.is_none()).count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
         let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
@@ -207,6 +209,9 @@ impl ImportedNetwork {
             }),
             counted(versions, "computer")
                 .map(|it| format!("the operating system version is guessed for {it}")),
+            counted(netbios_only, "computer").map(|it| {
+                format!("programs on {it} did not query DNS and are assumed to use only NetBIOS")
+            }),
             counted(masks, "subnet").map(|it| format!("the subnet mask is guessed for {it}")),
             counted(self.findings.conflicts.len(), "contradiction")
                 .map(|it| format!("{it} between sources; see the end of the scenario file")),

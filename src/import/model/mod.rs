@@ -3,6 +3,7 @@
 mod clients;
 mod demand;
 mod evidence;
+mod host_files;
 mod machines;
 mod network;
 mod partners;
@@ -26,10 +27,8 @@ impl ImportedNetwork {
         network.has_database = exports.iter().any(Export::is_database);
         exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
         exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));
-        for export in exports.iter().filter(|it| !it.lmhosts.is_empty()) {
-            network.add_lmhosts(export);
-        }
         network.add_machines(exports);
+        network.add_host_files(exports);
         network.add_known_subnets(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
@@ -56,7 +55,8 @@ impl ImportedNetwork {
         }
         self.add_registrants();
         self.choose_computer_names();
-        let clients = || exports.iter().flat_map(|it| &it.clients);
+        let identified = || exports.iter().filter(|it| !it.is_unidentified_smb_conf());
+        let clients = || identified().flat_map(|it| &it.clients);
         clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
         exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
         self.choose_computer_names();

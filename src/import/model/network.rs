@@ -3,6 +3,7 @@
 use crate::facts::*;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
@@ -77,6 +78,12 @@ pub(crate) struct ImportedHost {
     /// The host's role, used to build its identifier if it has no computer name.
     pub purpose: Option<&'static str>,
     pub lmhosts: Vec<LmhostsMapping>,
+    /// The names of the host's own configuration files.
+    pub files: SortedMap<HostFileKind, Arc<str>>,
+    /// The settings from `files`, and the resolution orders that were guessed.
+    pub settings: HostSettings,
+    /// Whether a capture shows that the host runs some version of Windows.
+    pub is_windows: bool,
     /// The keys of the host's scenario entry whose values were guessed. Each key maps to the reason
     /// for the guess.
     pub guessed: SortedMap<&'static str, &'static str>,

@@ -80,7 +80,12 @@ impl ImportedNetwork {
         let Some(&hub) = hub else { return };
         for &own in all.iter().filter(|&&it| it != hub) {
             let it = &self.servers[&own];
-            if it.owners.is_none() && it.partners_at.is_none() && it.pull_from.is_empty() {
+            let hub = self.hub_within_tag(own, hub);
+            if hub != own
+                && it.owners.is_none()
+                && it.partners_at.is_none()
+                && it.pull_from.is_empty()
+            {
                 self.guess_pull(own, hub, "WINS servers in one network usually replicate");
             }
         }

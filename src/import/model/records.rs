@@ -63,15 +63,13 @@ impl ImportedNetwork {
         }
     }
 
-    /// Adds the mappings of an LMHOSTS file to the network.
-    ///
-    /// The file does not say which host it belongs to. If a WINS database was imported, the file is
-    /// given to a placeholder client. Otherwise its lines become static mappings in WINS.
-    pub(super) fn add_lmhosts(&mut self, export: &Export) {
+    /// Records a contradiction for each line of an LMHOSTS file that disagrees with an earlier line
+    /// or with WINS.
+    pub(super) fn check_lmhosts(&mut self, export: &Export) {
         let mut own: SortedMap<_, RecordFact> = SortedMap::new();
         for (at, line) in &export.lmhosts {
             for (name, kind) in names_of(line) {
-                let new = RecordFact { kind, is_static: true, ..RecordFact::new(at.clone(), name) };
+                let new = RecordFact { kind, ..RecordFact::new(at.clone(), name) };
                 let record = own.entry(name).or_insert(new);
                 match record.addresses.first() {
                     _ if record.addresses.contains(&line.address) => {}
@@ -85,7 +83,6 @@ impl ImportedNetwork {
         }
         for record in own.into_values() {
             match self.records.get(&record.key()).filter(|known| known.is_active()) {
-                _ if !self.has_database => self.merge_record(record),
                 Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
                     self.findings.add_conflict(
                         record.name.text_in(self.code_page),
@@ -96,16 +93,6 @@ impl ImportedNetwork {
                 _ => {}
             }
         }
-        let what = if self.has_database {
-            let user = self.add_placeholder_host("lmhosts");
-            self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| *line));
-            "it is assigned to a placeholder client"
-        } else {
-            "its entries are treated as static mappings in WINS"
-        };
-        self.findings
-            .guesses
-            .push(format!("{} does not identify its computer, so {what}", export.file));
     }
 
     /// Compares the names that the hosts will register with the imported records, and reports the

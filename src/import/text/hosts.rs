@@ -141,6 +141,7 @@ impl ImportedNetwork {
             if servers.len() > USUAL_SERVERS_MAX {
                 page.set("nbt.servers_max", servers.len());
             }
+            page.list("nbt.tags", machine.settings.tags.iter().map(|it| self.references(it)));
         }
         page.optional("nbt.node_type", options.node_type.map(|it| format!("{it:?}")));
         if let Some(scope) = options.netbios_scope.as_ref().map(|it| it.text()) {
@@ -153,6 +154,7 @@ impl ImportedNetwork {
             page.set("nbt.proxy", true);
         }
         page.list("nbt.lmhosts", machine.lmhosts.iter().map(|it| lmhosts_line(it, self.code_page)));
+        page.mark_guessed(machine.guess("nbt.lmhosts").filter(|_| !machine.lmhosts.is_empty()));
     }
 
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
@@ -170,12 +172,38 @@ impl ImportedNetwork {
             true => !keys.is_empty(),
             false => servers.is_some() && keys.len() > 1,
         };
-        if is_needed {
+        let own = &machine.settings;
+        if own.order.is_some() || own.smb_order.is_some() || !own.hosts.is_empty() {
+            for key in keys.iter().filter(|_| is_needed) {
+                page.line(format_args!("dns.{key}"));
+                page.mark_guessed(machine.guess("dns"));
+            }
+            write_sources(machine, page);
+        } else if is_needed {
             page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
             page.mark_guessed(machine.guess("dns"));
         } else if !self.dns_servers.is_empty() {
             page.set("dns", true);
         }
+    }
+}
+
+/// Writes the resolution orders and the hosts file.
+fn write_sources(machine: &ImportedHost, page: &mut TomlWriter) {
+    let own = &machine.settings;
+    if own.order.iter().flatten().any(|&source| source == "llmnr") {
+        page.string("dns.library", "resolved");
+    }
+    for (key, order) in [("dns.order", &own.order), ("dns.smb_order", &own.smb_order)] {
+        if let Some(order) = order {
+            page.set(key, toml_array(order.iter().map(toml_string)));
+            page.mark_guessed(machine.guess(key));
+        }
+    }
+    if !own.hosts.is_empty() {
+        let lines = own.hosts.iter().map(|(address, name)| format!("{address} {name}"));
+        page.list("dns.hosts_file", lines.map(toml_string));
+        page.mark_guessed(machine.guess("dns.hosts_file"));
     }
 }
 

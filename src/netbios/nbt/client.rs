@@ -67,6 +67,7 @@ enum NbtTimer {
     Name(usize),
     Query(usize),
     Status(usize),
+    TagRequest(usize),
     Probe,
 }
 
@@ -526,6 +527,7 @@ impl NbtClient {
     fn replace_servers(&mut self, servers: &[Ipv4Addr]) {
         if *self.servers != *servers {
             self.servers = servers.into();
+            self.pending.iter_mut().for_each(|pending| pending.tag_requests.clear());
         }
         self.choice = ServerChoice::new();
     }
@@ -564,6 +566,11 @@ impl NbtClient {
         {
             first = (at, NbtTimer::Status(index));
         }
+        if let Some((at, index)) = self.pending.as_ref().and_then(|it| it.first_tag_request())
+            && at < first.0
+        {
+            first = (at, NbtTimer::TagRequest(index));
+        }
         for (index, query) in self.queries.iter().enumerate().rev() {
             if query.timer <= first.0 {
                 first = (query.timer, NbtTimer::Query(index));
@@ -590,6 +597,7 @@ impl NbtClient {
                 NbtTimer::Name(index) => self.name_due(index, now, out),
                 NbtTimer::Query(index) => self.query_due(index, now, out),
                 NbtTimer::Status(index) => self.status_due(index, now, out),
+                NbtTimer::TagRequest(index) => self.tag_request_due(index, now, out),
                 NbtTimer::Probe => self.probe_due(now, out),
             }
         }
@@ -689,6 +697,7 @@ impl Machine for NbtClient {
                 if config.scope != self.config.scope {
                     self.cache.purge();
                 }
+                self.pending.iter_mut().for_each(|pending| pending.tag_requests.clear());
                 (self.config, self.choice) = (config, ServerChoice::new());
                 self.reclaim_all(now, out);
             }

@@ -47,6 +47,7 @@ mod resolve;
 mod retry;
 mod servers;
 mod status;
+mod tags;
 mod types;
 
 pub use address_selection::OwnSubnet;

@@ -1,9 +1,10 @@
-//! State that only some clients need: calls from another service, and reads of included LMHOSTS
-//! files.
+//! State that only some clients need: calls from another service, reads of included LMHOSTS files,
+//! and tagged servers.
 
 use super::lmhosts::table::FileServer;
+use super::tags::TagRequest;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::FoundDomainMaster;
 
@@ -19,6 +20,9 @@ pub(super) struct PendingWork {
     /// The file servers contacted to read included LMHOSTS files while preloading `#PRE` entries.
     /// Each is paired with whether it answered.
     pub preloaded_from: Vec<(FileServer, bool)>,
+    pub tag_requests: Vec<TagRequest>,
+    /// The time until which programs skip each tagged server that failed to respond.
+    pub dead_until: SortedMap<Ipv4Addr, SimTime>,
 }
 
 /// A name that the calling service has claimed on one adapter. The claim counts as one user of the
@@ -79,11 +83,17 @@ impl PendingWork {
         self.statuses.iter().map(|status| status.timer).zip(0..).min()
     }
 
+    /// Returns the deadline and index of the request to a tagged server that is due next.
+    pub(super) fn first_tag_request(&self) -> Option<(SimTime, usize)> {
+        self.tag_requests.iter().map(|request| request.timer).zip(0..).min()
+    }
+
     /// Returns the memory used, in bytes.
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<PendingWork>()
             + size_of_val(&*self.claims)
             + size_of_val(&*self.statuses)
             + size_of_val(&*self.masters)
+            + size_of_val(&*self.tag_requests)
     }
 }

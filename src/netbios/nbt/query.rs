@@ -2,6 +2,7 @@
 
 use super::name_table::ALL_ADAPTERS;
 use super::retry::RetryPolicy;
+use super::tags::ServerSet;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupSources;
@@ -55,6 +56,8 @@ pub(super) struct Query {
     pub id: u16,
     /// The index of the server to which the request was sent.
     pub server: u8,
+    /// With tagged servers, the servers that were asked and have not responded. Otherwise empty.
+    pub awaited: ServerSet,
     /// Number of servers that were tried before the current one.
     pub servers_tried: u8,
     pub tries: u8,
@@ -75,6 +78,7 @@ impl Query {
             asked: false,
             id: 0,
             server: 0,
+            awaited: ServerSet::default(),
             servers_tried: 0,
             tries: 0,
             timer: SimTime::MAX,
@@ -90,6 +94,11 @@ impl Query {
             _ if self.is_from_program() => RetryPolicy::ProgramQuery,
             _ => RetryPolicy::ServiceQuery,
         }
+    }
+
+    /// Returns the indexes of the servers to which the current request is sent.
+    pub(super) fn servers(&self) -> impl Iterator<Item = u8> + use<> {
+        self.awaited.iter().chain(self.awaited.is_empty().then_some(self.server))
     }
 
     /// Returns whether a user program requested the query.

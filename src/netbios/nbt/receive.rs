@@ -77,6 +77,7 @@ impl NbtClient {
                 self.receive_query_answer(packet, name, from, now, out)
                     || self.receive_status(packet, name, now, out)
             }
+            _ if self.receive_tag_answer(packet, name, from, now, out) => true,
             Opcode::Wack => self.receive_wack(packet, name, from, now),
             Opcode::Registration
             | Opcode::MultihomedRegistration
@@ -133,7 +134,7 @@ impl NbtClient {
     fn outstanding_query(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         self.queries.iter().position(|query| {
             let may_answer = match query.phase {
-                QueryPhase::Ask => self.server_address(query.server) == from,
+                QueryPhase::Ask => query.servers().any(|it| self.server_address(it) == from),
                 QueryPhase::Broadcast => true,
                 QueryPhase::File | QueryPhase::Wait | QueryPhase::Follow => false,
             };
@@ -158,6 +159,7 @@ impl NbtClient {
             (Rcode::Ok, _) => return false,
             // Only the owner of a name answers a broadcast query, and always positively.
             _ if !by_server => return false,
+            _ if !self.queries[index].awaited.is_empty() => self.tag_denied(index, from, now, out),
             _ => self.query_negative(index, now, out),
         }
         true

@@ -89,6 +89,9 @@ impl NbtClient {
         held.servers_tried = 0;
         held.phase = phase;
         self.restart_request(index, server, now, out);
+        if self.has_tags() {
+            self.copy_to_other_tags(index, now, out);
+        }
     }
 
     /// Starts a new transaction for the name, after a change of phase, server or address.
@@ -175,14 +178,18 @@ impl NbtClient {
         let may_fail_over =
             !self.config.profile.injected_bugs.contains(&NbtInjectedBug::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
+        let server = self.names[index].server;
+        let next = match self.has_tags() {
+            true => self.next_of_tag(server),
+            false => (self.names[index].servers_tried + 1 < count).then(|| (server + 1) % count),
+        };
         let held = &mut self.names[index];
-        match held.phase {
-            NamePhase::Probe => self.set_refresh_timer(index),
-            NamePhase::Release => self.release_answered(index, false, now, out),
-            NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
-            _ if held.servers_tried + 1 < count && may_fail_over => {
+        match (held.phase, next) {
+            (NamePhase::Probe, _) => self.set_refresh_timer(index),
+            (NamePhase::Release, _) => self.release_answered(index, false, now, out),
+            (NamePhase::Refresh, _) if one_server_only => self.refresh_failed(index, now, out),
+            (_, Some(mut next)) if may_fail_over => {
                 held.servers_tried += 1;
-                let mut next = (held.server + 1) % count;
                 if swaps {
                     // If another name has just swapped the servers, this swaps them back.
                     next = (self.choice.current + 1) % count;

@@ -5,6 +5,7 @@ use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
 use super::servers::FailbackState;
+use super::tags::ServerSet;
 use super::types::{AnswerSource, NbtOut, NbtOutput, Resolution};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
@@ -42,7 +43,7 @@ impl NbtClient {
     /// Resolves a query from the local names, the preloaded LMHOSTS entries or the cache.
     fn resolve_locally(
         &mut self,
-        Query { name, adapter, .. }: &Query,
+        query @ Query { name, adapter, .. }: &Query,
         now: SimTime,
         out: &mut NbtOut,
     ) -> Option<(Resolution, AnswerSource)> {
@@ -51,10 +52,20 @@ impl NbtClient {
             let (first, more) = self.addresses_of(index);
             return Some((found(first, more, false, out), AnswerSource::Local));
         }
-        let preloaded = self.preloaded(*name);
+        let preloaded = self.preloaded(*name).filter(|_| self.reads_lmhosts_for(query));
         let source = if preloaded.is_some() { AnswerSource::Lmhosts } else { AnswerSource::Cache };
         let entry = preloaded.as_ref().or_else(|| self.cache.get(name, now))?;
         Some((found(entry.first, &entry.more, entry.group, out), source))
+    }
+
+    /// Returns whether the client consults LMHOSTS for `query`.
+    ///
+    /// Samba's file sharing client reads the file itself, as a source of the host's resolver, and
+    /// nss_wins does not read it at all.
+    fn reads_lmhosts_for(&self, query: &Query) -> bool {
+        self.config.profile.daemon.is_none()
+            || !matches!(query.owner, QueryOwner::Resolver(..))
+            || !matches!(query.name.suffix(), Suffix::WORKSTATION | Suffix::SERVER)
     }
 
     /// Returns the index of the first outstanding query that shares its answer with `query`.
@@ -81,8 +92,12 @@ impl NbtClient {
     }
 
     fn query_servers(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        let pauses = self.queries[index].is_from_program() && self.choice.is_paused(now);
-        if self.can_use_servers_now(now) && !pauses {
+        let is_from_program = self.queries[index].is_from_program();
+        let pauses = is_from_program && self.choice.is_paused(now);
+        self.queries[index].awaited = ServerSet::default();
+        if is_from_program && self.has_tags() && self.uses_servers() {
+            self.query_tags(index, now, out);
+        } else if self.can_use_servers_now(now) && !pauses {
             self.queries[index].servers_tried = 0;
             self.queries[index].asked = true;
             self.ask(index, Some(self.choice.current), now, out);
@@ -92,7 +107,7 @@ impl NbtClient {
     }
 
     /// Starts a request to `server`, or a broadcast if `server` is `None`.
-    fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut NbtOut) {
+    pub(super) fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut NbtOut) {
         let id = self.new_id();
         let query = &mut self.queries[index];
         query.phase = server.map_or(QueryPhase::Broadcast, |_| QueryPhase::Ask);
@@ -107,11 +122,11 @@ impl NbtClient {
         let is_broadcast = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
         query.timer = now + query.retry_policy().wait_after(query.tries, &config.profile);
-        let Query { id, name, server, adapter, .. } = *query;
+        let (Query { id, name, adapter, .. }, servers) = (*query, query.servers());
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, is_broadcast, buffer);
         match is_broadcast {
             true => self.broadcast(adapter, out, |_, buffer| write(buffer)),
-            false => self.send(self.server_address(server), out, write),
+            false => servers.for_each(|it| self.send(self.server_address(it), out, write)),
         }
     }
 
@@ -128,6 +143,7 @@ impl NbtClient {
                 self.finish(index, Resolution::NotFound, AnswerSource::Lmhosts, now, out)
             }
             _ if query.tries < tries => self.send_query(index, now, out),
+            QueryPhase::Ask if !query.awaited.is_empty() => self.tags_unanswered(index, now, out),
             QueryPhase::Ask if asks_one => self.servers_exhausted(index, now, out),
             QueryPhase::Ask => self.query_unanswered(index, now, out),
             QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
@@ -168,7 +184,7 @@ impl NbtClient {
         self.servers_exhausted(index, now, out);
     }
 
-    fn servers_exhausted(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+    pub(super) fn servers_exhausted(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         if self.procedure_of(index) == NodeType::H {
             self.ask(index, None, now, out);
         } else {
@@ -177,7 +193,11 @@ impl NbtClient {
     }
 
     fn not_found(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        if !self.queries[index].is_for_servers() && self.consult_file(index, now, out) {
+        let query = &self.queries[index];
+        if !query.is_for_servers()
+            && self.reads_lmhosts_for(query)
+            && self.consult_file(index, now, out)
+        {
             return;
         }
         let query = &self.queries[index];

@@ -37,6 +37,8 @@ pub struct NbtConfig {
     pub declines_leased_servers: bool,
     /// The host's LMHOSTS file, if any.
     pub lmhosts: Option<Arc<Lmhosts>>,
+    /// The servers of each of Samba's tags. Servers that are not listed share one more tag.
+    pub tags: Vec<Vec<Ipv4Addr>>,
 }
 
 impl NbtConfig {
@@ -50,6 +52,7 @@ impl NbtConfig {
             keeps_scope: false,
             declines_leased_servers: false,
             lmhosts: None,
+            tags: Vec::new(),
         }
     }
 }

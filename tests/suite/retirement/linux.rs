@@ -1,1 +1,317 @@
 //! Tests the import of Linux hosts, and the recorded rehearsal.
+
+use crate::support::assert_contains;
+use crate::support::files::{files_in, read_file};
+use crate::support::runs::{run_default, try_load};
+use crate::synthetic::SyntheticCapture;
+use winstorm_import::anonymous::anonymize;
+use winstorm_import::facts::{Export, ExportWarningKind};
+use winstorm_import::traffic::TrafficDigest;
+use winstorm_import::{ImportedScenario, formats};
+use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
+use winstorm_wire::CodePage;
+
+const PAGE: CodePage = CodePage::DEFAULT;
+const DESK: &str =
+    "[global]\nnetbios name = desk\ninterfaces = 10.0.0.20/28\nwins server = 10.0.0.1\n";
+const OTHER: &str = "[global]\nnetbios name = other\ninterfaces = 10.0.0.21/28\n";
+/// A zone in which FILES has the same address as in WINS, ERP has another, and ARCHIVE is missing.
+const ZONE: &str = "$ORIGIN corp.example.\n@ SOA ns admin 1 900 600 86400 300\n@ NS ns\n\
+                    ns A 10.0.0.2\nfiles A 10.0.0.130\nerp A 10.0.0.140\n";
+/// Puts the servers that clients look up in a subnet that the clients' broadcasts do not reach.
+const SUBNETS: &str = "subnet 10.0.0.0 netmask 255.255.255.240 { }\n\
+                       subnet 10.0.0.16 netmask 255.255.255.240 { }\n\
+                       subnet 10.0.0.128 netmask 255.255.255.128 { }\n";
+
+/// What happens to a lookup that worked before WINS was stopped.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Outcome {
+    Fine,
+    Misdirected,
+    NotFound,
+}
+use Outcome::{Fine, Misdirected, NotFound};
+
+/// A host and a name for which the prediction differs from the live network.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct WrongPair {
+    pub host: String,
+    /// The name without a suffix.
+    pub name: String,
+    pub predicted: Outcome,
+    pub live: Outcome,
+}
+
+/// Returns the worst outcome that `impact` reports for `name` with any suffix. A lookup that is not
+/// simulated counts as fine, because the report does not warn about it.
+fn predicted(impact: &Impact, host: &str, name: &str) -> Outcome {
+    let pairs = impact.pairs.iter().filter(|((by, asked), _)| by == host && asked.text() == name);
+    match pairs.filter_map(|(_, outcome)| outcome.harm).min() {
+        Some(ImpactKind::NotFound) => NotFound,
+        Some(ImpactKind::Elsewhere) => Misdirected,
+        _ => Fine,
+    }
+}
+
+/// Compares `impact` with a CSV whose columns begin with `host,name,before,after`. Returns the
+/// number of pairs that worked before the change, and those of them that were predicted wrongly.
+pub(super) fn compare_with_live(impact: &Impact, csv: &str) -> (usize, Vec<WrongPair>) {
+    let (mut count, mut wrong) = (0, Vec::new());
+    for line in csv.lines().skip(1) {
+        let [host, name, before, after, ..] = Vec::from_iter(line.split(','))[..] else {
+            panic!("too few columns: {line}")
+        };
+        let live = match after {
+            _ if before.is_empty() => continue,
+            "" => NotFound,
+            _ if after == before => Fine,
+            _ => Misdirected,
+        };
+        count += 1;
+        let predicted = predicted(impact, host, name);
+        if predicted != live {
+            wrong.push(WrongPair { host: host.into(), name: name.into(), predicted, live });
+        }
+    }
+    (count, wrong)
+}
+
+/// Returns the scenario that is imported from the sources of the recorded rehearsal.
+pub(super) fn recorded_scenario() -> String {
+    let (mut exports, mut digest) = (Vec::new(), TrafficDigest::default());
+    for path in files_in(&["tests/rehearsal/recorded/sources"], &[""]) {
+        let (name, bytes) = (path.display().to_string(), std::fs::read(&path).unwrap());
+        match name.ends_with(".pcap") {
+            true => _ = digest.capture(&name, &mut &bytes[..]).unwrap(),
+            false => exports.push(formats::read(&name, &bytes, PAGE).unwrap()),
+        }
+    }
+    exports.extend(Export::from_traffic(&digest.finish(), PAGE));
+    scenario(&exports)
+}
+
+fn read(files: &[(&str, &str)]) -> Vec<Export> {
+    files.iter().map(|(name, text)| formats::read(name, text.as_bytes(), PAGE).unwrap()).collect()
+}
+
+fn scenario(exports: &[Export]) -> String {
+    ImportedScenario::from_exports(exports, &[], PAGE).toml
+}
+
+/// Imports `files`, the zone, and `capture` extended by lookups of three names by 10.0.0.20.
+fn site_with(capture: &mut SyntheticCapture, files: &[(&str, &str)]) -> String {
+    for (name, address) in [("FILES#20", 130), ("ERP#20", 131), ("ARCHIVE#20", 132)] {
+        capture.wins(20, name, &[address]).wait(60_000);
+    }
+    let mut digest = TrafficDigest::default();
+    let pcap = capture.dns(20, "www.example.org", &[]).pcap();
+    digest.capture("c.pcap", &mut &pcap[..]).unwrap();
+    let files = read(&[files, &[("corp.zone", ZONE), ("dhcpd.conf", SUBNETS)]].concat());
+    scenario(&[files, Export::from_traffic(&digest.finish(), PAGE)].concat())
+}
+
+fn site(files: &[(&str, &str)]) -> String {
+    site_with(&mut SyntheticCapture::default(), files)
+}
+
+fn impact(text: &str, plan: &str) -> Impact {
+    let plan = try_load(text, &[&format!("vary.plan={plan}")]);
+    run_default(&plan.unwrap_or_else(|errors| panic!("{errors}\n{text}"))).impact.unwrap()
+}
+
+/// Returns what stopping WINS does to the lookups of FILES, ERP and ARCHIVE by `host`.
+fn outcomes(text: &str, host: &str) -> [Outcome; 3] {
+    let impact = impact(text, "switch-off");
+    assert_eq!(impact.pairs.keys().filter(|it| it.0 == host).count(), 3, "{text}");
+    ["FILES", "ERP", "ARCHIVE"].map(|name| predicted(&impact, host, name))
+}
+
+fn entry<'a>(text: &'a str, host: &str) -> &'a str {
+    let (_, rest) = text.split_once(&format!("[host.{host}]")).unwrap_or_else(|| panic!("{text}"));
+    rest.split("\n\n").next().unwrap()
+}
+
+fn with_order(order: &str) -> String {
+    format!("{DESK}name resolve order = {order}\n")
+}
+
+#[test]
+fn the_recorded_rehearsal_is_predicted() {
+    let impact = impact(&recorded_scenario(), "switch-off");
+    let (count, wrong) =
+        compare_with_live(&impact, &read_file("tests/rehearsal/recorded/live.csv"));
+    assert!(count == 51 && wrong.len() <= 3, "{count} pairs, of which are wrong: {wrong:#?}");
+    for host in ["backup", "desk1", "desk3", "scan"] {
+        assert_eq!(predicted(&impact, host, "ERP"), Misdirected, "{host}");
+    }
+}
+
+#[test]
+fn samba_fails_over_to_dns_although_it_was_never_seen_to_use_it() {
+    let text = site(&[("desk.conf", &with_order("lmhosts wins host bcast"))]);
+    assert_eq!(outcomes(&text, "desk"), [Fine, Misdirected, NotFound]);
+    let needs = impact(&text, "switch-off").needs;
+    let slowest = needs.iter().filter(|it| it.name == "FILES<20>").map(|it| it.after.took_ns);
+    assert_eq!(slowest.flatten().max().map(|it| it / 100_000_000), Some(20), "{needs:#?}");
+    assert_eq!(predicted(&impact(&text, "dns-first"), "desk", "ARCHIVE"), Fine);
+}
+
+#[test]
+fn an_unknown_system_that_asked_wins_first_is_guessed_to_ask_dns_next() {
+    let text = site(&[]);
+    assert_contains(&text, &["dns.smb_order = [\"netbios\", \"sockets\"]  # guessed"]);
+    assert_eq!(outcomes(&text, "host-1"), [Fine, Misdirected, NotFound]);
+}
+
+#[test]
+fn windows_that_skipped_dns_is_guessed_to_run_a_netbios_program() {
+    let text = site_with(SyntheticCapture::default().register(20, "PC#00"), &[]);
+    assert_contains(&text, &["by = \"netbios\"  # guessed", "are assumed to use only NetBIOS"]);
+}
+
+#[test]
+fn name_resolve_order_governs_only_file_sharing() {
+    let nsswitch = ("nsswitch.conf", "hosts: files dns\n");
+    let text = site(&[("desk.conf", &with_order("host wins bcast")), nsswitch]);
+    assert_eq!(outcomes(&text, "desk"), [Fine, Fine, NotFound]);
+    let text = site(&[("desk.conf", &with_order("wins bcast")), nsswitch]);
+    assert_eq!(outcomes(&text, "desk"), [NotFound; 3]);
+    assert_contains(entry(&text, "desk"), &["dns.servers", "dns.order = [\"hosts\", \"dns\"]\n"]);
+}
+
+#[test]
+fn nsswitch_decides_whether_wins_comes_before_dns() {
+    let conf = with_order("host");
+    let with = |line| outcomes(&site(&[("smb.conf", &conf), ("nsswitch.conf", line)]), "desk");
+    assert_eq!(with("hosts: files wins dns"), [Fine, Misdirected, NotFound]);
+    assert_eq!(with("hosts: files dns wins"), [Fine, Fine, NotFound]);
+    // Without the file, the WINS queries in the capture show the position of nss_wins.
+    let guess = "dns.order = [\"hosts\", \"netbios\", \"dns\"]  # guessed";
+    assert_contains(entry(&site(&[("smb.conf", &conf)]), "desk"), &[guess]);
+}
+
+#[test]
+fn nsswitch_actions_end_the_order() {
+    for (modules, wanted, is_understood) in [
+        ("files mdns4_minimal [NOTFOUND=return] dns wins # nis", "hosts dns netbios", true),
+        ("files dns [NOTFOUND=return] wins", "hosts dns", true),
+        ("files dns[ notfound = return ]wins", "hosts dns", true),
+        ("files dns [UNAVAIL=return TRYAGAIN=return] wins", "hosts dns netbios", true),
+        ("files myhostname resolve [!UNAVAIL=return] dns wins", "hosts dns llmnr", true),
+        ("files resolve wins", "hosts dns llmnr netbios", true),
+        ("files nis dns", "hosts dns", false),
+        ("files [SUCCESS=continue] dns", "hosts dns", false),
+    ] {
+        let export = read(&[("file", &format!("passwd: files\nhosts: {modules}\n"))]).remove(0);
+        assert_eq!(export.host_file.unwrap().settings.order.unwrap().join(" "), wanted);
+        let is_unread =
+            export.warnings.iter().any(|it| it.kind == ExportWarningKind::NotUnderstood);
+        assert_eq!(is_unread, !is_understood, "{modules}");
+    }
+}
+
+#[test]
+fn resolv_conf_decides_the_servers_and_suffixes() {
+    let conf = format!("{DESK}realm = AD.EXAMPLE\n");
+    let with = |text| site(&[("smb.conf", &conf), ("resolv.conf", text)]);
+    let files = |text| outcomes(&with(text), "desk")[0];
+    assert_eq!(files("nameserver 10.0.0.2\nsearch lab.example corp.example"), Fine);
+    assert_eq!(files("nameserver 10.0.0.2\nsearch corp.example\ndomain lab.example"), NotFound);
+    assert_eq!(files("nameserver 192.0.2.53\nnameserver 10.0.0.2\nsearch corp.example"), NotFound);
+    let stub = with("nameserver 127.0.0.53\nsearch .");
+    assert_contains(&stub, &["a local resolver hides the real DNS servers"]);
+    assert_contains(entry(&stub, "desk"), &["dns.domain = \"corp.example\"  # guessed"]);
+}
+
+#[test]
+fn a_resolv_conf_that_matches_the_lease_follows_the_lease() {
+    let dhcp = "option domain-name-servers 10.0.0.2; option domain-name \"corp.example\";\n\
+                subnet 10.0.0.16 netmask 255.255.255.240 { range 10.0.0.18 10.0.0.29; }";
+    let resolv = ("resolv.conf", "domain corp.example\nsearch corp.example\nnameserver 10.0.0.2");
+    let text = scenario(&read(&[("dhcpd.conf", dhcp), ("smb.conf", DESK), resolv]));
+    let desk = entry(&text, "desk");
+    assert!(desk.contains("dhcp = true"), "{desk}");
+    assert!(["dns.servers", "dns.domain", "dns.search"].iter().all(|it| !desk.contains(it)));
+}
+
+#[test]
+fn names_in_a_hosts_own_files_need_no_wins() {
+    let hosts = "127.0.0.1 localhost\n::1 localhost\n10.0.0.132 archive.corp.example archive\n";
+    for file in [("desk.txt", hosts), ("desk.lmhosts", "10.0.0.132 ARCHIVE#20")] {
+        let text = site(&[("desk.conf", DESK), file]);
+        assert_eq!(outcomes(&text, "desk"), [Fine, Misdirected, Fine], "{text}");
+    }
+    let windows = &mut SyntheticCapture::default();
+    let text =
+        site_with(windows.register(20, "PC#00"), &[("PC.lmhosts", "10.0.0.132 ARCHIVE #PRE")]);
+    assert_eq!(outcomes(&text, "pc")[2], Fine);
+}
+
+#[test]
+fn nss_wins_does_not_read_lmhosts() {
+    let nsswitch = ("nsswitch.conf", "hosts: files dns wins");
+    let text = site(&[("desk.conf", DESK), nsswitch, ("desk.lmhosts", "10.0.0.132 ARCHIVE#20")]);
+    let sockets = text.replace("distribution =", "by = \"sockets\"\ndistribution =");
+    assert_eq!([&text, &sockets].map(|it| outcomes(it, "desk")[2]), [Fine, NotFound]);
+}
+
+#[test]
+fn files_are_assigned_by_stem_or_folder_even_if_anonymized() {
+    let nameless = "[global]\nworkgroup = lab\nname resolve order = wins\n";
+    for (conf, conf_text, hosts) in [
+        ("a.conf", DESK, "DESK.hosts"),
+        ("a.conf", DESK, "hosts-desk.txt"),
+        ("a.conf", DESK, "10.0.0.20.hosts"),
+        ("a.conf", DESK, r"C:\in\desk\Windows\System32\drivers\etc\hosts"),
+        ("all/a-smb.conf", DESK, "all/a-hosts"),
+        ("a/etc/samba/smb.conf", DESK, "a/etc/hosts"),
+        ("a/smb.conf", nameless, "a/hosts"),
+    ] {
+        let files = [(conf, conf_text), ("all/other.conf", OTHER), (hosts, "10.0.0.99 kiln")];
+        let mut exports = read(&files);
+        for _ in 0..2 {
+            let text = scenario(&exports);
+            let mut entries = text.split("\n\n").filter(|it| it.contains("dns.hosts_file"));
+            let owner = entries.next().unwrap();
+            assert!(owner.contains("\"samba\"") && !owner.contains(".21\""), "{hosts}: {text}");
+            assert!(!text.contains("identify a known computer"), "{hosts}: {text}");
+            anonymize(&mut exports, PAGE);
+        }
+    }
+    let text = scenario(&read(&[("corp.zone", ZONE), ("erp/etc/samba/smb.conf", nameless)]));
+    assert_contains(entry(&text, "erp"), &["10.0.0.140", "dns.smb_order = [\"wins\"]"]);
+}
+
+#[test]
+fn a_file_of_an_unknown_host_is_a_guess_and_never_a_static_mapping() {
+    let dhcp = "option netbios-name-servers 10.9.0.1;\n\
+                subnet 10.1.0.0 netmask 255.255.255.0 { range 10.1.0.9 10.1.0.99; }";
+    for (name, content, line) in [
+        ("lmhosts", "10.2.0.5 ERP #PRE", "nbt.lmhosts = [\"10.2.0.5 ERP #PRE\"]  # guessed"),
+        ("hosts", "10.2.0.5 erp", "dns.hosts_file = [\"10.2.0.5 erp\"]  # guessed"),
+    ] {
+        let text = scenario(&read(&[("dhcpd.conf", dhcp), (name, content)]));
+        assert_contains(&text, &[line, &format!("COMPUTER.{name}")]);
+        assert!(!text.contains("statics"), "{text}");
+        assert!(impact(&text, "switch-off").needs.iter().all(|it| !it.name.contains("ERP")));
+    }
+}
+
+#[test]
+fn tagged_servers_are_used_together_and_not_assumed_to_replicate() {
+    let conf = |name, host, servers| {
+        format!(
+            "[global]\nnetbios name = {name}\ninterfaces = 10.0.{host}/24\nwins server = {servers}\n"
+        )
+    };
+    let desk = conf("desk", "2.5", "a:10.0.1.2 b:10.0.1.3") + "netbios aliases = www\n";
+    let (left, right) = (conf("left", "3.5", "10.0.1.2"), conf("right", "4.5", "10.0.1.3"));
+    let text = scenario(&read(&[("1", &desk), ("2", &left), ("3", &right)]));
+    assert_contains(entry(&text, "desk"), &["nbt.tags = [[\"wins-1\"], [\"wins-2\"]]", "WWW#20"]);
+    let pairs = impact(&text, "unchanged").pairs;
+    let found = pairs.iter().filter(|it| !it.1.before.is_empty());
+    let mut found =
+        Vec::from_iter(found.map(|((host, name), _)| format!("{host} {}", name.text())));
+    found.retain(|it| !it.to_lowercase().contains("made-up"));
+    assert_eq!(found, ["desk LEFT", "desk RIGHT", "left DESK", "right DESK"], "{text}");
+}

@@ -146,6 +146,7 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
             nbt.server_hosts.push(builder.plan.server_at(address));
         }
     }
+    nbt.tags = read_tags(builder, &nbt, table);
     nbt.plain.node_type = table.value("node_type");
     let usual = if nbt.server_addresses.is_empty() { NodeType::B } else { NodeType::H };
     nbt.node_type = nbt.plain.node_type.or(registry_type).unwrap_or(usual);
@@ -174,6 +175,27 @@ pub(crate) fn read_client(builder: &mut PlanBuilder<'_>, host: HostRef, table: &
         .and_then(|node| builder.netbios_scope(node, nbt.profile.capitalizes_scope));
     nbt.scope = nbt.plain.scope.clone().or(nbt.scope);
     builder.plan.set_part_of_group(host, nbt);
+}
+
+/// Reads the groups of servers that have the same tag in Samba's `wins server` setting.
+fn read_tags(builder: &mut PlanBuilder<'_>, nbt: &NbtPlan, table: &Table) -> Vec<Vec<Ipv4Addr>> {
+    let mut tags: Vec<Vec<Ipv4Addr>> = Vec::new();
+    if nbt.profile.daemon.is_none() {
+        builder.warn_no_effect(table, "tags", "the key applies only to Samba hosts");
+        return tags;
+    }
+    for tag in table.items("tags") {
+        let servers = builder.addresses_of(tag.items());
+        if tags.iter().flatten().any(|it| servers.contains(it)) {
+            builder.report_error(tag.span, "a server can have only one tag");
+        } else if servers.iter().any(|it| !nbt.server_addresses.contains(it)) {
+            builder
+                .out
+                .warn(Diagnostic::new(tag.span, "a tagged server is missing from `servers`"));
+        }
+        tags.push(servers);
+    }
+    tags
 }
 
 /// Applies the timeouts, retry counts and switches in the host's registry files to `plan`. Returns
@@ -301,6 +323,7 @@ pub(super) fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan 
         node_type: NodeType::B,
         server_addresses: Vec::new(),
         server_hosts: Vec::new(),
+        tags: Vec::new(),
         declines_leased_servers: false,
         domain: None,
         role: Role::Workstation,

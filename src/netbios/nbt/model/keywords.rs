@@ -175,6 +175,13 @@ pub static CLIENT: Spec = Spec {
                  uses itself.",
             ),
             key(
+                "tags",
+                List(&List(&HostOrAddress)),
+                "Groups the `servers` of a Samba host by their tags in `wins server`, such as \
+                 `[[\"a1\", \"a2\"], [\"b\"]]`. The host registers with and queries one server of \
+                 each group at the same time. Default: all servers form one group.",
+            ),
+            key(
                 "domain",
                 Ref("domain"),
                 "The domain or workgroup that the host belongs to. If the scenario has no `domain` \

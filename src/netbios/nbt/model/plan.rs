@@ -36,6 +36,8 @@ pub struct NbtPlan {
     pub server_addresses: Vec<Ipv4Addr>,
     /// The host at each server address, in the same order, or `None` if no host has the address.
     pub server_hosts: Vec<Option<HostRef>>,
+    /// The servers of each of Samba's tags.
+    pub tags: Vec<Vec<Ipv4Addr>>,
     /// Whether the scenario gives an empty list of servers, which overrides a DHCP lease.
     pub declines_leased_servers: bool,
     /// The host's domain or workgroup.
@@ -75,6 +77,7 @@ impl NbtPlan {
             scope: scope.unwrap_or_default(),
             declines_leased_servers: self.declines_leased_servers,
             lmhosts: self.lmhosts.clone(),
+            tags: self.tags.clone(),
             profile,
             node_type,
         }

@@ -9,6 +9,7 @@ mod lmhosts;
 mod proxy;
 mod registration;
 mod resolution;
+mod tags;
 
 use super::*;
 use ServerBehavior::{Grants, Knows, Refuses, Silent, Wacks};

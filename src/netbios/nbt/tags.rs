@@ -1,0 +1,200 @@
+//! Samba's tagged server lists, such as `wins server = a:S1 a:S2 b:S3` (smb.conf(5)).
+//!
+//! Servers with different tags are not expected to replicate, so the client uses one server of each
+//! tag at the same time, and fails over only within a tag. The first address ends a lookup, but a
+//! negative response ends it only for that tag. The behavior was measured with Samba 4.17.
+//!
+//! The state of a local name follows the tag of the first server. The other tags receive copies of
+//! its requests.
+
+use super::client::NbtClient;
+use super::name_table::{LocalName, NamePhase};
+use super::register::release;
+use super::retry::RetryPolicy;
+use super::types::NbtOut;
+use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
+use winstorm_wire::NetbiosName;
+use winstorm_wire::name_service::compose::{self, Claim};
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
+
+/// A set of indexes into a client's server list.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct ServerSet(u16);
+
+/// A registration, refresh or release that is outstanding at a server of an additional tag.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct TagRequest {
+    name: NetbiosName,
+    id: u16,
+    packet: Vec<u8>,
+    server: u8,
+    policy: RetryPolicy,
+    tries: u8,
+    pub timer: SimTime,
+}
+
+impl ServerSet {
+    /// The number of servers that a tagged list can have.
+    pub(super) const CAPACITY: u8 = u16::BITS as u8;
+
+    pub(super) fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = u8> {
+        (0..Self::CAPACITY).filter(move |server| self.0 >> server & 1 == 1)
+    }
+}
+
+impl FromIterator<u8> for ServerSet {
+    fn from_iter<T: IntoIterator<Item = u8>>(servers: T) -> ServerSet {
+        ServerSet(servers.into_iter().fold(0, |set, server| set | 1 << server))
+    }
+}
+
+impl NbtClient {
+    /// Returns whether the client's servers have more than one tag.
+    pub(super) fn has_tags(&self) -> bool {
+        !self.config.tags.is_empty() && self.first_of_each_tag().nth(1).is_some()
+    }
+
+    /// Returns the servers from index `first` on that have the same tag as `server`.
+    fn with_tag_of(&self, server: u8, first: u8) -> impl Iterator<Item = u8> {
+        let tag = |server| {
+            self.config.tags.iter().position(|it| it.contains(&self.server_address(server)))
+        };
+        let all = first..self.server_count().min(ServerSet::CAPACITY);
+        all.filter(move |&other| tag(other) == tag(server))
+    }
+
+    fn first_of_each_tag(&self) -> impl Iterator<Item = u8> {
+        (0..self.server_count())
+            .filter(|&server| self.with_tag_of(server, 0).next() == Some(server))
+    }
+
+    /// Returns the server to use after `server` has failed to respond.
+    pub(super) fn next_of_tag(&self, server: u8) -> Option<u8> {
+        self.with_tag_of(server, server + 1).next()
+    }
+
+    /// Sends the query at `index` to the first server of each tag that is not marked as dead.
+    pub(super) fn query_tags(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        self.query_tags_from(index, self.first_of_each_tag().collect(), now, out);
+    }
+
+    /// Marks the servers that did not respond to the query at `index` as dead, and asks the next
+    /// server of their tags.
+    pub(super) fn tags_unanswered(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        let silent = self.queries[index].awaited;
+        for server in silent.iter() {
+            let (address, until) =
+                (self.server_address(server), now + self.config.profile.wins_down);
+            self.pending.get_or_insert_default().dead_until.insert(address, until);
+        }
+        let next = silent.iter().filter_map(|server| self.next_of_tag(server));
+        self.query_tags_from(index, next.collect(), now, out);
+    }
+
+    /// Handles a negative response to the query at `index`, which ends the query for one tag.
+    pub(super) fn tag_denied(
+        &mut self,
+        index: usize,
+        by: Ipv4Addr,
+        now: SimTime,
+        out: &mut NbtOut,
+    ) {
+        let others = self.queries[index].awaited.iter().filter(|&it| self.server_address(it) != by);
+        self.queries[index].awaited = others.collect();
+        if self.queries[index].awaited.is_empty() {
+            self.servers_exhausted(index, now, out);
+        }
+    }
+
+    fn query_tags_from(&mut self, index: usize, first: ServerSet, now: SimTime, out: &mut NbtOut) {
+        let is_dead = |server| {
+            let marks = self.pending.as_ref().map(|pending| &pending.dead_until);
+            marks.and_then(|it| it.get(&self.server_address(server))).is_some_and(|&end| now < end)
+        };
+        let alive = |server| self.with_tag_of(server, server).find(|&it| !is_dead(it));
+        let awaited = ServerSet::from_iter(first.iter().filter_map(alive));
+        self.queries[index].awaited = awaited;
+        let Some(server) = awaited.iter().next() else {
+            return self.servers_exhausted(index, now, out);
+        };
+        self.queries[index].asked = true;
+        self.ask(index, Some(server), now, out);
+    }
+
+    /// Copies the request that the name at `index` has just begun to the first server of every
+    /// other tag.
+    pub(super) fn copy_to_other_tags(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        let LocalName { name, phase, server: own, .. } = self.names[index];
+        let (first, more) = self.addresses_of(index);
+        let write = match phase {
+            NamePhase::Release => release,
+            NamePhase::Refresh | NamePhase::Probe => compose::refresh,
+            _ if more.is_empty() => compose::registration,
+            _ => compose::multihomed_registration,
+        };
+        let (addresses, own) = ([&[first], more].concat(), self.with_tag_of(own, 0).next());
+        let servers = ServerSet::from_iter(self.first_of_each_tag().filter(|&it| Some(it) != own));
+        self.pending.get_or_insert_default().tag_requests.retain(|it| it.name != name);
+        for server in servers.iter() {
+            for &address in &addresses {
+                let (id, mut packet) = (self.new_id(), Vec::new());
+                write(&Claim { id, ..self.claim_of(index, address, false) }, &mut packet);
+                let policy = self.names[index].retry_policy();
+                let request = TagRequest { name, id, packet, server, policy, tries: 0, timer: now };
+                self.send_tag_request(request, now, out);
+            }
+        }
+    }
+
+    /// Repeats the request at `index`, at the next server of its tag if no tries are left.
+    pub(super) fn tag_request_due(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        let mut request = self.pending.get_or_insert_default().tag_requests.remove(index);
+        if request.tries >= request.policy.tries(&self.config.profile) {
+            let Some(next) = self.next_of_tag(request.server) else { return };
+            (request.server, request.policy, request.tries) = (next, RetryPolicy::Fallback, 0);
+        }
+        self.send_tag_request(request, now, out);
+    }
+
+    fn send_tag_request(&mut self, mut request: TagRequest, now: SimTime, out: &mut NbtOut) {
+        request.tries += 1;
+        request.timer = now + request.policy.wait_after(request.tries, &self.config.profile);
+        self.send(self.server_address(request.server), out, |to| to.extend(&request.packet));
+        self.pending.get_or_insert_default().tag_requests.push(request);
+    }
+
+    /// Handles a response to a copied request. Returns `false` if there is no such request.
+    pub(super) fn receive_tag_answer(
+        &mut self,
+        packet: &NamePacket<'_>,
+        name: &NetbiosName,
+        from: Ipv4Addr,
+        now: SimTime,
+        out: &mut NbtOut,
+    ) -> bool {
+        let mut requests = self.pending.iter().flat_map(|pending| &pending.tag_requests);
+        let is_answered = |it: &TagRequest| {
+            (it.id, it.name, self.server_address(it.server)) == (packet.id, *name, from)
+        };
+        let Some(index) = requests.position(is_answered) else { return false };
+        let wait = self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
+        let requests = &mut self.pending.get_or_insert_default().tag_requests;
+        if packet.flags.opcode() == Opcode::Wack {
+            requests[index].timer = now + wait;
+            return true;
+        }
+        requests.remove(index);
+        if packet.flags.rcode() == Rcode::Active
+            && packet.flags.opcode() != Opcode::Release
+            && let Some(held) = self.find(name).filter(|&it| !self.names[it].is_being_released())
+        {
+            self.on_refused(held, Rcode::Active, from, now, out);
+        }
+        true
+    }
+}
