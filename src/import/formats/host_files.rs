@@ -30,7 +30,7 @@ impl Export {
     }
 }
 
-/// Returns what remains of a file name such as `smb.conf.desk-1` without its [`FILE_WORDS`].
+/// Returns what remains of a file name such as `smb.conf.nas-1` without its [`FILE_WORDS`].
 fn stem_of(name: &str) -> Option<MachineRef> {
     const SEPARATORS: [char; 4] = ['.', '-', '_', ' '];
     let mut stem = name;
@@ -86,10 +86,10 @@ fn add_sources(modules: &str, order: &mut Vec<&'static str>) -> LineResult {
                 _ => outcome = Err("the line has a module that is not simulated".into()),
             }
         }
-        let words =
+        let fields =
             Vec::from_iter(actions.split([' ', '\t', '=', ']']).filter(|it| !it.is_empty()));
         let mut returns = false;
-        for pair in words.chunks(2) {
+        for pair in fields.chunks(2) {
             let [on, action] = pair else { return Err("expected `[STATUS=action]`".into()) };
             let applies = |to| is_among(on.trim_start_matches('!'), to) != on.starts_with('!');
             if applies("success") && !is_among(action, "return") {

@@ -2,7 +2,7 @@
 //! and tagged servers.
 
 use super::lmhosts::table::FileServer;
-use super::tags::TagRequest;
+use super::retry::RetryPolicy;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
@@ -73,6 +73,18 @@ pub(super) struct StatusRequest {
     pub name: NetbiosName,
     pub address: Ipv4Addr,
     pub id: u16,
+    pub tries: u8,
+    pub timer: SimTime,
+}
+
+/// A registration, refresh or release that is outstanding at a server of an additional tag.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct TagRequest {
+    pub name: NetbiosName,
+    pub id: u16,
+    pub packet: Vec<u8>,
+    pub server: u8,
+    pub policy: RetryPolicy,
     pub tries: u8,
     pub timer: SimTime,
 }

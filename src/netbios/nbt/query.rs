@@ -2,7 +2,7 @@
 
 use super::name_table::ALL_ADAPTERS;
 use super::retry::RetryPolicy;
-use super::tags::ServerSet;
+use super::servers::ServerSet;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupSources;

@@ -4,8 +4,7 @@
 use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
-use super::servers::FailbackState;
-use super::tags::ServerSet;
+use super::servers::{FailbackState, ServerSet};
 use super::types::{AnswerSource, NbtOut, NbtOutput, Resolution};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;

@@ -43,6 +43,29 @@ pub(super) struct ServerChoice {
     pub down_until: SimTime,
 }
 
+/// A set of indexes into a client's server list.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct ServerSet(u16);
+
+impl ServerSet {
+    /// The number of servers that a tagged list can have.
+    pub(super) const CAPACITY: u8 = u16::BITS as u8;
+
+    pub(super) fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = u8> {
+        (0..Self::CAPACITY).filter(move |server| self.0 >> server & 1 == 1)
+    }
+}
+
+impl FromIterator<u8> for ServerSet {
+    fn from_iter<T: IntoIterator<Item = u8>>(servers: T) -> ServerSet {
+        ServerSet(servers.into_iter().fold(0, |set, server| set | 1 << server))
+    }
+}
+
 impl ServerChoice {
     /// Creates a selection that uses the configured primary.
     pub(super) fn new() -> ServerChoice {

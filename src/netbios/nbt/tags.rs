@@ -9,49 +9,16 @@
 
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase};
+use super::pending::TagRequest;
 use super::register::release;
 use super::retry::RetryPolicy;
+use super::servers::ServerSet;
 use super::types::NbtOut;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::compose::{self, Claim};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
-
-/// A set of indexes into a client's server list.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct ServerSet(u16);
-
-/// A registration, refresh or release that is outstanding at a server of an additional tag.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct TagRequest {
-    name: NetbiosName,
-    id: u16,
-    packet: Vec<u8>,
-    server: u8,
-    policy: RetryPolicy,
-    tries: u8,
-    pub timer: SimTime,
-}
-
-impl ServerSet {
-    /// The number of servers that a tagged list can have.
-    pub(super) const CAPACITY: u8 = u16::BITS as u8;
-
-    pub(super) fn is_empty(self) -> bool {
-        self.0 == 0
-    }
-
-    pub(super) fn iter(self) -> impl Iterator<Item = u8> {
-        (0..Self::CAPACITY).filter(move |server| self.0 >> server & 1 == 1)
-    }
-}
-
-impl FromIterator<u8> for ServerSet {
-    fn from_iter<T: IntoIterator<Item = u8>>(servers: T) -> ServerSet {
-        ServerSet(servers.into_iter().fold(0, |set, server| set | 1 << server))
-    }
-}
 
 impl NbtClient {
     /// Returns whether the client's servers have more than one tag.

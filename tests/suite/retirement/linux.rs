@@ -12,8 +12,8 @@ use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
 use winstorm_wire::CodePage;
 
 const PAGE: CodePage = CodePage::DEFAULT;
-const DESK: &str =
-    "[global]\nnetbios name = desk\ninterfaces = 10.0.0.20/28\nwins server = 10.0.0.1\n";
+const BENCH: &str =
+    "[global]\nnetbios name = bench\ninterfaces = 10.0.0.20/28\nwins server = 10.0.0.1\n";
 const OTHER: &str = "[global]\nnetbios name = other\ninterfaces = 10.0.0.21/28\n";
 /// A zone in which FILES has the same address as in WINS, ERP has another, and ARCHIVE is missing.
 const ZONE: &str = "$ORIGIN corp.example.\n@ SOA ns admin 1 900 600 86400 300\n@ NS ns\n\
@@ -23,7 +23,7 @@ const SUBNETS: &str = "subnet 10.0.0.0 netmask 255.255.255.240 { }\n\
                        subnet 10.0.0.16 netmask 255.255.255.240 { }\n\
                        subnet 10.0.0.128 netmask 255.255.255.128 { }\n";
 
-/// What happens to a lookup that worked before WINS was stopped.
+/// The fate of a lookup that worked before WINS was stopped.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
     Fine,
@@ -132,7 +132,7 @@ fn entry<'a>(text: &'a str, host: &str) -> &'a str {
 }
 
 fn with_order(order: &str) -> String {
-    format!("{DESK}name resolve order = {order}\n")
+    format!("{BENCH}name resolve order = {order}\n")
 }
 
 #[test]
@@ -148,12 +148,12 @@ fn the_recorded_rehearsal_is_predicted() {
 
 #[test]
 fn samba_fails_over_to_dns_although_it_was_never_seen_to_use_it() {
-    let text = site(&[("desk.conf", &with_order("lmhosts wins host bcast"))]);
-    assert_eq!(outcomes(&text, "desk"), [Fine, Misdirected, NotFound]);
+    let text = site(&[("bench.conf", &with_order("lmhosts wins host bcast"))]);
+    assert_eq!(outcomes(&text, "bench"), [Fine, Misdirected, NotFound]);
     let needs = impact(&text, "switch-off").needs;
     let slowest = needs.iter().filter(|it| it.name == "FILES<20>").map(|it| it.after.took_ns);
     assert_eq!(slowest.flatten().max().map(|it| it / 100_000_000), Some(20), "{needs:#?}");
-    assert_eq!(predicted(&impact(&text, "dns-first"), "desk", "ARCHIVE"), Fine);
+    assert_eq!(predicted(&impact(&text, "dns-first"), "bench", "ARCHIVE"), Fine);
 }
 
 #[test]
@@ -172,22 +172,22 @@ fn windows_that_skipped_dns_is_guessed_to_run_a_netbios_program() {
 #[test]
 fn name_resolve_order_governs_only_file_sharing() {
     let nsswitch = ("nsswitch.conf", "hosts: files dns\n");
-    let text = site(&[("desk.conf", &with_order("host wins bcast")), nsswitch]);
-    assert_eq!(outcomes(&text, "desk"), [Fine, Fine, NotFound]);
-    let text = site(&[("desk.conf", &with_order("wins bcast")), nsswitch]);
-    assert_eq!(outcomes(&text, "desk"), [NotFound; 3]);
-    assert_contains(entry(&text, "desk"), &["dns.servers", "dns.order = [\"hosts\", \"dns\"]\n"]);
+    let text = site(&[("bench.conf", &with_order("host wins bcast")), nsswitch]);
+    assert_eq!(outcomes(&text, "bench"), [Fine, Fine, NotFound]);
+    let text = site(&[("bench.conf", &with_order("wins bcast")), nsswitch]);
+    assert_eq!(outcomes(&text, "bench"), [NotFound; 3]);
+    assert_contains(entry(&text, "bench"), &["dns.servers", "dns.order = [\"hosts\", \"dns\"]\n"]);
 }
 
 #[test]
 fn nsswitch_decides_whether_wins_comes_before_dns() {
     let conf = with_order("host");
-    let with = |line| outcomes(&site(&[("smb.conf", &conf), ("nsswitch.conf", line)]), "desk");
+    let with = |line| outcomes(&site(&[("smb.conf", &conf), ("nsswitch.conf", line)]), "bench");
     assert_eq!(with("hosts: files wins dns"), [Fine, Misdirected, NotFound]);
     assert_eq!(with("hosts: files dns wins"), [Fine, Fine, NotFound]);
     // Without the file, the WINS queries in the capture show the position of nss_wins.
     let guess = "dns.order = [\"hosts\", \"netbios\", \"dns\"]  # guessed";
-    assert_contains(entry(&site(&[("smb.conf", &conf)]), "desk"), &[guess]);
+    assert_contains(entry(&site(&[("smb.conf", &conf)]), "bench"), &[guess]);
 }
 
 #[test]
@@ -212,15 +212,15 @@ fn nsswitch_actions_end_the_order() {
 
 #[test]
 fn resolv_conf_decides_the_servers_and_suffixes() {
-    let conf = format!("{DESK}realm = AD.EXAMPLE\n");
+    let conf = format!("{BENCH}realm = AD.EXAMPLE\n");
     let with = |text| site(&[("smb.conf", &conf), ("resolv.conf", text)]);
-    let files = |text| outcomes(&with(text), "desk")[0];
+    let files = |text| outcomes(&with(text), "bench")[0];
     assert_eq!(files("nameserver 10.0.0.2\nsearch lab.example corp.example"), Fine);
     assert_eq!(files("nameserver 10.0.0.2\nsearch corp.example\ndomain lab.example"), NotFound);
     assert_eq!(files("nameserver 192.0.2.53\nnameserver 10.0.0.2\nsearch corp.example"), NotFound);
     let stub = with("nameserver 127.0.0.53\nsearch .");
     assert_contains(&stub, &["a local resolver hides the real DNS servers"]);
-    assert_contains(entry(&stub, "desk"), &["dns.domain = \"corp.example\"  # guessed"]);
+    assert_contains(entry(&stub, "bench"), &["dns.domain = \"corp.example\"  # guessed"]);
 }
 
 #[test]
@@ -228,18 +228,18 @@ fn a_resolv_conf_that_matches_the_lease_follows_the_lease() {
     let dhcp = "option domain-name-servers 10.0.0.2; option domain-name \"corp.example\";\n\
                 subnet 10.0.0.16 netmask 255.255.255.240 { range 10.0.0.18 10.0.0.29; }";
     let resolv = ("resolv.conf", "domain corp.example\nsearch corp.example\nnameserver 10.0.0.2");
-    let text = scenario(&read(&[("dhcpd.conf", dhcp), ("smb.conf", DESK), resolv]));
-    let desk = entry(&text, "desk");
-    assert!(desk.contains("dhcp = true"), "{desk}");
-    assert!(["dns.servers", "dns.domain", "dns.search"].iter().all(|it| !desk.contains(it)));
+    let text = scenario(&read(&[("dhcpd.conf", dhcp), ("smb.conf", BENCH), resolv]));
+    let bench = entry(&text, "bench");
+    assert!(bench.contains("dhcp = true"), "{bench}");
+    assert!(["dns.servers", "dns.domain", "dns.search"].iter().all(|it| !bench.contains(it)));
 }
 
 #[test]
 fn names_in_a_hosts_own_files_need_no_wins() {
     let hosts = "127.0.0.1 localhost\n::1 localhost\n10.0.0.132 archive.corp.example archive\n";
-    for file in [("desk.txt", hosts), ("desk.lmhosts", "10.0.0.132 ARCHIVE#20")] {
-        let text = site(&[("desk.conf", DESK), file]);
-        assert_eq!(outcomes(&text, "desk"), [Fine, Misdirected, Fine], "{text}");
+    for file in [("bench.txt", hosts), ("bench.lmhosts", "10.0.0.132 ARCHIVE#20")] {
+        let text = site(&[("bench.conf", BENCH), file]);
+        assert_eq!(outcomes(&text, "bench"), [Fine, Misdirected, Fine], "{text}");
     }
     let windows = &mut SyntheticCapture::default();
     let text =
@@ -250,21 +250,21 @@ fn names_in_a_hosts_own_files_need_no_wins() {
 #[test]
 fn nss_wins_does_not_read_lmhosts() {
     let nsswitch = ("nsswitch.conf", "hosts: files dns wins");
-    let text = site(&[("desk.conf", DESK), nsswitch, ("desk.lmhosts", "10.0.0.132 ARCHIVE#20")]);
+    let text = site(&[("bench.conf", BENCH), nsswitch, ("bench.lmhosts", "10.0.0.132 ARCHIVE#20")]);
     let sockets = text.replace("distribution =", "by = \"sockets\"\ndistribution =");
-    assert_eq!([&text, &sockets].map(|it| outcomes(it, "desk")[2]), [Fine, NotFound]);
+    assert_eq!([&text, &sockets].map(|it| outcomes(it, "bench")[2]), [Fine, NotFound]);
 }
 
 #[test]
 fn files_are_assigned_by_stem_or_folder_even_if_anonymized() {
     let nameless = "[global]\nworkgroup = lab\nname resolve order = wins\n";
     for (conf, conf_text, hosts) in [
-        ("a.conf", DESK, "DESK.hosts"),
-        ("a.conf", DESK, "hosts-desk.txt"),
-        ("a.conf", DESK, "10.0.0.20.hosts"),
-        ("a.conf", DESK, r"C:\in\desk\Windows\System32\drivers\etc\hosts"),
-        ("all/a-smb.conf", DESK, "all/a-hosts"),
-        ("a/etc/samba/smb.conf", DESK, "a/etc/hosts"),
+        ("a.conf", BENCH, "BENCH.hosts"),
+        ("a.conf", BENCH, "hosts-bench.txt"),
+        ("a.conf", BENCH, "10.0.0.20.hosts"),
+        ("a.conf", BENCH, r"C:\in\bench\Windows\System32\drivers\etc\hosts"),
+        ("all/a-smb.conf", BENCH, "all/a-hosts"),
+        ("a/etc/samba/smb.conf", BENCH, "a/etc/hosts"),
         ("a/smb.conf", nameless, "a/hosts"),
     ] {
         let files = [(conf, conf_text), ("all/other.conf", OTHER), (hosts, "10.0.0.99 kiln")];
@@ -304,14 +304,14 @@ fn tagged_servers_are_used_together_and_not_assumed_to_replicate() {
             "[global]\nnetbios name = {name}\ninterfaces = 10.0.{host}/24\nwins server = {servers}\n"
         )
     };
-    let desk = conf("desk", "2.5", "a:10.0.1.2 b:10.0.1.3") + "netbios aliases = www\n";
+    let bench = conf("bench", "2.5", "a:10.0.1.2 b:10.0.1.3") + "netbios aliases = www\n";
     let (left, right) = (conf("left", "3.5", "10.0.1.2"), conf("right", "4.5", "10.0.1.3"));
-    let text = scenario(&read(&[("1", &desk), ("2", &left), ("3", &right)]));
-    assert_contains(entry(&text, "desk"), &["nbt.tags = [[\"wins-1\"], [\"wins-2\"]]", "WWW#20"]);
+    let text = scenario(&read(&[("1", &bench), ("2", &left), ("3", &right)]));
+    assert_contains(entry(&text, "bench"), &["nbt.tags = [[\"wins-1\"], [\"wins-2\"]]", "WWW#20"]);
     let pairs = impact(&text, "unchanged").pairs;
     let found = pairs.iter().filter(|it| !it.1.before.is_empty());
     let mut found =
         Vec::from_iter(found.map(|((host, name), _)| format!("{host} {}", name.text())));
     found.retain(|it| !it.to_lowercase().contains("made-up"));
-    assert_eq!(found, ["desk LEFT", "desk RIGHT", "left DESK", "right DESK"], "{text}");
+    assert_eq!(found, ["bench LEFT", "bench RIGHT", "left BENCH", "right BENCH"], "{text}");
 }
