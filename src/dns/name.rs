@@ -40,6 +40,16 @@ impl FromStr for DnsName {
 }
 
 impl DnsName {
+    /// Returns `true` if BIND's `check-names` accepts this name as the owner of an A record: every
+    /// label has only letters, digits and inner hyphens (RFC 1123 2.1). Active Directory's prefix
+    /// `gc._msdcs` is exempt.
+    pub fn is_host_name(&self) -> bool {
+        self.0.trim_start_matches("gc._msdcs.").split('.').all(|label| {
+            label.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
+                && label.trim_matches('-') == label
+        })
+    }
+
     /// Returns the name as dotted text.
     pub fn as_str(&self) -> &str {
         &self.0

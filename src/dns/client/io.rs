@@ -16,6 +16,8 @@ pub struct ResolverConfig {
     pub profile: ResolverProfile,
     /// DNS servers, the preferred one first.
     pub servers: Vec<Ipv4Addr>,
+    /// Whether the servers of a DHCP lease are ignored even if `servers` is empty.
+    pub ignores_leased_servers: bool,
     /// The primary suffix.
     pub domain: Option<DnsName>,
     /// The suffix search list, which is used instead of the primary suffix (Q162844).

@@ -27,7 +27,8 @@ impl ResolverState {
 
     /// Returns the configured DNS servers, or else those from the DHCP lease.
     pub(crate) fn servers(&self) -> &[Ipv4Addr] {
-        if self.config.servers.is_empty() { &self.leased_servers } else { &self.config.servers }
+        let is_leased = self.config.servers.is_empty() && !self.config.ignores_leased_servers;
+        if is_leased { &self.leased_servers } else { &self.config.servers }
     }
 
     /// Returns the primary DNS suffix, or else the domain from the DHCP lease.

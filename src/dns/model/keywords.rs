@@ -1,6 +1,6 @@
 //! The keys of DNS in scenario files.
 
-use crate::{NameSource, ResolverProfile};
+use crate::{DnsSoftware, NameSource, ResolverProfile};
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{ContributedKeys, Key, Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, parameters};
@@ -8,6 +8,10 @@ use winstorm_scenario::parameters::{EnumKind, Parameters, keyword_enum, paramete
 keyword_enum! { NameSource {
     "hosts" => HostsFile, "dns" => Dns, "llmnr" => Llmnr, "mdns" => Mdns, "netbios" => Netbios, "wins" => Wins,
     "broadcast" => Broadcast, "sockets" => Sockets,
+} }
+
+keyword_enum! { DnsSoftware {
+    "windows" => Windows, "bind" => Bind, "samba" => Samba, "dnsmasq" => Dnsmasq, "other" => Other,
 } }
 
 pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
@@ -38,8 +42,8 @@ static CLIENT: Spec = Spec {
             key(
                 "servers",
                 List(&HostOrAddress),
-                "The host's DNS servers, with the preferred server first. Default: the servers \
-                 from DHCP.",
+                "The host's DNS servers, with the preferred server first; `[]` means none. \
+                 Default: the servers from DHCP.",
             ),
             key(
                 "domain",
@@ -140,8 +144,21 @@ static SERVER: Spec = spec(
         ),
         key(
             "software",
-            Keyword(&["windows", "bind", "samba", "dnsmasq", "other"]),
-            "The program that serves DNS. Default: `windows`.",
+            DnsSoftware::KIND,
+            "The program that serves DNS. Only `windows` has GlobalNames and WINS lookup; `other` \
+             is a plain RFC 1035 server. Default: `other` on a Samba host, and otherwise `windows`.",
+        ),
+        key(
+            "check_names",
+            Switch,
+            "Whether an A record whose name is not a valid host name, such as one with an \
+             underscore, makes the server refuse the whole zone. Default: `true` for `bind`.",
+        ),
+        key(
+            "reaches_internet",
+            Switch,
+            "Whether a server without `forwarders` can reach the root servers or its provider. If \
+             not, a query for a name outside the zones fails after 10 s. Default: `true`.",
         ),
         key(
             "global_names_first",
@@ -181,8 +198,8 @@ static ZONE: Spec = Spec {
             key(
                 "dynamic_update",
                 Switch,
-                "Whether hosts may register their names by dynamic update. Default: `true` on \
-                 Windows 2000 and later.",
+                "Whether hosts may register their names by dynamic update. Default: `true` for \
+                 the DNS servers of Samba and of Windows 2000 and later.",
             ),
             key(
                 "ttl",

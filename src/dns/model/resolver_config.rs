@@ -59,6 +59,7 @@ pub(super) fn read_resolver(
         domain: table.get("domain").and_then(&mut name),
         search: table.items("search").iter().filter_map(name).collect(),
         servers: dns_addresses(builder, table.items("servers")),
+        ignores_leased_servers: table.get("servers").is_some(),
         code_page: builder.plan.code_page,
         hosts_file: hosts_file(builder, table.items("hosts_file")),
         profile,

@@ -6,7 +6,7 @@ use super::plan::DnsPlanExt;
 use super::resolver_config::read_resolver;
 use super::server::DnsService;
 use super::zones::{declare_aliases, dns_server, names_defined_by, short_names};
-use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
+use crate::{DnsName, DnsServerConfig, DnsSoftware, NameSource, ResolverConfig, Zone};
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::keyword_of;
@@ -134,6 +134,7 @@ fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> Strin
     let zone = |zone: &Zone| {
         let own = [
             Some(pluralize(zone.records.len() as u64, "record")),
+            zone.rejected_name.as_ref().map(|name| format!("not loaded because of {name}")),
             zone.dynamic_update.then(|| "dynamic update".into()),
             asks("unknown names to WINS at ", &zone.wins.servers),
         ];
@@ -143,7 +144,16 @@ fn describe_server(describer: &Describer<'_>, config: &DnsServerConfig) -> Strin
     let global = Some(config.global_names.len() as u64).filter(|&count| count > 0);
     let global = global.map(|count| format!("GlobalNames: {}", pluralize(count, "record")));
     let forwarders = asks("other names to ", &config.forwarders);
-    Vec::from_iter(config.zones.iter().map(zone).chain(global).chain(forwarders)).join("\n")
+    let offline = (!config.reaches_internet).then(|| "other names fail after 10 s".into());
+    let software = match config.software {
+        DnsSoftware::Windows => None,
+        DnsSoftware::Other => {
+            Some("a plain RFC 1035 server, without the quirks of any product".into())
+        }
+        known => Some(format!("software: {}", keyword_of(known))),
+    };
+    let zones = software.into_iter().chain(config.zones.iter().map(zone));
+    Vec::from_iter(zones.chain(global).chain(forwarders.or(offline))).join("\n")
 }
 
 fn describe_resolver(describer: &Describer<'_>, config: &ResolverConfig) -> String {

@@ -4,15 +4,17 @@ use super::keywords::CHANGE;
 use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
-use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
+use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData};
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
+use winstorm_scenario::parameters::Setting;
 use winstorm_scenario::{
-    HostProfile, HostRef, Keyword, PlanBuilder, Step, WorldPlan, table_keyword, unavailable_reason,
+    Diagnostic, HostProfile, HostRef, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
+    unavailable_reason,
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -52,12 +54,21 @@ pub(super) fn dns_server(
     {
         builder.report_error(node.span, "a DNS server needs a static address");
     }
+    let usual =
+        if version == HostProfile::Samba { DnsSoftware::Other } else { DnsSoftware::Windows };
+    let software = table.get("software").and_then(DnsSoftware::read).unwrap_or(usual);
     if let Some(span) = table.key_span("global_names") {
-        needs_global_names(builder, host, span);
+        needs_global_names(builder, host, software, span);
+    }
+    for key in ["global_names_first", "block_updates"] {
+        needs_windows(builder, software, "GlobalNames", table.key_span(key));
+    }
+    if !table.items("forwarders").is_empty() {
+        builder.warn_no_effect(table, "reaches_internet", "the server asks only its `forwarders`");
     }
     let mut zones: Vec<Zone> = Vec::new();
     for node in table.items("zones") {
-        match read_zone(builder, host, node.keys()) {
+        match read_zone(builder, host, software, node.keys()) {
             Some(zone) if zones.iter().any(|other| other.name == zone.name) => {
                 builder
                     .report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
@@ -69,19 +80,59 @@ pub(super) fn dns_server(
         let why = "GlobalNames is searched only for names in the server's own zones";
         builder.warn_no_effect(table, "global_names", why);
     }
-    DnsServerConfig {
+    let mut config = DnsServerConfig {
+        software,
+        check_names: table.switch("check_names").unwrap_or(software == DnsSoftware::Bind),
+        reaches_internet: table.switch("reaches_internet").unwrap_or(true),
         code_page: builder.plan.code_page,
         zones,
         forwarders: dns_addresses(builder, table.items("forwarders")),
         global_names: without_deleted(read_records(builder, table.inner("global_names"), None)),
         global_names_first: table.switch("global_names_first").unwrap_or(true),
         block_updates: table.switch("block_updates").unwrap_or(true),
+    };
+    config.load_zones();
+    for name in config.zones.iter().flat_map(|zone| &zone.rejected_name) {
+        warn_of_rejected_zone(builder, name, table.span("zones"));
+    }
+    config
+}
+
+fn warn_of_rejected_zone(builder: &mut PlanBuilder<'_>, name: &DnsName, span: Span) {
+    let message =
+        format!("the server refuses the whole zone, because `{name}` is not a valid host name");
+    let hint = "make the name an alias of a valid host name, or set `check_names = false`";
+    builder.out.warn(Diagnostic::new(span, message).hint(hint));
+}
+
+/// Warns that the setting at `span`, if there is one, has no effect unless `software` is Windows.
+fn needs_windows(
+    builder: &mut PlanBuilder<'_>,
+    software: DnsSoftware,
+    feature: &str,
+    span: Option<Span>,
+) {
+    if let Some(span) = span.filter(|_| software != DnsSoftware::Windows) {
+        let message = format!(
+            "{feature} has no effect: only the Windows DNS server supports it, and this server's \
+             `software` is `{}`",
+            keyword_of(software)
+        );
+        builder
+            .out
+            .warn(Diagnostic::new(span, message).hint("add the names to the zone's `records`"));
     }
 }
 
-fn needs_global_names(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
+fn needs_global_names(
+    builder: &mut PlanBuilder<'_>,
+    host: HostRef,
+    software: DnsSoftware,
+    span: Span,
+) {
     let version = builder.plan.group_of(host).profile;
-    if !matches!(version, HostProfile::Later(_)) {
+    needs_windows(builder, software, "GlobalNames", Some(span));
+    if software == DnsSoftware::Windows && !matches!(version, HostProfile::Later(_)) {
         let message = format!("{version} has no GlobalNames zone");
         builder.out.refuse(
             span,
@@ -91,7 +142,12 @@ fn needs_global_names(builder: &mut PlanBuilder<'_>, host: HostRef, span: Span) 
     }
 }
 
-fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
+fn read_zone(
+    builder: &mut PlanBuilder<'_>,
+    host: HostRef,
+    software: DnsSoftware,
+    table: &Table,
+) -> Option<Zone> {
     let mut zone = Zone::new(dns_name(builder, table.text("name")?, table.span("name"))?);
     if is_global(&zone.name) {
         let hint = "use the server's `global_names` key instead";
@@ -104,7 +160,13 @@ fn read_zone(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Opt
             "dynamic update requires Windows 2000 or later",
         );
     }
-    zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
+    if table.is_on("dynamic_update") && software == DnsSoftware::Dnsmasq {
+        builder
+            .report_error(table.span("dynamic_update"), "dnsmasq does not support dynamic update");
+    }
+    needs_windows(builder, software, "WINS lookup", table.key_span("wins"));
+    let is_usual = takes_updates && matches!(software, DnsSoftware::Windows | DnsSoftware::Samba);
+    zone.dynamic_update = table.switch("dynamic_update").unwrap_or(is_usual);
     zone.records = without_deleted(read_records(builder, table.inner("records"), Some(&zone.name)));
     zone.ttl = table.value("ttl").unwrap_or(zone.ttl);
     zone.forwarders = dns_addresses(builder, table.items("forwarders"));
@@ -181,7 +243,9 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             (None, _) => {
                 builder.report_error(table.span("server"), format!("`{name}` has no `dns_server`"))
             }
-            (Some(_), None) => needs_global_names(builder, server, table.span("zone")),
+            (Some(&DnsServerConfig { software, .. }), None) => {
+                needs_global_names(builder, server, software, table.span("zone"))
+            }
             (Some(config), Some(zone))
                 if config.zones.iter().any(|it| it.name == *zone && it.forwarders.is_empty()) => {}
             (Some(_), Some(zone)) => {
@@ -191,6 +255,25 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }
     let records = read_records(builder, table.inner("records"), zone.as_ref());
     let wins = table.get("wins").map(|node| builder.addresses_of(node.items()));
+    for &server in &servers {
+        let Some(&DnsServerConfig { software, check_names, .. }) =
+            builder.plan.dns_server_of(server)
+        else {
+            continue;
+        };
+        let adds_wins = wins.as_ref().is_some_and(|all| !all.is_empty());
+        needs_windows(
+            builder,
+            software,
+            "WINS lookup",
+            table.key_span("wins").filter(|_| adds_wins),
+        );
+        for (name, data) in records.iter().filter(|_| check_names && zone.is_some()) {
+            if matches!(data, ZoneData::Addresses(all) if !all.is_empty()) && !name.is_host_name() {
+                warn_of_rejected_zone(builder, name, table.span("records"));
+            }
+        }
+    }
     let describe = |(name, data)| format!("{name} {}", describe_record(data));
     let mut changes = Vec::from_iter(records.iter().map(describe));
     match &wins {
@@ -228,6 +311,7 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             };
             own.extend(records.clone());
             *own = without_deleted(std::mem::take(own));
+            config.load_zones();
         };
         if unavailable_reason(host, context.world).is_none() {
             context.world.with(host.id(), context.sched, |it: &mut DnsService, _| {

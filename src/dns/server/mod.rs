@@ -1,10 +1,10 @@
-//! A model of the Windows DNS server, limited to resolving names to addresses.
+//! A model of a DNS server, limited to resolving names to addresses.
 
 mod pending;
 mod replicas;
 mod zone;
 
-pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
+pub use zone::{DnsServerConfig, DnsSoftware, WinsLookup, Zone, ZoneData};
 
 pub(crate) use zone::{Authority, Source};
 
@@ -20,8 +20,10 @@ use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::ttl_seconds;
 
-/// How long to wait for a forwarder's response (ForwardingTimeout).
+/// How long Windows waits for a forwarder's response (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
+/// How long a server tries to resolve a name before it fails, as measured with BIND and Samba.
+const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 /// The maximum length of an alias chain. A longer chain is treated as a loop.
 const ALIASES_MAX: usize = 8;
 /// The maximum number of unanswered requests that this server may have sent to forwarders and WINS
@@ -66,6 +68,8 @@ pub enum UpdateRefusal {
     GlobalName,
     #[error("the name is an alias")]
     Alias,
+    #[error("the name is not a valid host name")]
+    BadName,
     #[error("the zone is full")]
     Full,
 }
@@ -120,12 +124,18 @@ impl DnsServer {
             }
             Source::Forwarders(all) => {
                 let servers = eligible_forwarders(all, &client);
-                (UpstreamKind::Forward(DnsBody::Query), servers, FORWARDER_TIMEOUT)
+                let timeout = match (self.config.software, servers.len() as u64) {
+                    (DnsSoftware::Windows, 1..) => FORWARDER_TIMEOUT,
+                    (_, count) => RECURSION_TIMEOUT / count.max(1),
+                };
+                (UpstreamKind::Forward(DnsBody::Query), servers, timeout)
             }
         };
         match self.cache.get(&name, now) {
             Some(cached) => answer(client, cached, out),
-            None if servers.is_empty() => answer(client, no_such_name(0), out),
+            None if servers.is_empty() && self.config.reaches_internet => {
+                answer(client, no_such_name(0), out)
+            }
             None => {
                 let waiting = vec![client];
                 self.start(Upstream { name, kind, servers, timeout, due: now, waiting }, now, out);
@@ -167,6 +177,9 @@ impl DnsServer {
             _ if is_blocked && !is_replica => {
                 return refuse(client, UpdateRefusal::GlobalName, out);
             }
+            _ if self.config.check_names && !name.is_host_name() => {
+                return refuse(client, UpdateRefusal::BadName, out);
+            }
             Some(ZoneData::Alias(_)) => return refuse(client, UpdateRefusal::Alias, out),
             None if zone.records.len() >= RECORDS_MAX => {
                 return refuse(client, UpdateRefusal::Full, out);
@@ -191,7 +204,13 @@ impl DnsServer {
             waiting.append(&mut request.waiting);
         } else if self.pending.len() < WAITING_MAX {
             self.last_id = self.last_id.wrapping_add(1);
-            self.try_next(self.last_id, request, now, out);
+            if request.servers.is_empty() {
+                // The request goes to the Internet, which does not respond.
+                request.due = now + request.timeout;
+                self.pending.insert(self.last_id, request);
+            } else {
+                self.try_next(self.last_id, request, now, out);
+            }
         }
     }
 

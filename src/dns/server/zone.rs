@@ -5,6 +5,21 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
 
+/// The program that serves DNS. `docs/dns.md` lists the measurements behind the differences.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum DnsSoftware {
+    /// Microsoft's server, the only one with GlobalNames and WINS lookup.
+    Windows,
+    /// BIND 9, as the primary server of its zones.
+    Bind,
+    /// The internal DNS server of a Samba domain controller.
+    Samba,
+    /// dnsmasq, with its local names written as zones.
+    Dnsmasq,
+    /// A plain RFC 1035 server, without the quirks of any product.
+    Other,
+}
+
 /// The records that a zone holds for one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ZoneData {
@@ -48,6 +63,9 @@ pub struct Zone {
     pub forwarders: Vec<Ipv4Addr>,
     /// The zone's WINS record.
     pub wins: WinsLookup,
+    /// The name whose A record keeps the server from loading the zone, as of the last call of
+    /// [`DnsServerConfig::load_zones`].
+    pub rejected_name: Option<DnsName>,
 }
 
 impl Zone {
@@ -60,6 +78,7 @@ impl Zone {
             dynamic_update: true,
             replicas: Vec::new(),
             forwarders: Vec::new(),
+            rejected_name: None,
             wins: WinsLookup {
                 servers: Vec::new(),
                 timeout: SimDuration::from_secs(2),
@@ -72,11 +91,17 @@ impl Zone {
 /// The persistent configuration and zone data of a DNS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsServerConfig {
+    pub software: DnsSoftware,
+    /// Whether the owner of every A record must be a valid host name (BIND's `check-names`).
+    pub check_names: bool,
+    /// Whether a query that leaves the simulated network is answered. If so, the answer is an
+    /// immediate "no such name".
+    pub reaches_internet: bool,
     /// The code page in which labels are converted to NetBIOS names for WINS lookups.
     pub code_page: CodePage,
     pub zones: Vec<Zone>,
-    /// The servers queried, in order, for names outside `zones`. If there are none, such names do
-    /// not exist.
+    /// The servers queried, in order, for names outside `zones`. If there are none, such queries
+    /// leave the simulated network.
     pub forwarders: Vec<Ipv4Addr>,
     /// The GlobalNames zone, keyed by single label (cc816610).
     pub global_names: SortedMap<DnsName, ZoneData>,
@@ -104,6 +129,19 @@ pub(crate) enum Authority<'a> {
 }
 
 impl DnsServerConfig {
+    /// Applies the rules of the server's software to the zones. Call this after changing them.
+    pub fn load_zones(&mut self) {
+        if self.software != DnsSoftware::Windows {
+            self.global_names.clear();
+            self.zones.iter_mut().for_each(|zone| zone.wins.servers.clear());
+        }
+        for zone in self.zones.iter_mut().filter(|_| self.check_names) {
+            let mut owners =
+                zone.records.iter().filter(|it| matches!(it.1, ZoneData::Addresses(_)));
+            zone.rejected_name = owners.find(|it| !it.0.is_host_name()).map(|it| it.0.clone());
+        }
+    }
+
     /// Returns the authority for `name`, as given by the most specific zone that contains it.
     pub(crate) fn authority(&self, name: &DnsName) -> Authority<'_> {
         let enclosing = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
@@ -125,6 +163,9 @@ impl DnsServerConfig {
             Authority::Zone(index) => &self.zones[index],
             Authority::Forwarders(forwarders) => return Source::Forwarders(forwarders),
         };
+        if zone.rejected_name.is_some() {
+            return Source::Local(DnsAnswer::failed());
+        }
         let is_at_top = name.parent().as_ref() == Some(&zone.name);
         let applies = |data: &&ZoneData| {
             is_at_top && !is_target && !matches!(data, ZoneData::Alias(to) if to == name)

@@ -181,9 +181,12 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains a trail on which a forwarder or WINS server did not respond, or that is a loop.
-    /// Returns `false` for any other trail.
+    /// Explains a trail on which a forwarder or WINS server did not respond, that is a loop, or
+    /// that ends in a zone that is not loaded. Returns `false` for any other trail.
     pub(super) fn delayed_upstream(&mut self, trail: &Trail, period: (SimTime, SimTime)) -> bool {
+        if self.rejected_zone(trail) {
+            return true;
+        }
         let &Trail { server, ref name, .. } = trail;
         let wins = self.history.wins.get(&(server, name.clone()));
         let has_answer =

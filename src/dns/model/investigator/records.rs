@@ -17,6 +17,7 @@ use winstorm_scenario::{HostRef, Port, Unreachable};
 
 /// A period that includes the latest attempt of a host that keeps retrying its dynamic update.
 const RETRY_PERIOD: SimDuration = SimDuration::from_mins(6);
+const CHECK_NAMES: &str = "dns_server.check_names";
 
 /// Returns a record's data in scenario syntax.
 fn record_value(data: &ZoneData) -> String {
@@ -33,6 +34,9 @@ fn global_key(name: &DnsName) -> String {
 impl Case<'_, '_> {
     /// Explains why the zone at the end of `trail` has no record of the name.
     pub(super) fn missing_record(&mut self, trail: &Trail) {
+        if self.rejected_zone(trail) {
+            return;
+        }
         let &Trail { server, ref name, .. } = trail;
         let (index, who) =
             (self.zone_of(server, name).expect("the trail ends in a zone"), self.name(server));
@@ -114,6 +118,26 @@ impl Case<'_, '_> {
                 ),
             }
         }
+    }
+
+    /// Reports that the server at the end of `trail` refused to load the zone. Returns `false` if
+    /// it did not.
+    pub(super) fn rejected_zone(&mut self, trail: &Trail) -> bool {
+        let server = trail.server;
+        let zone =
+            self.zone_of(server, &trail.name).map(|it| &self.server(server).config.zones[it]);
+        let Some((zone, name)) = zone.and_then(|it| Some((&it.name, it.rejected_name.as_ref()?)))
+        else {
+            return false;
+        };
+        let summary = format!(
+            "{} has not loaded the zone {zone}, because {name} has an A record but is not a valid \
+             host name.",
+            self.name(server)
+        );
+        let blame = Blame::key(CHECK_NAMES).wanted("false".to_string());
+        self.blame(server, "dns.invalid-host-name", summary, blame);
+        true
     }
 
     /// Reports the first alias on `trail` if it does not lead to the owner of the name. Returns
@@ -385,6 +409,9 @@ impl Case<'_, '_> {
                 "dns.update-blocked",
                 Blame::key("dns_server.block_updates").wanted("false".to_string()),
             ),
+            UpdateRefusal::BadName => {
+                ("dns.invalid-host-name", Blame::key(CHECK_NAMES).wanted("false".to_string()))
+            }
             UpdateRefusal::Alias => {
                 let key = self.record_key(server, name).expect("the alias is in a zone");
                 ("dns.update-of-alias", Blame::key(key))
