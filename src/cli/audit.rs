@@ -14,7 +14,8 @@ const BUFFER_BYTES: usize = 1 << 16;
                         clients depend on WINS; 1 the captures contain no packet for port 137; 2 \
                         a file is missing or is not a capture; 4 system error.")]
 pub(super) struct AuditArguments {
-    /// Captures of one network: pcap files, pcapng files, or recordings from `serve wins --record`.
+    /// Captures of one network: pcap, pcapng or Network Monitor files, which may be compressed with
+    /// gzip, recordings from `serve wins --record`, or folders that contain such files.
     #[arg(required = true, value_name = "CAPTURE")]
     captures: Vec<PathBuf>,
     /// Print the complete results as one JSON object.

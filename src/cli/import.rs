@@ -23,7 +23,7 @@ use winstorm_wire::CodePage;
 /// million records in the most verbose export format.
 const EXPORT_LEN_MAX: u64 = 512 << 20;
 /// Number of leading bytes needed to recognize a capture.
-const MAGIC_LEN: u64 = 16;
+const MAGIC_LEN: u64 = traffic::MAGIC_LEN;
 
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \

@@ -8,6 +8,7 @@ mod addresses;
 mod names;
 
 use super::facts::*;
+use crate::model::is_public_resolver;
 use addresses::Renumbering;
 use names::Pseudonyms;
 use std::net::Ipv4Addr;
@@ -127,6 +128,8 @@ impl Anonymize for ScopeId {
 impl Anonymize for Ipv4Addr {
     fn hide(&mut self, anonymizer: &mut Anonymizer) {
         match anonymizer.is_learning {
+            // The model recognizes these addresses, and they do not identify the network.
+            _ if is_public_resolver(*self) => {}
             true => anonymizer.addresses.learn(*self, 32),
             false => *self = anonymizer.addresses.of(*self),
         }

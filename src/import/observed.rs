@@ -73,6 +73,9 @@ impl Export {
         }
         if let Some(first) = files.first_mut() {
             first.zones = zones(seen, &first.cite_file());
+            for remark in &seen.remarks {
+                first.warn_about(ExportWarningKind::Warning, remark.text, remark.subjects.clone());
+            }
         }
         let mut databases = SortedMap::new();
         for it in seen.records.values() {

@@ -85,7 +85,7 @@ fn user_names_are_printed_only_on_request_and_csv_formulas_are_escaped() {
 fn bad_files_are_reported() {
     assert_contains(&command(2, b"", &[]), &["the file is empty"]);
     assert_contains(&command(2, b"\x1f\x8b\x08\0", &[]), &["compressed; extract it"]);
-    assert_contains(&command(2, b"GMBU and more", &[]), &["not in pcap or pcapng format"]);
+    assert_contains(&command(2, b"TRSNIFF data", &[]), &["editcap -T ether IN OUT"]);
     assert_contains(&output_of(2, &["audit", "nowhere.pcap"]), &["cannot read nowhere.pcap"]);
     assert_contains(
         &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
@@ -139,8 +139,8 @@ fn duration_excludes_overlaps_and_clock_jumps_and_a_shared_address_is_reported()
     });
     let seen = seen(&[&one, &other]);
     assert_eq!(seen.span.secs(), 5);
-    assert_contains(&seen.notes.concat(), &["1 jump of more than a week"]);
-    assert_contains(&seen.notes.concat(), &["10.0.0.10 (NORTH and SOUTH)"]);
+    assert_contains(&format!("{:?}", seen.remarks), &["jumps of more than a week"]);
+    assert_contains(&format!("{:?}", seen.remarks), &["10.0.0.10 (NORTH and SOUTH)"]);
 }
 
 #[test]

@@ -139,7 +139,9 @@ impl<'a> AuditedClient<'a> {
         let mut client = AuditedClient { address, host, dependence, questions, needed_by: 0 };
         client.dependence = match client.questions.first().map(|worst| worst.verdict) {
             Some(verdict) if verdict.depends() => Dependence::Depends,
-            Some(NameVerdict::Differs | NameVerdict::NoAnswerSeen) => Dependence::Unclear,
+            Some(NameVerdict::Differs | NameVerdict::NoAnswerSeen | NameVerdict::DnsTruncated) => {
+                Dependence::Unclear
+            }
             _ if !host.wins_servers.is_empty() || !client.servers_by_dhcp().is_empty() => {
                 Dependence::Configured
             }

@@ -104,6 +104,8 @@ impl WinsAudit<'_> {
             "servers": Value::from_iter(servers),
             "noise": Value::from_iter(noise),
             "notes": self.notes(),
+            "unread": self.seen.notes,
+            "unread_packets": self.seen.unread_packets,
         })
     }
 
@@ -153,6 +155,7 @@ fn outcome(way: &SeenAnswers) -> Option<String> {
         _ if way.is_found() => {
             Some(Vec::from_iter(way.addresses.iter().map(Ipv4Addr::to_string)).join(" "))
         }
+        _ if way.is_incomplete => Some("response truncated".into()),
         _ if way.denied => Some("name not found".into()),
         0 => None,
         _ => Some("no response seen".into()),

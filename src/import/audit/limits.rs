@@ -8,13 +8,16 @@ use winstorm_base::figures::duration;
 
 /// The default name renewal interval of WINS servers since Windows NT 4.0.
 const RENEWAL_INTERVAL: SimDuration = SimDuration::from_days(6);
-const FILTER: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
+/// The capture filter for untagged frames.
+const PORTS: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
 
 impl WinsAudit<'_> {
     pub(super) fn notes(&self) -> Vec<String> {
         let (seen, mut notes) = (self.seen, self.seen.notes.clone());
+        notes.extend(seen.remarks.iter().map(|it| format!("{}: {}", it.subjects, it.text)));
         if !self.has_evidence() {
-            notes.push(format!("capture traffic on the WINS servers with the filter `{FILTER}`"));
+            let filter = format!("({PORTS}) or (vlan and ({PORTS}))");
+            notes.push(format!("capture traffic on the WINS servers with the filter `{filter}`"));
             return notes;
         }
         let granted = seen.servers.values().filter_map(|server| server.renewal_interval).max();

@@ -13,5 +13,5 @@ mod text;
 mod verdict;
 
 pub use clients::WinsAudit;
-pub(crate) use tasks::fits_dns;
+pub(crate) use tasks::{UNDERSCORE_ADVICE, fits_dns};
 pub(crate) use verdict::{NameVerdict, is_through_dns};

@@ -13,6 +13,10 @@ use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// How to add a name with an underscore to DNS, as measured with BIND 9.18.
+pub(crate) const UNDERSCORE_ADVICE: &str = "add it to DNS as an alias (CNAME) of a valid host name, \
+     because an A record of that name makes a BIND primary refuse the whole zone";
+
 /// An item on the to-do list.
 #[derive(serde::Serialize, Debug)]
 pub(super) struct AuditTask {
@@ -93,6 +97,11 @@ impl WinsAudit<'_> {
                     "add that DNS suffix to these clients, and make sure that they query DNS";
                 ("suffix", format!("{name} ({at}) is in DNS as {full}; {advice}."))
             }
+            (NameTask::PutInDns, None)
+                if name.contains('_') && fits_dns(name.replace('_', "-").as_bytes()) =>
+            {
+                ("rename", format!("{name} ({at}) has an underscore: {UNDERSCORE_ADVICE}."))
+            }
             (NameTask::PutInDns, None) if !fits_dns(question.name.base()) => {
                 let advice = "rename the computer, and add the new name to DNS";
                 ("rename", format!("{name} ({at}) is not a valid DNS host name; {advice}."))
@@ -121,7 +130,7 @@ impl WinsAudit<'_> {
         }
     }
 
-    fn last_tasks(&self) -> [Option<AuditTask>; 6] {
+    fn last_tasks(&self) -> [Option<AuditTask>; 7] {
         let is_silent = |server| {
             self.seen.servers.get(&server).is_some_and(|it| it.requests > 0 && it.answers == 0)
         };
@@ -138,8 +147,14 @@ impl WinsAudit<'_> {
             self.for_clients(
                 "dead-names",
                 "Find the programs that query names unknown to WINS. Once the server is stopped, \
-                 each of these lookups takes 4.5 s longer.",
-                |client| client.questions.iter().any(is_dead),
+                 each of these lookups takes 4.5 s longer on Windows.",
+                |client| !is_samba(client) && client.questions.iter().any(is_dead),
+            ),
+            self.for_clients(
+                "dead-names",
+                "Find the programs that query names unknown to WINS. Once the server is stopped, \
+                 Samba waits 2 s for it, and then skips it for 10 min.",
+                |client| is_samba(client) && client.questions.iter().any(is_dead),
             ),
             self.for_clients(
                 "p-node",
@@ -181,6 +196,10 @@ impl WinsAudit<'_> {
             self.clients.iter().filter(|it| concerns(it)).map(|it| it.address).collect();
         (!clients.is_empty()).then(|| AuditTask { kind, text: text.into(), clients })
     }
+}
+
+fn is_samba(client: &AuditedClient<'_>) -> bool {
+    client.host.system().is_some_and(|it| it.profile == Some("samba"))
 }
 
 fn is_dead(question: &EvaluatedQuestion<'_>) -> bool {

@@ -61,7 +61,7 @@ impl AuditText<'_> {
             _ if !audit.has_evidence() => {
                 "The capture has too little data to show which clients depend on WINS".into()
             }
-            0 if unclear > 0 => {
+            0 if unclear > 0 || !seen.notes.is_empty() => {
                 format!("The capture does not show whether any of {all} depends on WINS")
             }
             0 => format!("No dependence on WINS seen in {all}"),
@@ -74,6 +74,11 @@ impl AuditText<'_> {
             if count > 0 && audit.has_evidence() {
                 answer += &format!("; {} {what}", grouped(count));
             }
+        }
+        match seen.unread_packets {
+            _ if seen.notes.is_empty() => {}
+            0 => answer += "; part of the traffic was not read",
+            count => answer += &format!("; {} not read", pluralize(count, "packet")),
         }
         self.line("", &format!("{answer}."));
         let names = abbreviate_list(seen.files.iter().map(|file| &file.name));

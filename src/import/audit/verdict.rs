@@ -20,6 +20,8 @@ pub(crate) enum NameVerdict {
     Differs,
     /// WINS was queried, but the capture has no response.
     NoAnswerSeen,
+    /// WINS answered, and the response from DNS is truncated.
+    DnsTruncated,
     /// A broadcast, LLMNR or mDNS found the name, which works only within a subnet.
     SubnetOnly,
     /// WINS does not know the name, and nothing else answered.
@@ -44,6 +46,9 @@ impl NameVerdict {
             Some(rule) => NameVerdict::Noise(rule),
             _ if question.is_for_dns && wins.is_found() => NameVerdict::OnlyWins,
             _ if is_through_dns(seen, name, dns) => NameVerdict::ThroughDns,
+            _ if dns.is_incomplete && wins.is_found() && !dns.agrees_with(wins) => {
+                NameVerdict::DnsTruncated
+            }
             _ if dns.is_found() && wins.is_found() && !dns.agrees_with(wins) => {
                 NameVerdict::Differs
             }
@@ -74,6 +79,9 @@ impl NameVerdict {
             NameVerdict::Differs => ("differs", "WINS and DNS differ"),
             NameVerdict::NoAnswerSeen => {
                 ("no-answer-seen", "WINS was queried, but no response was seen")
+            }
+            NameVerdict::DnsTruncated => {
+                ("dns-truncated", "WINS resolved it, and the DNS response is truncated")
             }
             NameVerdict::SubnetOnly => {
                 ("subnet-only", "resolved without WINS, but only on this subnet")

@@ -2,8 +2,8 @@
 
 use super::lines::{LineIssue, lines};
 use super::{
-    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
-    wins_dat, winsdmp, zone,
+    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, named_conf, netsh,
+    samba_dns, smb_conf, tdb, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use thiserror::Error;
@@ -73,11 +73,13 @@ type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export)
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
 /// a tie, the format listed later wins.
-const FORMATS: [TextFormat; 13] = [
+const FORMATS: [TextFormat; 15] = [
     ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", Writer::Hand, zone::is_typical, zone::read),
     ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
     ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
+    ("named.conf", Writer::Hand, named_conf::is_typical, named_conf::read),
+    ("samba-tool DNS listing", Writer::Command, samba_dns::is_typical, samba_dns::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
     ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),

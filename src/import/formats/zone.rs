@@ -15,12 +15,18 @@ const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSK
 /// Zone name used when none can be determined (RFC 2606).
 const FALLBACK_ZONE_NAME: &str = "zone.example";
 
+/// The issue for a record that does not affect the resolution of short names.
+pub(super) const UNUSED_TYPE: LineIssue =
+    LineIssue::left_out("only A, CNAME, WINS and domain controller SRV records are imported");
+
 /// Parser state carried from one line of a zone file to the next.
 #[derive(Default)]
 struct ZoneParser {
     origin: Option<String>,
     /// Fully qualified owner name of the previous record.
     owner: Option<String>,
+    /// The DNS server that wrote the file, if its header shows that.
+    software: Option<&'static str>,
 }
 
 pub(super) fn is_typical(line: &str) -> bool {
@@ -39,6 +45,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let (mut file, mut all) = (ZoneParser::default(), lines(text));
     while let Some(line) = all.next() {
         let mut entry = before_comment(line.text, ';').to_string();
+        file.software = file.software.or(file.software_shown_by(line.text));
         if entry.is_empty() {
             file.origin = zone_name_from_comment(line.text).or(file.origin);
             continue;
@@ -79,7 +86,7 @@ fn zone_name_from_comment(comment: &str) -> Option<String> {
 
 /// Guesses the zone name from the file name (`corp.example.dns`, `db.corp.example`), or else from
 /// the domain of the `primary` server.
-fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
+pub(super) fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
     let mut stem = file.trim_start_matches("db.");
     for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
         stem = stem.trim_end_matches(ending);
@@ -91,6 +98,19 @@ fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
 }
 
 impl ZoneParser {
+    /// Returns the DNS server that writes `line` into the header of its zone files, if only one
+    /// does. Ordinary records and directives prove nothing.
+    fn software_shown_by(&self, line: &str) -> Option<&'static str> {
+        match line.split_whitespace().take(12).collect::<Vec<_>>()[..] {
+            [";", "Zone", "version:", _] | [";", "Time:", .., "UTC"] => Some("windows"),
+            [";", "Database", "file", _, "for" | "in", _, _] => Some("windows"),
+            [";", "Zone", "dump", "of", _] | [";", "BIND", "version", ..] => Some("bind"),
+            // BIND saves a zone relative to the root, and spells out the TTL in a comment.
+            ["$TTL", _, ";", _, _, ..] if self.origin.as_deref() == Some("") => Some("bind"),
+            _ => None,
+        }
+    }
+
     fn qualify(&self, name: &str) -> String {
         match (name.strip_suffix('.'), self.origin.as_deref().unwrap_or_default()) {
             (Some(full), _) => full.to_string(),
@@ -135,11 +155,20 @@ impl ZoneParser {
         // A zone transfer ends by repeating its SOA record, which must not start a new zone.
         if export.zones.last().is_none_or(|zone| is_soa && zone.name != owner) {
             let name = dns_name(&if is_soa { owner.clone() } else { self.qualify("@") })?;
-            export.zones.push(ZoneFact { at: at.clone(), name, ..Default::default() });
+            export.zones.push(ZoneFact {
+                at: at.clone(),
+                name,
+                software: self.software,
+                ..Default::default()
+            });
         }
         let zone = export.zones.last_mut().expect("the first record adds a zone");
         zone.dynamic_update |= rest.iter().any(|word| is_age(word));
-        self.read_record(at, &owner, kind, data, zone)
+        let outcome = self.read_record(at, &owner, kind, data, zone);
+        if zone.dynamic_update || zone.wins.is_some() {
+            zone.software = Some("windows");
+        }
+        outcome
     }
 
     fn read_record(
@@ -166,8 +195,7 @@ impl ZoneParser {
                 zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
             }
             _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
-                let why = "only A, CNAME, WINS and domain controller SRV records are imported";
-                return Err(LineIssue::left_out(why));
+                return Err(UNUSED_TYPE);
             }
             _ if owner.starts_with('*') => {
                 return Err(LineIssue::warning("wildcards are not simulated"));
@@ -184,6 +212,12 @@ impl ZoneParser {
             ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
             ("cname", [target]) => {
                 zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
+            }
+            ("type65281", _) if zone.software == Some("bind") => {
+                return Err(LineIssue::warning(
+                    "BIND ignores this WINS record, but the Windows primary server uses it; import \
+                     the primary's zone file as well",
+                ));
             }
             ("wins" | "type65281", _) if is_top => {
                 let record = parse_wins_record(at, data);

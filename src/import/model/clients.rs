@@ -178,7 +178,10 @@ impl ImportedNetwork {
     fn configure_dns(&self, host: &mut ImportedHost, lease: &OptionFacts, zone: Option<&String>) {
         let own = &mut host.options;
         host.search.retain(|it| is_dns_name(it));
-        own.dns = manual_servers(own.dns.take(), &lease.dns);
+        // An empty list means that the host asks none of the site's servers, whatever its lease says.
+        if own.dns.as_ref().is_some_and(|it| !it.is_empty()) {
+            own.dns = manual_servers(own.dns.take(), &lease.dns);
+        }
         own.domain.take_if(|it| Some(&*it) == lease.domain.as_ref());
         let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
         if own.domain.is_none() && lease.domain.is_none() && host.search.is_empty() {
@@ -221,10 +224,17 @@ impl ImportedNetwork {
         host.guessed.insert("profile", why);
     }
 
-    /// Returns `true` if the DNS server that hosts the zones supports the GlobalNames zone.
+    /// Returns `true` if the sources show that the DNS server that hosts the zones supports the
+    /// GlobalNames zone.
     pub(crate) fn can_have_global_names(&self) -> bool {
         let profile = self.dns_servers.first().and_then(|it| self.machines[it].profile);
-        profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
+        let is_certain = self
+            .dns_servers
+            .iter()
+            .all(|it| !self.machines[it].guessed.contains_key("dns_server.software"));
+        is_certain
+            && self.dns_software == Some("windows")
+            && profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
     }
 
     /// Assigns each host and subnet its identifier in the scenario file.

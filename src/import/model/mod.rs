@@ -13,6 +13,7 @@ mod zones;
 
 pub(super) use network::*;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
+pub(super) use zones::is_public_resolver;
 
 use super::facts::{Export, MachineRef};
 use winstorm_wire::CodePage;

@@ -37,6 +37,9 @@ pub(crate) struct ImportedNetwork {
     pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,
     /// The DNS servers. The first hosts the zones, and the others forward to it.
     pub dns_servers: Vec<Ipv4Addr>,
+    /// The program on the first DNS server, if a source shows it, as a value of a scenario's
+    /// `dns_server.software`.
+    pub dns_software: Option<&'static str>,
     pub zones: SortedMap<String, ImportedZone>,
     pub global_names: SortedMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,

@@ -8,10 +8,28 @@ use crate::facts::{
     Citation, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_dns::{CONTROLLERS, DnsName};
 
 const GLOBAL_NAMES: &str = "globalnames";
+
+/// The /24 networks of well-known public resolvers: Cloudflare, Level 3, Google, Comodo, Quad9,
+/// NextDNS, UltraDNS, Control D, Yandex, AdGuard, 114DNS, DNSPod, CleanBrowsing, OpenDNS and AliDNS.
+#[rustfmt::skip]
+const PUBLIC_RESOLVERS: &[[u8; 3]] = &[
+    [1, 0, 0], [1, 1, 1], [4, 2, 2], [8, 8, 4], [8, 8, 8], [8, 20, 247], [8, 26, 56], [9, 9, 9],
+    [149, 112, 112], [45, 90, 28], [45, 90, 30], [64, 6, 64], [64, 6, 65], [76, 76, 2],
+    [76, 76, 10], [77, 88, 8], [94, 140, 14], [94, 140, 15], [114, 114, 114], [114, 114, 115],
+    [119, 29, 29], [185, 228, 168], [185, 228, 169], [208, 67, 220], [208, 67, 222], [223, 5, 5],
+    [223, 6, 6],
+];
+
+/// Returns `true` if `address` is a well-known public DNS resolver, which knows none of a site's
+/// names.
+pub(crate) fn is_public_resolver(address: Ipv4Addr) -> bool {
+    PUBLIC_RESOLVERS.iter().any(|network| address.octets().starts_with(network))
+}
 
 /// Returns `true` if a scenario parses `text` as exactly this DNS name.
 pub(super) fn is_dns_name(text: &str) -> bool {
@@ -112,24 +130,50 @@ impl ImportedNetwork {
     pub(super) fn add_dns_servers(&mut self, exports: &[Export]) {
         let addresses = self.machines.keys().chain(self.subnets.keys());
         let own = SortedSet::from_iter(addresses.map(|it| it.octets()[0]));
-        // An ISP's DNS server knows none of the network's names.
-        let is_own =
-            |it: &Ipv4Addr| is_usable(*it) && (it.is_private() || own.contains(&it.octets()[0]));
+        let is_near = |it: &Ipv4Addr| it.is_private() || own.contains(&it.octets()[0]);
+        let is_own = |it: &Ipv4Addr| is_usable(*it) && !is_public_resolver(*it);
         let lookups = exports.iter().flat_map(|it| &it.lookups);
         let wins_clients = lookups.filter(|it| it.is_for_dns).map(|it| it.client);
         let mut named = Vec::from_iter(wins_clients.filter(is_own));
         let asks_wins = named.first().copied();
         let scopes =
             self.subnets.values_mut().filter_map(|it| Some(&mut it.dhcp.as_mut()?.1.options));
-        for OptionFacts { dns, domain, .. } in
-            scopes.chain(self.machines.values_mut().map(|it| &mut it.options))
+        // A capture shows a host's DNS servers in no particular order.
+        let hosts =
+            self.machines.values_mut().map(|it| (!it.stated_settings.is_empty(), &mut it.options));
+        let mut dropped = SortedSet::new();
+        for (is_ordered, OptionFacts { dns, domain, .. }) in
+            scopes.map(|it| (true, it)).chain(hosts)
         {
-            dns.iter_mut().for_each(|all| all.retain(is_own));
+            if let Some(all) = dns {
+                dropped.extend(all.iter().copied().filter(|it| is_public_resolver(*it)));
+                // The first server's "no such name" is final, so the others are never asked.
+                if is_ordered && all.first().is_some_and(|it| is_public_resolver(*it)) {
+                    all.clear();
+                }
+                all.retain(is_own);
+            }
             domain.take_if(|it| !is_dns_name(it) || it == GLOBAL_NAMES);
             named.extend(dns.iter().flatten());
             if let Some(domain) = domain.as_ref().filter(|_| dns.is_some()) {
                 self.zones.entry(domain.clone()).or_default();
             }
+        }
+        if !dropped.is_empty() {
+            self.findings.caveats.push(format!(
+                "public DNS resolvers are left out ({}); a host that asks one first finds none of \
+                 the site's names in DNS",
+                abbreviate_list(dropped)
+            ));
+        }
+        let mut named = sorted_by_key(named, |it| !is_near(it));
+        let distant = SortedSet::from_iter(named.iter().filter(|it| !is_near(it)));
+        if !distant.is_empty() {
+            self.findings.caveats.push(format!(
+                "DNS servers with public addresses are assumed to be the site's own ({}); a \
+                 provider's server would know none of the site's names",
+                abbreviate_list(distant)
+            ));
         }
         let facts = || exports.iter().flat_map(|it| &it.zones);
         if named.is_empty() && facts().next().is_some() {
@@ -140,6 +184,7 @@ impl ImportedNetwork {
             named.into_iter().map(|it| self.locate(Some(&MachineRef::Address(it)), "dns"));
         self.dns_servers = winstorm_base::unique_in_order(located);
         asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
+        self.choose_dns_software(exports, asks_wins.is_some());
         self.findings.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
             _ if self.dns_servers.is_empty() => {
                 "no source contains DNS data, so no host uses DNS (the worst case). Add a zone \
@@ -153,6 +198,54 @@ impl ImportedNetwork {
                 "DNS contains only the records in the sources; hosts do not register dynamically"
             }
         }));
+    }
+
+    /// Determines the program that serves the zones, and removes what only Windows would use.
+    /// `asks_wins` is `true` if the server was seen to query WINS.
+    fn choose_dns_software(&mut self, exports: &[Export], asks_wins: bool) {
+        let Some(&server) = self.dns_servers.first() else { return };
+        let facts = exports.iter().flat_map(|it| &it.zones);
+        let shown = SortedSet::from_iter(facts.filter_map(|it| it.software));
+        // If the servers differ, assume one without GlobalNames, unless clients depend on WINS lookup.
+        let uses_wins = asks_wins || self.zones.values().any(|it| it.wins.is_some());
+        let strictest = shown.iter().copied().min_by_key(|it| *it == "windows");
+        self.dns_software = uses_wins.then_some("windows").or(strictest);
+        let is_mixed = shown.iter().any(|it| Some(*it) != self.dns_software);
+        if is_mixed || self.dns_software.is_none() {
+            let why = match is_mixed {
+                true => "the sources show several kinds of DNS server",
+                false => "no source shows it; import named.conf or an export of the DNS server",
+            };
+            self.machine(server).guessed.insert("dns_server.software", why);
+        }
+        if self.dns_software != Some("windows")
+            && !std::mem::take(&mut self.global_names).is_empty()
+        {
+            self.findings.caveats.push(
+                "the GlobalNames zone is left out, because only Windows DNS uses it; if the server \
+                 is Windows, export the zone with `dnscmd /zoneexport`"
+                    .into(),
+            );
+        }
+        if self.machines.values().any(|it| it.profile == Some("samba")) {
+            self.findings.caveats.push(
+                "no source shows whether DNS reaches the Internet; if not, each unknown short name \
+                 costs a Linux client 10 s (set `dns_server.reaches_internet = false`)"
+                    .into(),
+            );
+        }
+    }
+
+    /// Returns `true` if a zone has an A record that BIND accepts only without `check-names`.
+    pub(crate) fn has_invalid_host_names(&self) -> bool {
+        self.zones.iter().any(|(zone, it)| {
+            it.records.iter().any(|(name, (_, data))| {
+                data.iter().any(|it| it.parse::<Ipv4Addr>().is_ok())
+                    && format!("{name}.{zone}")
+                        .parse::<DnsName>()
+                        .is_ok_and(|it| !it.is_host_name())
+            })
+        })
     }
 
     /// Adds a guessed WINS lookup record for a DNS server that was seen querying WINS.

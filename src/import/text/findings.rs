@@ -1,7 +1,7 @@
 //! Builds the lists of findings at the end of the scenario file, which a reader should review.
 
 use super::plans::fits_microsoft_dns;
-use crate::audit::fits_dns;
+use crate::audit::{UNDERSCORE_ADVICE, fits_dns};
 use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
 use crate::facts::{Export, ExportWarning};
 use crate::model::{Findings, ImportedNetwork, comma_list};
@@ -62,9 +62,7 @@ impl ImportedNetwork {
                     "a DNS host name may contain only letters, digits and hyphens, and cannot be \
                      all digits"
                 }
-                _ if !fits_dns(name.base()) => {
-                    "the plans add this name to DNS, but some DNS servers reject underscores"
-                }
+                _ if !fits_dns(name.base()) => UNDERSCORE_ADVICE,
                 Some(zones) if zones.len() > 1 => {
                     &format!("the name exists in several zones: {}", comma_list(zones))
                 }

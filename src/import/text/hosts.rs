@@ -157,7 +157,7 @@ impl ImportedNetwork {
 
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
-        let servers = options.dns.as_ref().filter(|it| !it.is_empty());
+        let servers = options.dns.as_ref().filter(|it| !it.is_empty() || machine.is_leased());
         let keys = [
             servers.map(|it| format!("servers = {}", self.references(it))),
             options.domain.as_ref().map(|it| format!("domain = {}", toml_string(it))),

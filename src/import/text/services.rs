@@ -104,13 +104,22 @@ impl ImportedNetwork {
     pub(super) fn write_zones(&self, page: &mut TomlWriter) {
         let Some((home, others)) = self.dns_servers.split_first() else { return };
         let path = |server| format!("host.{}.dns_server", self.machines[server].id);
+        let software = self.dns_software.unwrap_or("other");
         page.heading("DNS");
         for other in others {
             page.line(format_args!("\n[{}]", path(other)));
+            page.string("software", software);
             page.set("forwarders", self.references([home]));
             page.mark_guessed(Some("all DNS servers have the same data"));
         }
         page.line(format_args!("\n[{}]", path(home)));
+        page.string("software", software);
+        page.mark_guessed(self.machines[home].guess("dns_server.software"));
+        if matches!(software, "bind" | "other") && self.has_invalid_host_names() {
+            page.line(
+                "check_names = false  # the server already holds names that BIND would reject",
+            );
+        }
         write_records("global_names", &self.global_names, page);
         for (name, zone) in &self.zones {
             page.line(format_args!("\n[[{}.zones]]", path(home)));

@@ -1,9 +1,13 @@
-//! Reads pcap and pcapng files in a single pass through a fixed-size buffer.
+//! Reads capture files, which may be compressed with gzip. Files in pcap and pcapng format are read
+//! in a single pass through a fixed-size buffer.
 //!
 //! Packets are read raw, because the library rejects truncated packets and treats all timestamps as
 //! nanoseconds (see `findings/pcap-file-misreads-plain-captures.sh`).
 
+use super::netmon::{self, NetmonFile};
 use super::packet::{FrameSkipReason, read_frame};
+use super::recent::key_of;
+use flate2::read::MultiGzDecoder;
 use pcap_file::pcap::PcapReader;
 use pcap_file::pcapng::PcapNgReader;
 use pcap_file::pcapng::blocks::interface_description::{
@@ -16,9 +20,10 @@ use pcap_file::pcapng::blocks::{
 use pcap_file::{DataLink, Endianness, PcapError, TsResolution};
 use std::io::{self, ErrorKind, Read};
 use thiserror::Error;
-use winstorm_base::{SortedMap, WallTime};
+use winstorm_base::{Digest, SortedMap, WallTime};
 use winstorm_wire::SniffedPacket;
 
+const GZIP_MAGIC: &[u8] = b"\x1F\x8B";
 const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
 /// The pcap magic numbers for microsecond and nanosecond timestamps. Either byte order may occur.
 const PCAP_MAGICS: [u32; 2] = [0xA1B2_C3D4, 0xA1B2_3C4D];
@@ -27,6 +32,8 @@ const PCAP_MAGICS: [u32; 2] = [0xA1B2_C3D4, 0xA1B2_3C4D];
 /// The limit bounds memory use, because the pcapng library keeps every description. Real
 /// descriptions take a few hundred bytes.
 const INTERFACE_BYTES_MAX: usize = 1 << 20;
+/// The number of bytes in which [`capture_start`] looks for the first packet.
+const START_BYTES: u64 = 1 << 18;
 const SECOND: u64 = 1_000_000_000;
 
 /// An error that makes a whole capture file unusable.
@@ -38,13 +45,13 @@ pub enum CaptureReadError {
     /// The file is empty.
     #[error("the file is empty")]
     Empty,
-    /// The file is compressed.
+    /// The file is a zip or zstd archive, or a gzip file that does not directly contain a capture.
     #[error("the file is compressed; extract it first")]
     Compressed,
-    /// The file is neither pcap nor pcapng.
+    /// The file is in no supported format.
     #[error(
-        "the file is not in pcap or pcapng format; convert Network Monitor and other captures \
-         with `editcap -F pcapng`, and .etl files with `pktmon etl2pcap` or `etl2pcapng`"
+        "the file is not in pcap, pcapng or Network Monitor format; convert .etl files with \
+         `etl2pcapng` or `pktmon etl2pcap`, and other captures with `editcap -T ether IN OUT`"
     )]
     Foreign,
     /// The file is truncated or damaged before its first packet.
@@ -63,10 +70,30 @@ pub struct CaptureSummary {
     pub is_broken: bool,
 }
 
-/// Returns `true` if `start` is the beginning of a pcap or pcapng file.
+/// Returns `true` if `start` is the beginning of a capture. To recognize a capture that is
+/// compressed with gzip, `start` should hold the first 4 KiB of the file.
 pub fn has_capture_magic(start: &[u8]) -> bool {
-    let mut magics = PCAP_MAGICS.iter().flat_map(|it| [it.to_le_bytes(), it.to_be_bytes()]);
-    start.starts_with(PCAPNG_MAGIC) || magics.any(|magic| start.starts_with(&magic))
+    is_plain_capture(start)
+        || magic_of(&mut MultiGzDecoder::new(start)).is_ok_and(|it| is_plain_capture(&it))
+}
+
+/// Returns the time of the first UDP or TCP packet of a capture, if one is near its beginning.
+pub fn capture_start(file: &mut dyn Read) -> Option<WallTime> {
+    let mut start = None;
+    read_capture(&mut file.take(START_BYTES), &mut |packet| _ = start.get_or_insert(packet.time))
+        .ok()?;
+    start
+}
+
+/// Returns a value that is equal for two files with the same packets, whatever their formats, or
+/// `None` if the file is unusable.
+pub fn capture_fingerprint(file: &mut dyn Read) -> Option<(u64, CaptureSummary)> {
+    let mut digest = Digest::default();
+    let summary = read_capture(file, &mut |packet| {
+        digest.fold(packet.time.0 / 1000);
+        digest.fold(key_of(&[packet.from, packet.to], packet.ip_id, &packet.payload));
+    });
+    Some((digest.value(), summary.ok()?))
 }
 
 /// Calls `each` for every UDP datagram and TCP segment of a capture, in file order.
@@ -79,55 +106,99 @@ pub fn read_capture(
     file: &mut dyn Read,
     each: &mut dyn FnMut(SniffedPacket<'_>),
 ) -> Result<CaptureSummary, CaptureReadError> {
-    let mut start = Vec::new();
-    file.take(4).read_to_end(&mut start)?;
-    let (file, mut end) = (start.chain(file), CaptureSummary::default());
-    let frame = |time, link, bytes: &[u8]| {
-        end.packets += 1;
-        match read_frame(end.packets, time, link, bytes) {
-            Ok(Some(packet)) => each(packet),
-            Ok(None) => {}
-            Err(why) => *end.skipped.entry(why).or_default() += 1,
-        }
+    let (start, mut sink) =
+        (magic_of(file)?, FrameSink { each, summary: CaptureSummary::default() });
+    let mut file = start.chain(file);
+    let is_whole = if start.starts_with(GZIP_MAGIC) {
+        let mut file = MultiGzDecoder::new(file);
+        let start = magic_of(&mut file).ok().filter(|it| is_plain_capture(it));
+        let start = start.ok_or(CaptureReadError::Compressed)?;
+        read_plain(&start, &mut start.chain(file), &mut sink)?
+    } else {
+        read_plain(&start, &mut file, &mut sink)?
     };
-    let read = match &start[..] {
-        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(CaptureReadError::Header))?, frame),
-        start if has_capture_magic(start) => {
-            pcap(PcapReader::new(file).or(Err(CaptureReadError::Header))?, frame)
+    Ok(CaptureSummary { is_broken: !is_whole, ..sink.summary })
+}
+
+/// Counts the frames of a file and passes on the packets in them.
+pub(super) struct FrameSink<'a> {
+    each: &'a mut dyn FnMut(SniffedPacket<'_>),
+    summary: CaptureSummary,
+}
+
+impl FrameSink<'_> {
+    pub(super) fn frame(&mut self, time: WallTime, link: DataLink, bytes: &[u8]) {
+        match read_frame(self.summary.packets + 1, time, link, bytes) {
+            Ok(packet) => {
+                self.summary.packets += 1;
+                packet.into_iter().for_each(&mut *self.each);
+            }
+            Err(why) => self.skip(why),
         }
-        [] => return Err(CaptureReadError::Empty),
-        [0x1F, 0x8B, ..] | b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => {
-            return Err(CaptureReadError::Compressed);
-        }
-        _ => return Err(CaptureReadError::Foreign),
-    };
-    match read {
-        Err(PcapError::IoError(error)) if error.kind() != ErrorKind::UnexpectedEof => {
-            Err(error.into())
-        }
-        read => Ok(CaptureSummary { is_broken: read.is_err(), ..end }),
+    }
+
+    pub(super) fn skip(&mut self, why: FrameSkipReason) {
+        self.summary.packets += 1;
+        *self.summary.skipped.entry(why).or_default() += 1;
     }
 }
 
-fn pcap(
-    mut reader: PcapReader<impl Read>,
-    mut frame: impl FnMut(WallTime, DataLink, &[u8]),
-) -> Result<(), PcapError> {
+fn magic_of(file: &mut dyn Read) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    file.take(4).read_to_end(&mut start).map(|_| start)
+}
+
+fn is_plain_capture(start: &[u8]) -> bool {
+    let mut magics = PCAP_MAGICS.iter().flat_map(|it| [it.to_le_bytes(), it.to_be_bytes()]);
+    [PCAPNG_MAGIC, netmon::MAGIC].iter().any(|magic| start.starts_with(magic))
+        || magics.any(|magic| start.starts_with(&magic))
+}
+
+/// Reads an uncompressed capture that begins with `magic`. Returns `false` if it is truncated or
+/// damaged.
+fn read_plain(
+    magic: &[u8],
+    file: &mut dyn Read,
+    sink: &mut FrameSink<'_>,
+) -> Result<bool, CaptureReadError> {
+    let read = match magic {
+        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(CaptureReadError::Header))?, sink),
+        netmon::MAGIC => {
+            let mut bytes = Vec::new();
+            let read = file.take(netmon::BYTES_MAX).read_to_end(&mut bytes);
+            if !NetmonFile::new(&bytes).ok_or(CaptureReadError::Header)?.read(sink) {
+                return Ok(false);
+            }
+            read.map(drop).map_err(PcapError::IoError)
+        }
+        _ if is_plain_capture(magic) => {
+            pcap(PcapReader::new(file).or(Err(CaptureReadError::Header))?, sink)
+        }
+        [] => return Err(CaptureReadError::Empty),
+        b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => return Err(CaptureReadError::Compressed),
+        _ => return Err(CaptureReadError::Foreign),
+    };
+    // The gzip decoder reports corrupt data as invalid input.
+    let damage = [ErrorKind::UnexpectedEof, ErrorKind::InvalidInput];
+    match read {
+        Err(PcapError::IoError(error)) if !damage.contains(&error.kind()) => Err(error.into()),
+        read => Ok(read.is_ok()),
+    }
+}
+
+fn pcap(mut reader: PcapReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(), PcapError> {
     let header = reader.header();
     let tick = if header.ts_resolution == TsResolution::NanoSecond { 1 } else { 1000 };
     // The upper 16 bits describe frame check sequences.
     let link = DataLink::from(u32::from(header.datalink) & 0xFFFF);
     while let Some(packet) = reader.next_raw_packet().transpose()? {
         let time = u64::from(packet.ts_sec) * SECOND + u64::from(packet.ts_frac) * tick;
-        frame(WallTime(time), link, &packet.data);
+        sink.frame(WallTime(time), link, &packet.data);
     }
     Ok(())
 }
 
-fn pcapng(
-    mut reader: PcapNgReader<impl Read>,
-    mut frame: impl FnMut(WallTime, DataLink, &[u8]),
-) -> Result<(), PcapError> {
+fn pcapng(mut reader: PcapNgReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(), PcapError> {
     let (mut interfaces, mut described, mut time) = (Vec::new(), 0, WallTime(0));
     loop {
         let order = reader.section().endianness;
@@ -147,7 +218,7 @@ fn pcapng(
                 let interface =
                     interfaces.get(id as usize).ok_or(PcapError::InvalidInterfaceId(id))?;
                 time = ticks.map_or(time, |ticks| interface.time(ticks));
-                frame(time, interface.link, bytes);
+                sink.frame(time, interface.link, bytes);
             }
             _ => {}
         }

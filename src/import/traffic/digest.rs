@@ -3,32 +3,31 @@
 use super::capture::{CaptureReadError, CaptureSummary, read_capture};
 use super::dns::{DnsListener, LLMNR_PORT, MDNS_PORT};
 use super::netbios::{NameListener, receive_datagram};
-use super::packet::{DNS_PORT, FrameSkipReason};
+use super::packet::{DNS_PORT, UDP_PORTS};
 use super::recent::{DuplicateFilter, apart};
 use super::replication::ReplicationListener;
-use super::seen::{SeenFile, SeenTraffic};
+use super::seen::{SeenFile, SeenRemark, SeenTraffic};
 use super::tables::{SeenTables, TableBound};
+use super::unread::{UnreadParts, UnreadReason};
 use super::{dns_evidence, leases, noise};
 use std::io::Read;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
-use winstorm_base::{SimDuration, WallTime};
+use winstorm_base::{SimDuration, SortedMap, WallTime};
 use winstorm_browser::wire::datagram;
 use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{SniffedPacket, Suffix, name_service};
 
-/// The UDP ports that are analyzed. A packet is classified by the first port in the list that it
-/// uses.
-///
-/// Port 137 must precede port 53, because DNS servers send their WINS queries from port 53
-/// (Q160828).
-const UDP_PORTS: [u16; 6] =
-    [name_service::PORT, datagram::PORT, DHCP_PORT, DNS_PORT, LLMNR_PORT, MDNS_PORT];
 /// The longest gap between two packets that counts as elapsed time.
 ///
 /// No network is silent for longer, so a larger gap means that a clock was set or that capture
 /// files were merged.
 const JUMP_MIN: SimDuration = SimDuration::from_days(7);
+/// The longest gap between two files that counts as captured time.
+///
+/// A ring buffer continues in its next file, even if the network is quiet at that moment. A longer
+/// gap is taken for a pause between separate captures.
+const FILE_GAP_MAX: SimDuration = SimDuration::from_hours(2);
 const STRETCHES: TableBound = TableBound("time intervals", 100_000);
 
 /// Accumulates the traffic of any number of files, one after the other.
@@ -42,20 +41,24 @@ pub struct TrafficDigest {
     /// The first and last time of each period that was captured without a clock jump.
     stretches: Vec<(WallTime, WallTime)>,
     reading: CurrentFile,
+    unread: UnreadParts,
+    /// The files that each remark applies to.
+    remarks: SortedMap<&'static str, Vec<String>>,
 }
 
 #[derive(Default, Debug)]
 struct CurrentFile {
     file: SeenFile,
     stretch: Option<(WallTime, WallTime)>,
-    jumps: u64,
+    has_jump: bool,
+    has_name_service: bool,
     cut: u64,
     damaged: u64,
     first_damaged: Option<u64>,
 }
 
 impl TrafficDigest {
-    /// Processes a whole pcap or pcapng file.
+    /// Processes a whole capture file.
     ///
     /// # Errors
     ///
@@ -78,6 +81,7 @@ impl TrafficDigest {
             return;
         }
         let Some(port) = UDP_PORTS.into_iter().find(|port| packet.has_port(*port)) else { return };
+        reading.has_name_service |= port == name_service::PORT;
         if self.duplicates.is_repeated(packet) {
             reading.file.duplicates += 1;
             return;
@@ -91,6 +95,8 @@ impl TrafficDigest {
         if read.is_some() {
             reading.file.name_packets += u64::from(port == name_service::PORT);
             reading.file.dns_packets += u64::from(port == DNS_PORT);
+        } else if matches!(port, LLMNR_PORT | MDNS_PORT) {
+            // Devices send many unusual packets here, and none of them can show a use of WINS.
         } else if packet.is_truncated {
             reading.cut += 1;
         } else {
@@ -102,9 +108,52 @@ impl TrafficDigest {
     /// Ends the current file, attributing to `name` all packets since the previous file.
     pub fn end_file(&mut self, name: &str, end: &CaptureSummary) {
         self.end_stretch();
-        let (reading, seen) = (std::mem::take(&mut self.reading), &mut self.tables.seen);
-        seen.notes.extend(reading.notes(end).iter().map(|note| format!("{name}: {note}")));
-        seen.files.push(SeenFile { name: name.into(), packets: end.packets, ..reading.file });
+        let reading = std::mem::take(&mut self.reading);
+        if reading.cut > 0 {
+            self.unread.add(UnreadReason::Truncated, reading.cut, name.into());
+        }
+        if let Some(first) = reading.first_damaged {
+            self.unread.add(
+                UnreadReason::Malformed,
+                reading.damaged,
+                format!("{name} (from packet {first})"),
+            );
+        }
+        for (&reason, &count) in &end.skipped {
+            self.unread.add(UnreadReason::Frame(reason), count, name.into());
+        }
+        if end.is_broken {
+            let place =
+                format!("{name} (truncated or corrupt after {})", pluralize(end.packets, "packet"));
+            self.unread.add(UnreadReason::BrokenFile, 0, place);
+        }
+        if reading.has_jump {
+            self.remark(
+                "jumps of more than a week in the timestamps do not count toward the duration",
+                name,
+            );
+        }
+        if !reading.has_name_service {
+            self.remark(
+                "a capture with no packets on UDP port 137 does not show which clients query WINS",
+                name,
+            );
+        }
+        self.tables.seen.files.push(SeenFile {
+            name: name.into(),
+            packets: end.packets,
+            ..reading.file
+        });
+    }
+
+    /// Records that the file `name` may hold traffic, but could not be read at all.
+    pub fn unreadable_file(&mut self, name: &str) {
+        self.unread.add(UnreadReason::WholeFile, 0, name.into());
+    }
+
+    /// Records that the remark `text` applies to the file `name`.
+    pub fn remark(&mut self, text: &'static str, name: &str) {
+        self.remarks.entry(text).or_default().push(name.into());
     }
 
     /// Combines the evidence from all files.
@@ -114,11 +163,15 @@ impl TrafficDigest {
         let mut seen = self.tables.seen;
         noise::mark(&mut seen);
         self.stretches.sort_unstable();
-        let mut reached = WallTime(0);
+        let mut reached = None;
         for (first, last) in self.stretches {
-            seen.span += SimDuration(last.0.saturating_sub(first.max(reached).0));
-            reached = reached.max(last);
+            let from = reached
+                .filter(|&it| first <= it || apart(it, first) <= FILE_GAP_MAX)
+                .unwrap_or(first);
+            seen.span += SimDuration(last.0.saturating_sub(from.0));
+            reached = reached.max(Some(last));
         }
+        self.unread.report(&mut seen);
         if self.replication.has_lost {
             let note = "some replication traffic (TCP port 42) is missing or corrupt, so records may be \
                  missing";
@@ -131,14 +184,18 @@ impl TrafficDigest {
                  capture by subnet"
             )
         }));
-        seen.notes.extend(shared_note(&seen));
+        let remarks = self.remarks.into_iter();
+        seen.remarks.extend(
+            remarks.map(|(text, files)| SeenRemark { text, subjects: abbreviate_list(files) }),
+        );
+        seen.remarks.extend(shared_addresses(&seen));
         seen
     }
 
     fn advance_time(&mut self, time: WallTime) {
         let is_jump = |(first, last)| apart(time.clamp(first, last), time) > JUMP_MIN;
         if self.reading.stretch.is_some_and(is_jump) {
-            self.reading.jumps += 1;
+            self.reading.has_jump = true;
             self.end_stretch();
         }
         let (first, last) = self.reading.stretch.unwrap_or((time, time));
@@ -151,59 +208,11 @@ impl TrafficDigest {
     }
 }
 
-impl CurrentFile {
-    fn notes(&self, end: &CaptureSummary) -> Vec<String> {
-        let mut notes = Vec::new();
-        let mut unread = |count, why: &str| {
-            if count > 0 {
-                notes.push(format!("{} skipped: {why}", pluralize(count, "packet")));
-            }
-        };
-        unread(self.cut, "truncated; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
-        let first = self.first_damaged.unwrap_or(0);
-        unread(self.damaged, &format!("malformed, starting with packet {first}"));
-        for (reason, &count) in &end.skipped {
-            let why = match reason {
-                FrameSkipReason::Link(kind) => {
-                    &format!("unsupported link type {kind}; capture on Ethernet")
-                }
-                FrameSkipReason::Headless => "truncated or corrupt headers",
-                FrameSkipReason::Fragment => "IP fragments",
-                FrameSkipReason::OtherDns => {
-                    "DNS over IPv6 or TCP, which may have resolved more names"
-                }
-            };
-            unread(count, why);
-        }
-        if end.is_broken {
-            let packets = pluralize(end.packets, "packet");
-            notes.push(format!(
-                "the capture is truncated or corrupt after {packets}; the earlier packets were \
-                 read"
-            ));
-        }
-        if self.jumps > 0 {
-            let jumps = pluralize(self.jumps, "jump");
-            notes.push(format!(
-                "{jumps} of more than a week in the timestamps did not count toward the duration"
-            ));
-        }
-        if self.file.name_packets == 0 {
-            notes.push(
-                "the capture has no packets on UDP port 137, so it does not show which clients \
-                 query WINS"
-                    .into(),
-            );
-        }
-        notes
-    }
-}
-
-/// Returns a note on the IP addresses that two different computers used, if there are any.
+/// Returns a remark on the IP addresses that two different computers used, if there are any.
 ///
 /// The computers count as different only if they were seen in different capture files, on different
 /// VLANs, or with different network cards.
-fn shared_note(seen: &SeenTraffic) -> Option<String> {
+fn shared_addresses(seen: &SeenTraffic) -> Option<SeenRemark> {
     let shared = seen.hosts.iter().filter_map(|(&address, host)| {
         let mut computers = host.names.iter().filter(|(name, it)| {
             let is_held = !it.is_group && !it.is_given_up && it.address == address;
@@ -213,10 +222,9 @@ fn shared_note(seen: &SeenTraffic) -> Option<String> {
         let (other, _) = computers.find(|(_, it)| it.origin != first.origin)?;
         Some(format!("{address} ({} and {})", one.text(), other.text()))
     });
-    let shared = Some(abbreviate_list(shared)).filter(|list| !list.is_empty())?;
-    Some(format!(
-        "two computers with the same address are treated as one: {shared}; either a lease was \
-         reassigned, or two subnets use the same addresses and their captures must be read \
-         separately"
-    ))
+    let subjects = Some(abbreviate_list(shared)).filter(|list| !list.is_empty())?;
+    let text = "two computers with the same address are treated as one; either a lease was \
+                reassigned, or two subnets use the same addresses and their captures must be read \
+                separately";
+    Some(SeenRemark { text, subjects })
 }

@@ -24,6 +24,8 @@ const RECENT_KEPT: usize = 1 << 16;
 /// The maximum number of DNS names that are examined when matching a query for a short name. The
 /// limit is needed because thousands of DNS names can share a first label, such as `www`.
 const SUFFIXES_MAX: usize = 256;
+/// The maximum number of answer records that are recovered from a truncated message.
+const RECOVERED_MAX: u16 = 8;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum QueryProtocol {
@@ -68,13 +70,13 @@ impl Default for DnsListener {
 }
 
 impl DnsListener {
-    /// Processes a packet. Returns `None` if it cannot be parsed.
+    /// Processes a packet. Returns `None` if it cannot be parsed, or if addresses may be missing.
     pub(super) fn receive(
         &mut self,
         packet: &SniffedPacket<'_>,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let message = Message::from_vec(&packet.payload).ok()?;
+        let (message, has_all_answers) = parse(&packet.payload)?;
         let (head, from) = (message.metadata, *packet.from.ip());
         let asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
         match (head.op_code, head.message_type) {
@@ -95,7 +97,10 @@ impl DnsListener {
                 }
             }
             (OpCode::Query, _) => {
-                asked.take(1).for_each(|it| self.answer(packet, &it.name, &message, tables))
+                if let Some(query) = asked.into_iter().next() {
+                    self.answer(packet, &query.name, &message, has_all_answers, tables);
+                    return has_all_answers.then_some(());
+                }
             }
             _ => {}
         }
@@ -149,15 +154,21 @@ impl DnsListener {
         packet: &SniffedPacket<'_>,
         name: &Name,
         message: &Message,
+        has_all_answers: bool,
         tables: &mut SeenTables,
     ) {
         let Some(question) = self.question(packet, *packet.to.ip(), name, tables) else { return };
         let (head, server) = (message.metadata, *packet.from.ip());
         let is_final = matches!(head.response_code, ResponseCode::NoError | ResponseCode::NXDomain);
-        if is_final && !(head.truncation && message.answers.is_empty()) {
+        let (addresses, known) =
+            (message.answers.iter().filter_map(address_in), &mut question.answers);
+        let is_incomplete = head.truncation || !has_all_answers;
+        if is_final && is_incomplete && addresses.clone().next().is_none() {
+            (known.is_incomplete, known.denied) = (true, false);
+        } else if is_final {
             // The latest answer wins: a record that has been removed cannot replace WINS.
-            question.answers.addresses = Default::default();
-            question.answers.answer(server, message.answers.iter().filter_map(address_in));
+            (known.is_incomplete, known.addresses) = (is_incomplete, Default::default());
+            known.answer(server, addresses);
         }
         let key = name_key(server, short_name(&question.name));
         self.waiting.mark(key, WallTime::NEVER);
@@ -216,6 +227,22 @@ impl FullQuestion {
         let mut addresses = self.answers.addresses.iter();
         addresses.any(|it| it.is_private() || it.octets()[0] == client.octets()[0])
     }
+}
+
+/// Parses as much of a message as is intact. Also returns whether that includes the whole answer
+/// section.
+fn parse(bytes: &[u8]) -> Option<(Message, bool)> {
+    if let Ok(message) = Message::from_vec(bytes) {
+        return Some((message, true));
+    }
+    // The library parses only whole messages, so lower the record counts (RFC 1035 4.1.1).
+    let (answers, mut bytes) =
+        (u16::from_be_bytes(*bytes.get(6..12)?.first_chunk()?), bytes.to_vec());
+    bytes[8..12].fill(0);
+    (0..=answers.min(RECOVERED_MAX)).rev().find_map(|count| {
+        bytes[6..8].copy_from_slice(&count.to_be_bytes());
+        Some((Message::from_vec(&bytes).ok()?, count == answers))
+    })
 }
 
 fn name_key(host: Ipv4Addr, name: NetbiosName) -> u64 {

@@ -77,7 +77,8 @@ fn add_answer(tables: &mut SeenTables, client: Ipv4Addr, short: NetbiosName, ful
     each_short(tables, client, short, |question| {
         let dns = &mut question.dns;
         dns.asked = dns.asked.saturating_add(full.answers.asked);
-        dns.denied |= full.answers.denied;
+        dns.is_incomplete |= full.answers.is_incomplete;
+        dns.denied = (dns.denied || full.answers.denied) && !dns.is_incomplete;
         // The first suffix under which the name exists wins.
         if !dns.is_found() {
             (dns.from, dns.addresses) = (full.answers.from, full.answers.addresses.clone());

@@ -5,8 +5,7 @@
 //! DNS, LLMNR, mDNS and TCP 42, all over IPv4.
 //!
 //! Memory use grows with the number of hosts and names, up to fixed bounds, and never with the
-//! number of packets. Anything left out is reported in [`SeenTraffic::notes`]. IPv6, IP fragments,
-//! DNS over TCP and tunnels are not supported.
+//! number of packets. Anything relevant that was not read is reported in [`SeenTraffic::notes`].
 
 mod capture;
 mod digest;
@@ -15,6 +14,7 @@ mod dns_evidence;
 mod flow;
 mod leases;
 mod netbios;
+mod netmon;
 mod noise;
 mod packet;
 mod recent;
@@ -22,15 +22,19 @@ mod replication;
 mod seen;
 mod system;
 mod tables;
+mod unread;
 
-pub use capture::{CaptureReadError, CaptureSummary, has_capture_magic, read_capture};
+pub use capture::{
+    CaptureReadError, CaptureSummary, capture_fingerprint, capture_start, has_capture_magic,
+    read_capture,
+};
 pub use digest::TrafficDigest;
 pub use flow::TcpFlow;
 pub use packet::FrameSkipReason;
 pub use recent::DuplicateFilter;
 pub use seen::{
     NoiseRule, SeenAnnouncement, SeenAnswers, SeenFile, SeenHost, SeenLease, SeenName, SeenPartner,
-    SeenQuestion, SeenRecord, SeenServer, SeenTraffic,
+    SeenQuestion, SeenRecord, SeenRemark, SeenServer, SeenTraffic,
 };
 pub(crate) use seen::{is_host_name, short_name};
 pub use system::SeenSystem;

@@ -13,7 +13,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// The combined observations from any number of captures.
 #[derive(Clone, Default, Debug)]
 pub struct SeenTraffic {
-    /// The files, in the order they were read.
+    /// The files, in the order in which they were read.
     pub files: Vec<SeenFile>,
     /// The total time that the files cover, excluding clock jumps.
     pub span: SimDuration,
@@ -31,9 +31,22 @@ pub struct SeenTraffic {
     pub partners: SortedMap<(Ipv4Addr, Ipv4Addr), SeenPartner>,
     /// The latest replicated record of each name.
     pub records: SortedMap<(NetbiosName, ScopeId), SeenRecord>,
-    /// Sentences that describe what could not be read or kept. Any report of the results must show
-    /// them.
+    /// Sentences that describe what could not be read or kept, one per reason. A result that
+    /// finds no dependence on WINS is inconclusive unless this list is empty.
     pub notes: Vec<String>,
+    /// The number of packets that `notes` count. It excludes those in unreadable parts of files.
+    pub unread_packets: u64,
+    /// Other observations about the captures that a reader should know.
+    pub remarks: Vec<SeenRemark>,
+}
+
+/// An observation about the captures that does not concern unread traffic.
+#[derive(Clone, Debug)]
+pub struct SeenRemark {
+    /// The observation. The text contains nothing specific to the network.
+    pub text: &'static str,
+    /// The files or hosts that it applies to.
+    pub subjects: String,
 }
 
 /// A capture or recording file.
@@ -186,6 +199,8 @@ pub struct SeenAnswers {
     pub asked: u32,
     /// Whether any response was "no such name".
     pub denied: bool,
+    /// Whether a truncated response may have held more addresses than are known.
+    pub is_incomplete: bool,
     /// The host that last returned addresses.
     pub from: Option<Ipv4Addr>,
     /// The addresses in the last positive answer.

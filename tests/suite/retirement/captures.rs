@@ -1,1 +1,270 @@
 //! Tests captures in the forms in which people have them.
+
+use crate::audit::{audit, office, seen};
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::program::output_of;
+use crate::synthetic::{DNS, SyntheticCapture, WINS, ip};
+use etherparse::PacketBuilder;
+use flate2::write::GzEncoder;
+use hickory_proto::op::{Message, MessageType, OpCode, Query};
+use hickory_proto::rr::rdata::CNAME;
+use hickory_proto::rr::{Name, RData, Record, RecordType};
+use std::io::Write;
+use std::time::Duration;
+use winstorm_import::facts::Export;
+use winstorm_wire::CodePage;
+
+const COMFORTING: &str = "No dependence on WINS seen";
+
+fn ethernet(kind: u16, payload: &[u8]) -> Vec<u8> {
+    [&[2; 12][..], &kind.to_be_bytes(), payload].concat()
+}
+
+fn in_ip(protocol: u8, parts: &[&[u8]]) -> Vec<u8> {
+    let payload = parts.concat();
+    let [high, low] = (20 + payload.len() as u16).to_be_bytes();
+    let header = [0x45, 0, high, low, 0, 0, 0, 0, 64, protocol, 0, 0, 10, 9, 0, 1, 10, 9, 0, 2];
+    ethernet(0x0800, &[&header[..], &payload].concat())
+}
+
+fn in_udp(port: u16, parts: &[&[u8]]) -> Vec<u8> {
+    let payload = parts.concat();
+    in_ip(
+        17,
+        &[&[50_000, port, 8 + payload.len() as u16, 0].map(u16::to_be_bytes).concat(), &payload],
+    )
+}
+
+type Wrapper = fn(&[u8]) -> Vec<u8>;
+
+fn wrapped(mut net: SyntheticCapture, wrap: Wrapper) -> SyntheticCapture {
+    net.frames.iter_mut().for_each(|(_, frame)| *frame = wrap(frame));
+    net
+}
+
+/// Returns a capture of one registration, followed by `frames`.
+fn quiet_with(frames: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
+    let mut net = SyntheticCapture::default();
+    net.register(10, "CLIENT#00");
+    net.frames.extend(frames.into_iter().map(|frame| (Duration::from_secs(1), frame)));
+    net.pcap()
+}
+
+fn lookup() -> SyntheticCapture {
+    SyntheticCapture::default().wins(10, "ERP#20", &[5]).clone()
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
+    encoder.write_all(bytes).and_then(|()| encoder.finish()).expect("compressed")
+}
+
+/// Encodes `net` in version 2.`minor` of Network Monitor's format.
+fn netmon(net: &SyntheticCapture, minor: u8) -> Vec<u8> {
+    let start = [1970u16, 1, 4, 1, 0, 0, 0, 0].map(u16::to_le_bytes).concat();
+    let (mut file, mut table) =
+        ([&b"GMBU"[..], &[minor, 2, 1, 0], &start, &[0; 104]].concat(), Vec::new());
+    let filter = (Duration::ZERO, b"a capture filter".to_vec());
+    let frames = net.frames.iter().map(|it| (1u16, it));
+    for (medium, (time, frame)) in
+        (minor > 0).then_some((0xFFFF, &filter)).into_iter().chain(frames)
+    {
+        table.extend((file.len() as u32).to_le_bytes());
+        let (micros, len) = (time.as_micros() as u64, (frame.len() as u32).to_le_bytes());
+        let filetime = (116_444_736_000_000_000 + micros * 10).to_le_bytes();
+        let trailer = [&medium.to_le_bytes()[..], &[0; 4], &filetime, &[0]].concat();
+        let trailer = &trailer[..[0, 2, 6, 15][usize::from(minor)]];
+        file.extend([&micros.to_le_bytes()[..], &len, &len, frame, trailer].concat());
+    }
+    let place = [file.len(), table.len()].map(|it| (it as u32).to_le_bytes()).concat();
+    file[24..32].copy_from_slice(&place);
+    [file, table].concat()
+}
+
+/// Runs `command` on a folder with `files`, and returns the output without its line wrapping.
+fn on_folder(command: &str, code: i32, files: &[(&str, Vec<u8>)]) -> String {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (name, bytes) in files {
+        std::fs::write(folder.path().join(name), bytes).expect("written");
+    }
+    let output = output_of(code, &[command, folder.path().to_str().expect("Unicode")]);
+    Vec::from_iter(output.split_whitespace()).join(" ")
+}
+
+#[test]
+fn tags_and_tunnels_do_not_change_the_audit() {
+    let wrappers: [Wrapper; 11] = [
+        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], it]),
+        |it| in_ip(47, &[&[0x10, 0, 0x88, 0xBE], &[0; 4], &[0x10; 8], it]),
+        |it| in_ip(47, &[&[0x10, 0, 0x22, 0xEB], &[0; 4], &[0; 12], it]),
+        |it| in_ip(47, &[&[0, 0, 0x22, 0xEB], &[0; 11], &[1], &[0; 8], it]),
+        |it| in_ip(47, &[&[0xA0, 0, 8, 0], &[0; 8], &it[14..]]),
+        |it| in_ip(47, &[&[0x20, 0, 0x65, 0x58], &[0; 4], it]),
+        |it| in_ip(4, &[&it[14..]]),
+        |it| in_udp(4789, &[&[8, 0, 0, 0, 0, 0, 7, 0], it]),
+        |it| [&it[..12], &[0x88, 0xA8, 0, 5, 0x81, 0, 0, 7], &it[12..]].concat(),
+        |it| in_ip(47, &[&[0, 0, 0x88, 0xBE], &it[..12], &[0x81, 0, 0, 7], &it[12..]]),
+        |it| it[14..].to_vec(),
+    ];
+    for (n, wrap) in wrappers.into_iter().enumerate() {
+        assert_eq!(audit(&wrapped(office(), wrap).pcap()), audit(&office().pcap()), "{n}");
+    }
+}
+
+#[test]
+fn gzip_and_network_monitor_do_not_change_the_audit() {
+    let wanted = audit(&office().pcap());
+    assert_eq!(audit(&gzip(&office().pcap())), wanted);
+    for minor in 0..4 {
+        let file = netmon(&office(), minor);
+        assert_eq!(audit(&file), wanted);
+        assert_eq!(audit(&gzip(&file)), wanted);
+    }
+}
+
+#[test]
+fn a_damaged_file_is_read_as_far_as_it_goes() {
+    for file in [netmon(&office(), 3), gzip(&office().pcap())] {
+        let seen = seen(&[&file[..file.len() - 100]]);
+        assert!(seen.files[0].name_packets > 5);
+        assert_contains(&seen.notes.concat(), &["truncated or corrupt after"]);
+        for at in 0..file.len() {
+            let mut file = file.clone();
+            file[at] ^= 0xFF;
+            _ = winstorm_import::traffic::read_capture(&mut &file[..], &mut |_| {});
+        }
+    }
+    let file = quiet_with([vec![0; 60]]);
+    let output = on_folder("audit", 0, &[("a", file[..file.len() - 1].to_vec())]);
+    assert!(output.contains("part of the traffic was not read.") && !output.contains(COMFORTING));
+}
+
+#[test]
+fn the_verdict_counts_what_was_not_read() {
+    let cases: [(Wrapper, &str); 9] = [
+        (|it| in_udp(1701, &[&[0, 2, 0, 1, 0, 1, 0xFF, 3, 0, 0x21], &it[14..]]), "tunnel"),
+        (|it| ethernet(0x8847, &[&[0, 1, 1, 64], &it[14..]].concat()), "tunnel"),
+        (|it| ethernet(0x8864, &[&[0x11, 0, 0, 1, 0, 80, 0, 0x21], &it[14..]].concat()), "tunnel"),
+        (|it| [&[8; 24][..], &[0xAA, 0xAA, 3, 0, 0, 0], &it[12..]].concat(), "Wi-Fi"),
+        (|it| (0..20).fold(it.to_vec(), |it, _| in_ip(4, &[&it[14..]])), "tunnel"),
+        (|_| in_ip(50, &[&[7; 90]]), "encrypted"),
+        (|_| in_udp(4500, &[&[7; 90]]), "encrypted"),
+        (|it| [&it[..20], &[0x20], &it[21..]].concat(), "IP fragments"),
+        (|it| it[..70].to_vec(), "truncated"),
+    ];
+    for (wrap, reason) in cases {
+        let file = quiet_with(wrapped(lookup(), wrap).frames.into_iter().map(|it| it.1));
+        let output = on_folder("audit", 0, &[("a", file.clone())]);
+        assert_contains(&output, &["does not show whether", "; 2 packets not read.", reason]);
+        assert!(!output.contains(COMFORTING));
+        assert_eq!(audit(&file)["unread_packets"], 2);
+    }
+}
+
+#[test]
+fn unrelated_traffic_is_not_reported() {
+    let (query, web) = (lookup().frames[0].1.clone(), in_udp(443, &[&[0x45; 900]]));
+    let mut dns_over_ipv6 = Vec::new();
+    let builder = PacketBuilder::ethernet2([2; 6], [4; 6]).ipv6([1; 16], [2; 16], 64);
+    builder.udp(50_000, 53).write(&mut dns_over_ipv6, &[0; 30]).expect("a frame");
+    let frames = [
+        ethernet(0x0806, &[0; 20]),
+        ethernet(0x88CC, &[3; 90]),
+        ethernet(0x8864, &[&[0x11, 0, 0, 1, 0, 80, 0, 0x21], &web[14..]].concat()),
+        in_ip(1, &[&[3, 3, 0, 0, 0, 0, 0, 0], &query[14..]]),
+        in_ip(2, &[&[0x16; 8]]),
+        in_ip(6, &[&[1, 187, 200, 0, 0, 0]]),
+        in_udp(5353, &[b"not mDNS"]),
+        [&web[..20], &[0x20], &web[21..]].concat(),
+        [&web[..21], &[100], &web[22..]].concat(),
+        web[..128].to_vec(),
+        dns_over_ipv6.clone(),
+    ];
+    assert_contains(&on_folder("audit", 0, &[("a", quiet_with(frames))]), &[COMFORTING]);
+    let needs_dns = lookup().frames.into_iter().map(|it| it.1).chain([dns_over_ipv6]);
+    assert_contains(&seen(&[&quiet_with(needs_dns)]).notes.concat(), &["DNS over IPv6"]);
+}
+
+#[test]
+fn a_dns_response_cut_by_pktmon_does_not_show_that_the_name_is_missing() {
+    let name = |text| Name::from_ascii(text).expect("a name");
+    let (alias, target) =
+        (name("erp.corp.example"), name("application-server-seventeen.plant.test"));
+    let mut message = Message::new(1, MessageType::Response, OpCode::Query);
+    message.queries.push(Query::query(alias.clone(), RecordType::A));
+    message.answers.push(Record::from_rdata(alias, 60, RData::CNAME(CNAME(target.clone()))));
+    message.answers.push(Record::from_rdata(target, 60, RData::A(ip(5).into())));
+    let mut net = SyntheticCapture::default();
+    net.dns(10, "erp.branch.example", &[]);
+    net.udp((DNS, 53), (10, 999), &message.to_vec().expect("a message")).wins(10, "ERP#20", &[5]);
+    let verdict = |net: &SyntheticCapture| {
+        audit(&net.pcap())["clients"][0]["questions"][0]["verdict"].clone()
+    };
+    assert_eq!(verdict(&net), "in-dns");
+    // pktmon also records each packet once per component.
+    let copies =
+        net.frames.iter().flat_map(|(time, it)| vec![(*time, it[..it.len().min(128)].to_vec()); 3]);
+    net.frames = copies.collect();
+    assert_eq!(verdict(&net), "dns-truncated");
+    let seen = seen(&[&net.pcap()]);
+    assert_eq!((seen.unread_packets, seen.files[0].name_packets), (1, 2));
+    let lookup = &Export::from_traffic(&seen, CodePage::DEFAULT)[0].lookups[0];
+    assert!(!lookup.dns_denied);
+}
+
+#[test]
+fn the_files_of_a_ring_buffer_are_one_capture_in_time_order() {
+    let file = |hour: u64, found: &[u8]| {
+        let mut net = SyntheticCapture::default();
+        net.wait(hour * 3_600_000).dns(10, "erp.corp.example", found).wins(10, "ERP#20", &[5]);
+        net.query((11, 137), WINS, "CUT#20").frames.last_mut().expect("a frame").1.truncate(60);
+        net.pcap()
+    };
+    // The buffer has wrapped around, so its first file has the latest DNS response.
+    let files = [
+        ("ring0", file(3, &[])),
+        ("ring1", gzip(&file(1, &[5]))),
+        ("ring2", file(2, &[5])),
+        ("ring2-copy", gzip(&file(2, &[5]))),
+    ];
+    let output = on_folder("audit", 0, &files);
+    assert_contains(
+        &output,
+        &["3 packets not read.", "15 packets in 2 h", "only WINS resolved it"],
+    );
+    assert_contains(&output, &["ring2-copy: counted once"]);
+    assert!(output.matches("skipped: truncated").count() == 1 && !output.contains("no packets on"));
+    assert_contains(&on_folder("import", 0, &files), &["3 packets skipped", "every 40min"]);
+    assert_eq!(seen(&[&file(1, &[]), &file(30, &[])]).span.secs(), 0);
+}
+
+#[test]
+fn other_files_in_a_folder_count_as_unread_only_if_they_may_hold_traffic() {
+    let beside = |name, bytes: &[u8]| {
+        on_folder("audit", 0, &[("a.pcap", quiet_with([])), (name, bytes.to_vec())])
+    };
+    assert_contains(&beside("README", b"text"), &[COMFORTING, "README: skipped"]);
+    for (name, bytes) in [("trace.etl", &b"data"[..]), ("b.pcap", &quiet_with([])[..10])] {
+        assert_contains(&beside(name, bytes), &["part of the traffic was not read", name]);
+    }
+    assert_contains(&on_folder("audit", 2, &[("a.gz", gzip(b"text"))]), &["has no capture"]);
+    assert!(!winstorm_import::traffic::has_capture_magic(&gzip(b"text")));
+}
+
+#[test]
+fn the_recommended_filter_passes_tagged_frames() {
+    let ports = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
+    let filter = format!("({ports}) or (vlan and ({ports}))");
+    let output = on_folder("audit", 1, &[("a", SyntheticCapture::default().pcap())]);
+    let pages = [read_file("docs/audit.md"), read_file("docs/retire.md")];
+    pages.iter().chain([&output]).for_each(|text| assert_contains(text, &[&filter]));
+}
+
+#[test]
+fn samba_clients_are_told_their_own_delay() {
+    let mut net = SyntheticCapture::default();
+    net.udp((10, 138), (255, 138), &crate::wire_golden::browser::packets()[0]);
+    let tasks = audit(&net.wins(10, "GONE#20", &[]).pcap())["todo"].to_string();
+    assert!(tasks.contains("Samba waits 2 s") && !tasks.contains("4.5 s"), "{tasks}");
+}
