@@ -6,7 +6,7 @@ use super::lines::{ExportLine, LineIssue, lines};
 use crate::facts::{Export, ZoneFact};
 
 /// The beginnings of statements that occur in no other supported format.
-const STATEMENTS: [&str; 13] = [
+const STATEMENTS: [&str; 12] = [
     "zone \"",
     "type master",
     "type primary",
@@ -19,11 +19,14 @@ const STATEMENTS: [&str; 13] = [
     "allow-transfer",
     "forwarders",
     "dnssec-validation",
-    "include \"/etc/bind/named",
 ];
 
 pub(super) fn is_typical(line: &str) -> bool {
-    line.contains([';', '{']) && STATEMENTS.iter().any(|start| line.starts_with(start))
+    let is_statement = STATEMENTS.iter().any(|start| line.starts_with(start));
+    line.contains([';', '{'])
+        && (is_statement
+            || line.contains("\"/etc/bind/named")
+            || line.contains("\"/etc/bind/zones"))
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {

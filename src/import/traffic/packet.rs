@@ -69,7 +69,7 @@ pub(super) fn read_frame(
     }
 }
 
-/// What the outer headers of a frame have shown so far.
+/// The state that is carried from the outer headers of a frame to the inner ones.
 struct FrameReader {
     number: u64,
     time: WallTime,

@@ -95,7 +95,7 @@ fn an_unknown_name_costs_a_linux_client_ten_seconds_without_the_internet() {
         assert_eq!(seconds(&format!("software = '{software}', forwarders = ['10.9.9.9']")), 10.0);
         assert_eq!(seconds(&format!("software = '{software}', reaches_internet = false")), 10.0);
     }
-    let linux = "[global]\nnetbios name = DESK\nwins server = 10.1.0.2\n";
+    let linux = "[global]\nnetbios name = PC2\nwins server = 10.1.0.2\n";
     assert_contains(&scenario(&exports(&[linux, ZONE])), &["costs a Linux client 10 s"]);
 }
 
@@ -187,7 +187,7 @@ fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
         step = [{ at = '10min', lookup = { host = 'pc', name = 'ERP#20', by = 'sockets' } }]
         [host.dns]\non = 'lan'\nprofile = 'w2019'
         dns_server.zones = [{ name = 'c.example', records.erp = '10.1.0.50' }]
-        dhcp_server.scopes = [{ range = '10.1.0.100..10.1.0.200', dns = ['dns'], domain = 'c.example' }]";
+        dhcp_server.scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.200', dns = ['dns'], domain = 'c.example' }]";
     let answers = |text: &str| lab::figure(&lab::run(text), "dns.positive_responses");
     assert_eq!(
         [answers(text), answers(&text.replace("dns.servers = []", "dns = true"))],
