@@ -466,6 +466,8 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "dhcp.xml" | "dhcpd.conf" | "dnsmasq.conf" | "netsh-dhcp.txt" => "wheel7",
             "netsh-options.txt" => "netbios = false",
             "netsh-wins.txt" => "migrate_on = true",
+            "named.conf" => "software = \"bind\"",
+            "samba-dns.txt" => "records.oven",
             "smb.conf" => "vault",
             "hosts" => "10.7.3.44 kiln4",
             "nsswitch.conf" => "dns.order = [\"hosts\", \"netbios\", \"dns\"]",
