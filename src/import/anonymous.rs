@@ -61,11 +61,11 @@ macro_rules! impl_anonymize {
 impl_anonymize! {
     Export {
         file database_of records servers dhcp lmhosts zones clients lookups answers warnings;
-        format code_page
+        database_software format code_page
     }
     Citation { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
-    WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
+    WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }
     DhcpServerFact { at server options scopes reservations; software }
     ScopeFact { at subnet name ranges excluded options; active }

@@ -23,6 +23,8 @@ pub struct Export {
     pub format: &'static str,
     /// The WINS server whose database `records` come from.
     pub database_of: Option<MachineRef>,
+    /// The program that wrote `records`, as a value of a scenario's `wins.software`.
+    pub database_software: Option<&'static str>,
     /// The WINS name records.
     pub records: Vec<RecordFact>,
     /// The WINS servers, without duplicates.
@@ -38,7 +40,8 @@ pub struct Export {
     pub clients: Vec<ClientFact>,
     /// The name lookups observed in a capture, excluding those classified as noise.
     pub lookups: Vec<LookupFact>,
-    /// The answers to `lookups`. A record's owner is the WINS server that answered, if any.
+    /// The answers to `lookups`. A record's owner is the WINS server that answered, if any. A
+    /// record is static if that server took the answer from DNS (Samba's `dns proxy`).
     pub answers: Vec<RecordFact>,
     /// Warnings about what was guessed, left out or not understood, in line order.
     pub warnings: Vec<ExportWarning>,
@@ -104,6 +107,8 @@ pub struct WinsServerFact {
     pub address: Option<Ipv4Addr>,
     /// Whether the server is known to be Samba.
     pub is_samba: bool,
+    /// Which of Samba's servers this is, as a value of a scenario's `wins.software`.
+    pub software: Option<&'static str>,
     /// Whether the server was seen to receive requests but never to answer.
     pub is_silent: bool,
     /// The server's settings, each with its source location. The keys are those of a scenario's
@@ -114,6 +119,11 @@ pub struct WinsServerFact {
     /// The owners whose records the server does not pull.
     pub persona_non_grata: Vec<Ipv4Addr>,
 }
+
+/// The value of `wins.software` for the WINS server of a Samba domain controller.
+pub(crate) const SAMBA_AD: &str = "samba-ad";
+/// The value of `wins.software` for Samba's nmbd.
+pub(crate) const NMBD: &str = "nmbd";
 
 /// The value of a server or partner setting.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

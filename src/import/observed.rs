@@ -62,6 +62,9 @@ impl Export {
         let empty =
             |file: &str| Export { file: file.into(), format, code_page, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
+        let proxied = seen.questions.iter().filter(|(_, it)| it.is_from_dns_proxy);
+        let proxied = proxied.filter_map(|(&(_, name), it)| Some(proxy_key(it.wins.from?, name)));
+        let proxied = SortedSet::from_iter(proxied);
         // Skip link-local addresses: a host that was briefly without a lease also appears under its
         // real address.
         for (&address, host) in seen.hosts.iter().filter(|(address, _)| !address.is_link_local()) {
@@ -71,6 +74,7 @@ impl Export {
             files[seen.hosts.get(&address).map_or(0, |host| host.file)]
                 .add_seen_server(seen, address);
         }
+        files.iter_mut().for_each(|file| file.mark_dns_proxies(&proxied));
         if let Some(first) = files.first_mut() {
             first.zones = zones(seen, &first.cite_file());
         }
@@ -81,6 +85,18 @@ impl Export {
             database.add_replicas(it.owner, std::slice::from_ref(&it.record));
         }
         files.into_iter().chain(databases.into_values()).collect()
+    }
+
+    /// Marks the answers that WINS servers took from DNS, and those servers as Samba. The servers'
+    /// own DNS queries for those names are not lookups.
+    fn mark_dns_proxies(&mut self, proxied: &SortedSet<(Ipv4Addr, NetbiosName)>) {
+        let has = |server, name| proxied.contains(&proxy_key(server, name));
+        for answer in &mut self.answers {
+            answer.is_static = answer.owner.is_some_and(|server| has(server, answer.name));
+        }
+        self.lookups.retain(|lookup| !has(lookup.client, lookup.name));
+        let servers = SortedSet::from_iter(proxied.iter().map(|it| Some(it.0)));
+        self.servers.iter_mut().for_each(|it| it.is_samba |= servers.contains(&it.address));
     }
 
     /// Returns a citation of the file as a whole.
@@ -238,6 +254,11 @@ impl Export {
             ..WinsServerFact::default()
         });
     }
+}
+
+/// Returns the key for a name that `server` takes from DNS, which ignores the NetBIOS suffix.
+fn proxy_key(server: Ipv4Addr, name: NetbiosName) -> (Ipv4Addr, NetbiosName) {
+    (server, name.with_suffix(Suffix::WORKSTATION))
 }
 
 fn non_empty(addresses: &[Ipv4Addr]) -> Option<Vec<Ipv4Addr>> {

@@ -356,7 +356,7 @@ fn hosts_report_their_own_settings() {
     assert_eq!((samba.addresses.len(), samba.options.node_type), (1, Some(NodeType::M)));
     assert_eq!(samba.options.wins, Some(vec![ip(9, 1), ip(9, 2)]));
     let server = &read_text("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
-    assert_eq!(server.settings["renewal_interval"].1, Time(secs(86_400)));
+    assert_eq!(server.settings["ttl_max"].1, Time(secs(86_400)));
 
     let [listed] = &sample("browse.dat").clients[..] else { panic!("one computer") };
     assert_eq!(

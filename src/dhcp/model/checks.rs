@@ -358,7 +358,8 @@ impl Setup for DhcpSetup {
 }
 
 /// Returns the results that depend on servers for which Server 2003 stands in, or on the time for
-/// which an offer is reserved, which is published only for NT 3.5 and 3.51.
+/// which an offer is reserved, which is published only for NT 3.5 and 3.51, or on the DHCP client
+/// of a Linux host.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     let on = |applies: fn(HostProfile) -> bool, reason, metrics: &[&str]| {
         let servers = ServerFact::of(plan).flat_map(|(hosts, _)| hosts).copied();
@@ -366,7 +367,17 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         let metrics = metrics.iter().map(ToString::to_string).collect();
         Assumption { hosts, reason, metrics, conditions: &[] }
     };
+    let is_linux_client = |host: &HostRef| {
+        plan.hosts[host.index()].obtains_address
+            && plan.group_of(*host).profile == HostProfile::Samba
+    };
     vec![
+        Assumption {
+            hosts: plan.host_refs().filter(is_linux_client).collect(),
+            reason: "Linux DHCP client modeled as NT 4.0",
+            metrics: vec!["dhcp.".into()],
+            conditions: &[],
+        },
         on(
             |it| matches!(it, HostProfile::Later(_)),
             "DHCP modeled as Server 2003",

@@ -4,7 +4,7 @@
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any, two_bits};
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{Export, MachineRef, RecordFact, SettingValue};
+use crate::facts::{Export, MachineRef, RecordFact, SAMBA_AD, SettingValue};
 use chrono::NaiveDateTime;
 use winstorm_base::SortedMap;
 use winstorm_netbios::wins::{NameKind, RecordState};
@@ -109,6 +109,7 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
     let members = entry.texts("address").filter_map(|member| member.split(';').next());
     let expires = entry.texts("expiretime").next();
     let expires = expires.and_then(|at| NaiveDateTime::parse_from_str(at, "%Y%m%d%H%M%S%.fZ").ok());
+    export.database_software = Some(SAMBA_AD);
     export.add_record(RecordFact {
         at: export.cite(line),
         name,
@@ -135,12 +136,16 @@ fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResul
     }
     let interval = entry.get("pullinterval", fields::duration)?.filter(|time| !time.is_zero());
     let changes = entry.get("pushchangecount", number::<u64>)?.filter(|&count| count > 0);
+    let retry = entry.get("pullretryinterval", fields::duration)?.filter(|time| !time.is_zero());
     // All entries belong to one server, although only some may give its address.
     if export.servers.is_empty() {
         export.wins_server(line, None)?;
     }
     let (at, server) = (export.cite(line), &mut export.servers[0]);
-    server.is_samba = true;
+    (server.is_samba, server.software) = (true, Some(SAMBA_AD));
+    server
+        .settings
+        .extend(retry.map(|it| ("pull_retry_step", (at.clone(), SettingValue::Time(it)))));
     server.address =
         server.address.or(entry.get("ouraddress", address)?.filter(|&a| is_host_address(a)));
     let partner = server.partner(at, other, (ways & PULL != 0, ways & PUSH != 0))?;

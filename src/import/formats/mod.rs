@@ -22,6 +22,7 @@ mod netsh_dhcp;
 mod netsh_show;
 mod netsh_wins;
 mod smb_conf;
+mod smb_server;
 mod tdb;
 mod wins_dat;
 mod winsdmp;

@@ -4,7 +4,8 @@ use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{address, is_among, starts_with_any};
 use super::lines::{LineIssue, LineResult, lines};
-use crate::facts::{Citation, ClientFact, Export, SettingValue, WinsServerFact};
+use super::smb_server::{SmbServer, flag};
+use crate::facts::{Citation, ClientFact, Export};
 use winstorm_wire::name_service::NodeType;
 
 /// The prefixes of the lines that `testparm` prints before the settings.
@@ -16,8 +17,7 @@ struct SmbConf {
     machine: ClientFact,
     /// The line that sets `wins support = yes`, if any.
     serves: Option<Citation>,
-    lifetime: Option<(Citation, SettingValue)>,
-    has_support: bool,
+    server: SmbServer,
     is_in_share: bool,
 }
 
@@ -27,11 +27,7 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    // Scan ahead, because server-only settings may precede the line that enables the server.
-    let mut settings = lines(text).filter_map(|line| line.text.split_once('='));
-    let has_support = settings
-        .any(|(key, value)| key_of(key) == "winssupport" && matches!(flag(value.trim()), Ok(true)));
-    let mut conf = SmbConf { has_support, ..Default::default() };
+    let mut conf = SmbConf::default();
     let mut all = lines(text).filter(|line| !line.text.starts_with(['#', ';']));
     while let Some(line) = all.next() {
         let mut whole = line.text.to_string();
@@ -49,26 +45,13 @@ pub(super) fn read(text: &str, export: &mut Export) {
     if machine.options.wins.is_none() && conf.serves.is_none() {
         (machine.options.wins, machine.options.node_type) = (Some(Vec::new()), None);
     }
-    export.servers.extend(conf.serves.map(|at| WinsServerFact {
-        at,
-        name: machine.name.clone(),
-        address: machine.addresses.first().map(|own| own.0),
-        is_samba: true,
-        settings: conf.lifetime.map(|time| ("renewal_interval", time)).into_iter().collect(),
-        ..Default::default()
-    }));
+    conf.server.finish(conf.serves, &machine, export);
     export.clients.push(machine);
 }
 
 /// Normalizes a key. Samba ignores both case and whitespace in keys.
 fn key_of(text: &str) -> String {
     text.replace([' ', '\t'], "").to_lowercase()
-}
-
-fn flag(value: &str) -> LineResult<bool> {
-    let is_on = is_among(value, "yes true on 1");
-    let is_valid = is_on || is_among(value, "no false off 0");
-    is_valid.then_some(is_on).ok_or("expected `yes` or `no`".into())
 }
 
 impl SmbConf {
@@ -85,6 +68,9 @@ impl SmbConf {
         if self.is_in_share || value.is_empty() {
             return Err(LineIssue::IRRELEVANT);
         }
+        if self.server.take(&at, &key_of(key), value, text) {
+            return Ok(());
+        }
         self.setting(at, &key_of(key), value)
     }
 
@@ -94,9 +80,6 @@ impl SmbConf {
         let (machine, unsimulated) =
             (&mut self.machine, LineIssue::warning("this setting is not simulated"));
         match key {
-            "dnsproxy" | "winshook" | "minwinsttl" | "maxwinsttl" if !self.has_support => {
-                return Err(LineIssue::left_out("this setting applies only to a WINS server"));
-            }
             "netbiosname" if value.contains('%') => {
                 return Err(
                     "variables are not expanded; import the output of `testparm -sv`".into()
@@ -119,10 +102,6 @@ impl SmbConf {
                     ));
                 }
             }
-            "maxwinsttl" => {
-                let time = Some(fields::duration(value)?).filter(|time| !time.is_zero());
-                self.lifetime = time.map(|time| (at, SettingValue::Time(time)));
-            }
             "nameresolveorder" => {
                 let place = |way| list.iter().position(|word| is_among(word, way));
                 machine.options.node_type = Some(match (place("wins"), place("bcast")) {
@@ -140,16 +119,7 @@ impl SmbConf {
                 }
             }
             "interfaces" => interfaces(&list, machine)?,
-            "dnsproxy" if flag(value)? => {
-                let why = "forwarding unknown names to DNS is not simulated";
-                return Err(LineIssue::warning(why));
-            }
-            "winshook" => {
-                return Err(LineIssue::warning(
-                    "any system that this program updates also depends on WINS",
-                ));
-            }
-            "remoteannounce" | "remotebrowsesync" | "minwinsttl" | "netbiosaliases" => {
+            "remoteannounce" | "remotebrowsesync" | "netbiosaliases" => {
                 return Err(unsimulated);
             }
             "include" | "configfile" => {

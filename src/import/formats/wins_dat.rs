@@ -7,7 +7,7 @@
 use super::fields;
 use super::fields::{number, number_in};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
-use crate::facts::{Export, MachineRef, RecordFact};
+use crate::facts::{Export, MachineRef, NMBD, RecordFact};
 use winstorm_base::{SimDuration, sorted_by_key};
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
@@ -99,5 +99,6 @@ pub(super) fn add(
         export.servers[place].is_samba = true;
         export.database_of = Some(MachineRef::Address(own));
     }
+    export.database_software = Some(NMBD);
     export.add_record(record)
 }

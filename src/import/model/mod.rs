@@ -7,6 +7,7 @@ mod machines;
 mod network;
 mod partners;
 mod records;
+mod samba;
 mod servers;
 mod subnets;
 mod zones;
@@ -40,11 +41,13 @@ impl ImportedNetwork {
         network.configure_clients();
         network.add_group_members();
         network.account_for_records();
+        network.account_for_samba_statics();
         network.name_hosts_from_dns();
         network.assign_ids();
         network.add_demands(exports);
         network.find_stale_records();
         network.add_caveats(exports);
+        network.add_software_caveats();
         network
     }
 
@@ -58,7 +61,7 @@ impl ImportedNetwork {
         self.choose_computer_names();
         let clients = || exports.iter().flat_map(|it| &it.clients);
         clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
-        exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
+        self.add_answers(exports);
         self.choose_computer_names();
         let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);
         reservations.for_each(|it| self.add_reservation(it));

@@ -84,6 +84,8 @@ pub(crate) struct ImportedHost {
 
 #[derive(Default)]
 pub(crate) struct ImportedServer {
+    /// Which of Samba's servers this is, or `None` for Microsoft's.
+    pub software: Option<&'static str>,
     pub settings: SortedMap<&'static str, (Citation, SettingValue)>,
     pub pull_from: SortedMap<Ipv4Addr, PartnerSettings>,
     pub push_to: SortedMap<Ipv4Addr, PartnerSettings>,

@@ -2,7 +2,7 @@
 //! where records were found.
 
 use super::network::ImportedNetwork;
-use crate::facts::{PartnerFact, SettingValue};
+use crate::facts::{NMBD, PartnerFact, SettingValue};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
@@ -67,11 +67,14 @@ impl ImportedNetwork {
     /// Guesses the replication links that the sources imply but do not list.
     pub(super) fn complete_partners(&mut self) {
         self.mirror_partners();
-        let all = Vec::from_iter(self.live_servers());
+        let replicates = |it: &Ipv4Addr| self.servers[it].software != Some(NMBD);
+        let all = Vec::from_iter(self.live_servers().filter(replicates));
         for &own in &all {
             let reached = self.replication_sources(own);
             for owner in self.servers[&own].owners.clone().into_iter().flatten() {
-                if !reached.contains_key(&owner) && self.servers.contains_key(&owner) {
+                let replicates =
+                    self.servers.get(&owner).is_some_and(|it| it.software != Some(NMBD));
+                if !reached.contains_key(&owner) && replicates {
                     self.guess_pull(own, owner, "one server has records owned by the other");
                 }
             }
@@ -92,17 +95,25 @@ impl ImportedNetwork {
         let interval = SettingValue::Time(PULL_INTERVAL);
         let changes = SettingValue::Number(UPDATE_COUNT.into());
         for (address, server) in &mut self.servers {
+            // Samba has no default update count, and accepts any.
+            let (changes, counts) = match server.software {
+                Some(_) => (None, 1..=*UPDATE_COUNTS.end()),
+                None => (Some(changes), UPDATE_COUNTS),
+            };
             let ways = [
-                (&mut server.pull_from, "pull_interval", "interval", interval),
+                (&mut server.pull_from, "pull_interval", "interval", Some(interval)),
                 (&mut server.push_to, "push_after_changes", "after_changes", changes),
             ];
             for (partners, key_for_all, key, usual) in ways {
-                let for_all = server.settings.remove(key_for_all).map_or(usual, |it| it.1);
+                let for_all = server.settings.remove(key_for_all).map(|it| it.1).or(usual);
                 for (other, how) in partners {
-                    if let SettingValue::Number(count) = how.entry(key).or_insert(for_all)
-                        && !UPDATE_COUNTS.contains(count)
+                    if let Some(for_all) = for_all {
+                        how.entry(key).or_insert(for_all);
+                    }
+                    if let Some(SettingValue::Number(count)) = how.get_mut(key)
+                        && !counts.contains(count)
                     {
-                        let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
+                        let limit = (*count).clamp(*counts.start(), *counts.end());
                         self.findings.guesses.push(format!(
                             "{address} notifies {other} after {limit} changes (the limit) instead \
                              of {count}"
@@ -121,7 +132,7 @@ impl ImportedNetwork {
                     }
                     how.retain(|own, value| match *value {
                         SettingValue::Flag(on) => on != (*own == "on_start" && key == "interval"),
-                        value => (*own, value) != (key, usual),
+                        value => (*own, Some(value)) != (key, usual),
                     });
                 }
             }

@@ -2,7 +2,7 @@
 //! client settings.
 
 use super::network::{ImportedNetwork, ImportedServer, is_usable};
-use crate::facts::{Export, MachineRef, SettingValue, WinsServerFact};
+use crate::facts::{Export, MachineRef, NMBD, SAMBA_AD, SettingValue, WinsServerFact};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -46,8 +46,10 @@ impl ImportedNetwork {
             self.server(address);
         }
         self.assign_missing_owners(&homes);
+        self.settle_software();
         self.complete_partners();
         self.resolve_partner_settings();
+        self.fit_samba_partners();
         self.drop_impossible_settings();
     }
 
@@ -134,6 +136,7 @@ impl ImportedNetwork {
                 self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
             }
         };
+        export.database_software.into_iter().for_each(|it| self.set_software(home, it));
         let server = self.server(home);
         if export.is_database() {
             server.owners.get_or_insert_default().extend(owners.into_keys());
@@ -174,11 +177,17 @@ impl ImportedNetwork {
         if fact.is_samba {
             self.machine(address).profile = Some("samba");
         }
+        fact.software.into_iter().for_each(|it| self.set_software(address, it));
+        // Samba's responses depend on the TTL that the client requests, so a capture does not show
+        // its timers.
+        let is_samba = self.machine(address).profile == Some("samba");
         let owns = fact.is_silent && self.machines.values().any(|it| it.owner == Some(address));
         let server = self.server(address);
         server.is_silent = fact.is_silent && server.owners.is_none() && !owns;
         server.persona_non_grata.extend(&fact.persona_non_grata);
-        for (key, (at, value)) in &fact.settings {
+        for (key, (at, value)) in
+            fact.settings.iter().filter(|_| !is_samba || fact.software.is_some())
+        {
             let (by, taken) =
                 self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
             if taken != *value {
@@ -193,7 +202,9 @@ impl ImportedNetwork {
     /// values occur because Samba and the Windows registry accept them.
     fn drop_impossible_settings(&mut self) {
         for (address, server) in &mut self.servers {
-            let (version, sp) = match self.machines[address].profile {
+            let (version, sp) = match server.software.or(self.machines[address].profile) {
+                Some(SAMBA_AD) => (WinsVersion::SambaAd, 0),
+                Some(NMBD) => (WinsVersion::Nmbd, 0),
                 Some("nt40") => (WinsVersion::Nt40, 6),
                 Some("w2k") => (WinsVersion::W2k, 0),
                 _ => (WinsVersion::W2k3, 0),
@@ -205,8 +216,9 @@ impl ImportedNetwork {
             }
             for (key, (at, value)) in open {
                 server.settings.remove(key);
+                let who = if version.is_samba() { "the simulator" } else { "Windows" };
                 self.findings.guesses.push(format!(
-                    "{at}: {key} = {value} is outside the range that Windows allows, so the \
+                    "{at}: {key} = {value} is outside the range that {who} allows, so the \
                      default is used"
                 ));
             }

@@ -24,6 +24,10 @@ impl ImportedNetwork {
         let machine = &self.machines[&address];
         page.line(format_args!("[host.{}.wins]", machine.id));
         page.mark_guessed(machine.guess("wins"));
+        if let Some(software) = server.software {
+            page.string("software", software);
+            page.mark_guessed(machine.guess("wins.software"));
+        }
         if server.is_silent {
             page.duration("starts_after", FOREVER);
             page.mark_guessed(Some("the server is down, because it never responded to queries"));

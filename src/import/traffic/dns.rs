@@ -119,6 +119,20 @@ impl DnsListener {
         }
     }
 
+    /// Returns `true` if DNS has just told `client` that `name`, with some suffix, has `address`.
+    pub(super) fn has_just_resolved(
+        &self,
+        client: Ipv4Addr,
+        name: NetbiosName,
+        address: Ipv4Addr,
+        time: WallTime,
+    ) -> bool {
+        let key = |hash| (client, name.with_suffix(Suffix::WORKSTATION), QueryProtocol::Dns(hash));
+        self.questions.range(key(0)..=key(u32::MAX)).take(SUFFIXES_MAX).any(|(_, it)| {
+            apart(it.last, time) <= PASSED_ON_WITHIN && it.answers.addresses.contains(&address)
+        })
+    }
+
     /// Returns `true` if a DNS server has just been queried for `name` and has not answered yet.
     pub(crate) fn has_pending_query(
         &self,

@@ -25,6 +25,8 @@ const SAME_LOOKUP_WITHIN: SimDuration = SimDuration::from_millis(2500);
 /// The number of recent queries that are remembered so that answers can be matched to them. An
 /// answer to a forgotten query is classified by its header flags instead.
 const QUERIES_KEPT: usize = 1 << 16;
+/// The TTL, in seconds, of an answer that nmbd has taken from DNS (measured on Samba 4.17).
+const NMBD_DNS_TTL: u32 = 7200;
 const BROADCAST: Ipv4Addr = Ipv4Addr::BROADCAST;
 
 #[derive(Debug)]
@@ -63,7 +65,7 @@ impl NameListener {
             (_, Opcode::Unknown(_)) => return None,
             (false, Opcode::Query) => self.query(&message, dns, tables),
             (false, _) => claim(&message, tables),
-            (true, Opcode::Query) => self.answer(&message, tables),
+            (true, Opcode::Query) => self.answer(&message, dns, tables),
             (true, _) => claim_answer(&message, tables),
         };
         Some(())
@@ -111,7 +113,12 @@ impl NameListener {
         Some(())
     }
 
-    fn answer(&self, message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+    fn answer(
+        &self,
+        message: &NameMessage<'_>,
+        dns: &DnsListener,
+        tables: &mut SeenTables,
+    ) -> Option<()> {
         let NameMessage { packet, ref decoded, name, from, to } = *message;
         let record = decoded.answer.as_ref()?;
         if record.rr_type == TYPE_NBSTAT {
@@ -156,6 +163,12 @@ impl NameListener {
         let question = tables.question(bound, (to, name), packet.time)?;
         question.times = question.times.max(1);
         question.is_for_dns |= packet.to.port() == DNS_PORT;
+        if let Some(address) = addresses.clone().next().filter(|_| is_of_wins && !is_own) {
+            question.is_from_dns_proxy |= is_host_name(&name)
+                && !question.is_for_dns
+                && (record.ttl == NMBD_DNS_TTL
+                    || dns.has_just_resolved(from, name, address, packet.time));
+        }
         let answers = if is_of_wins { &mut question.wins } else { &mut question.broadcast };
         answers.asked = answers.asked.max(1);
         (is_positive || decoded.flags.rcode() == Rcode::NameError)

@@ -175,6 +175,8 @@ pub struct SeenQuestion {
     /// Whether the querying host is a DNS server that asks WINS on behalf of its own clients. A DNS
     /// server does this if one of its zones has a WINS lookup record.
     pub is_for_dns: bool,
+    /// Whether the WINS server took its answer from DNS, as Samba does (`dns proxy`).
+    pub is_from_dns_proxy: bool,
     /// The rule that classifies these queries as noise, if any.
     pub noise: Option<NoiseRule>,
 }

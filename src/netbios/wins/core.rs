@@ -13,13 +13,13 @@ use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
 use super::names::NameTable;
 use super::policy::ChangeSource;
 use super::profile::WinsProfile;
-use super::record::{NameRecord, Owner, VersionId};
+use super::record::{NameRecord, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use super::schedule::Schedule;
 use super::versions::VersionCounter;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet, TimerPhase};
+use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet, TimerPhase, WallTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// State shared by the parts of a WINS server.
@@ -170,6 +170,23 @@ impl Core {
             versions: VersionCounter::default(),
             store_ops: 0,
         }
+    }
+
+    /// Returns `true` if `record` is stored as active but already counts as released at time
+    /// `wall` ([`WinsProfile::expires_on_time`]). Records with a member list expire member by
+    /// member instead.
+    pub fn has_expired(&self, record: &NameRecord, wall: WallTime) -> bool {
+        self.profile.expires_on_time
+            && !record.kind.has_member_list()
+            && record.is_active()
+            && record.owner == self.own
+            && record.stamp <= wall
+    }
+
+    /// Returns `true` if this server treats `record` as active in a request at time `wall`.
+    pub fn is_active(&self, record: &NameRecord, wall: WallTime) -> bool {
+        record.effective_state(self.own, wall) == RecordState::Active
+            && !self.has_expired(record, wall)
     }
 
     /// Stores a record in the table and the database, and reports any change of state.

@@ -132,9 +132,11 @@ events! {
 
 impl WinsEvent {
     /// Returns the event's ID in `version`, or `None` if the ID is not publicly documented. Version
-    /// 3.51 uses the same IDs as later versions, except for two events (Q149318, Q185815).
+    /// 3.51 uses the same IDs as later versions, except for two events (Q149318, Q185815). Samba
+    /// has no event IDs.
     pub const fn number(self, version: WinsVersion) -> Option<u16> {
         match (version, self) {
+            (WinsVersion::SambaAd | WinsVersion::Nmbd, _) => None,
             (WinsVersion::Nt35, _) => self.numbers().0,
             (WinsVersion::Nt351, WinsEvent::OwnScavenged) => Some(4137),
             (WinsVersion::Nt351, WinsEvent::DatabaseDamaged) => Some(4294),

@@ -414,6 +414,14 @@ pub enum Observation {
         /// The time of the next pull, if this was the last retry and pulls are now suspended.
         suspended_until: Option<SimTime>,
     },
+    /// A pull ended at a static record ([`super::WinsProfile::static_stops_pull`]).
+    PullBlocked {
+        partner: Ipv4Addr,
+        /// The name of the static record.
+        name: NetbiosName,
+        /// The owner of the static record, which is this server if a replica conflicts with it.
+        owner: Owner,
+    },
     /// A replica clashed with the stored record.
     Conflict {
         name: NetbiosName,

@@ -23,6 +23,18 @@ pub enum WinsVersion {
     W2k,
     /// Windows Server 2003.
     W2k3,
+    /// The server of a Samba Active Directory domain controller (measured on Samba 4.17). Samba's
+    /// servers sort after Server 2003 and share its behavior wherever no difference is known.
+    SambaAd,
+    /// Samba's nmbd (measured on Samba 4.17), which does not replicate.
+    Nmbd,
+}
+
+impl WinsVersion {
+    /// Returns `true` for either of Samba's servers.
+    pub const fn is_samba(self) -> bool {
+        matches!(self, WinsVersion::SambaAd | WinsVersion::Nmbd)
+    }
 }
 
 /// The policy for when a positive response may be sent.
@@ -89,6 +101,7 @@ profile! {
     fn new(version: WinsVersion, service_pack: u8) {
         use WinsVersion::*;
         let from = |first: WinsVersion, pack: u8| (version, service_pack) >= (first, pack);
+        let (samba, samba_ad, nmbd) = (version.is_samba(), version == SambaAd, version == Nmbd);
     }
 
     /// The release that this profile describes.
@@ -103,9 +116,22 @@ profile! {
     /// `TombStoneInterval`: how long a record stays released before it becomes a tombstone. From
     /// W2K on, the default is the renewal interval or 4 days, whichever is shorter (MS-WINSRA
     /// `<9>`).
-    extinction_interval: SimDuration = hours(if version == Nt40 { 144 } else { 96 });
+    extinction_interval: SimDuration = hours(if version == Nt40 || samba_ad { 144 } else { 96 });
     /// `TombStoneTimeOut`: time from tombstone to deletion.
-    extinction_timeout: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
+    extinction_timeout: SimDuration =
+        hours(if samba_ad { 24 } else if from(Nt40, 0) { 144 } else { 96 });
+    /// `min wins ttl`: the shortest lifetime of a registration. If this is set, a registration
+    /// lives for the TTL that the client requests, within limits. Otherwise it lives for the
+    /// longest lifetime.
+    ttl_min: Option<SimDuration> = samba.then_some(hours(6));
+    /// `max wins ttl`: the longest lifetime of a registration; `None` is the renewal interval.
+    ttl_max: Option<SimDuration> = None;
+    /// Whether a positive registration response repeats the TTL of the request, even if the
+    /// registration has another lifetime.
+    echoes_ttl: bool = samba_ad;
+    /// Whether an owned record counts as released from the moment it expires, instead of from the
+    /// next scavenging pass.
+    expires_on_time: bool = samba;
     /// `VerifyInterval`: an active replica that has not been updated for this long is verified with
     /// its owner.
     verification_interval: SimDuration = hours(576);
@@ -120,11 +146,11 @@ profile! {
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
     /// Whether the server also delays deleting its own tombstones until its uptime reaches
     /// `replica_tombstones_wait`. Samba does this, but Windows is not documented to.
-    own_tombstones_wait: bool = false;
+    own_tombstones_wait: bool = samba_ad;
     /// Whether a tombstone pulled from a partner is kept for the verification interval instead of
     /// the extinction timeout (Q162766). The article does not say which service pack fixed this
-    /// bug, so SP3 is assumed.
-    tombstone_replicas_stay_long: bool = !from(Nt40, 3);
+    /// bug, so SP3 is assumed. Samba was seen to keep such a tombstone for at least 8 days.
+    tombstone_replicas_stay_long: bool = !from(Nt40, 3) || samba_ad;
     /// Whether a scavenging pass starts at the version where the previous pass ended, so that the
     /// server's older records are never scavenged. This imitates a 3.51 bug in which passes
     /// randomly started at the wrong version (Q149318). Off by default in every version.
@@ -147,6 +173,9 @@ profile! {
     /// includes the address being registered. The record then has both the stored and the new
     /// address, as observed on W2K3. If `false`, the record is unchanged.
     challenge_joins: bool = true;
+    /// Whether a multihomed registration is refused if the challenged holder does not defend the
+    /// name. A host that returns with a new address then cannot register until its record expires.
+    multihomed_needs_holder: bool = nmbd;
     /// Maximum number of challenges in progress. A request that needs another one is dropped, and
     /// the client retries. Values above 65,280 act as 65,280, because transaction IDs have 16 bits.
     challenges_max: usize = 1024;
@@ -167,6 +196,15 @@ profile! {
     randomize_1c: bool = false;
     /// Maximum number of addresses in a group or multihomed record.
     members_max: usize = super::MEMBERS_MAX;
+    /// Whether a special group is answered in its stored order, in which a new member comes first
+    /// and a refreshed member last. A merged list is ordered by owner, so partners agree on it.
+    newest_member_first: bool = samba_ad;
+    /// Whether a registration by one member of a special group renews all members, so that a dead
+    /// member stays listed.
+    members_expire_together: bool = nmbd;
+    /// `dns proxy`: whether the real server looks up unknown computer names in DNS. This server
+    /// never does, so a scenario warns about the difference.
+    dns_proxy: bool = samba;
 
     /// `MigrateOn`: static unique and multihomed records can be replaced like dynamic ones. Off by
     /// default.
@@ -189,7 +227,7 @@ profile! {
 
     /// `BurstHandling`: whether registrations are answered immediately, with a short TTL, once the
     /// queue length reaches `burst_queue_size`.
-    burst_handling: bool = from(Nt40, 4);
+    burst_handling: bool = from(Nt40, 4) && !samba;
     /// `BurstQueSize`: the queue length at which early responses begin, from 50 to 5000.
     burst_queue_size: u32 = 500;
     /// The registration queue length beyond which requests are dropped (Q184693).
@@ -225,6 +263,12 @@ profile! {
     /// Whether this server sends static records to servers that are not its configured partners.
     /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
     statics_to_non_partners: bool = !from(W2k3, 0);
+    /// Whether static records are sent to other servers at all. Samba does not send a static record
+    /// that was added without a `versionID`.
+    sends_statics: bool = true;
+    /// Whether a pull fails at the first replica that is static or conflicts with a static record.
+    /// Every later pull fails at the same replica.
+    static_stops_pull: bool = samba_ad;
     /// Whether replication connections (associations) can stay open between exchanges (W2K and
     /// later, MS-WINSRA 3.1.5.1).
     persistent_associations: bool = from(W2k, 0);
@@ -264,6 +308,9 @@ profile! {
     /// a new version ID even if no member was added. The first fix for Q168076 introduced this bug
     /// (Q190506). Off by default in every version.
     merge_always_takes_ownership: bool = false;
+    /// Whether a merge assigns a new version ID whenever members of the replica do not fit in the
+    /// list. Partners then exchange the group at every pull.
+    full_merge_takes_version: bool = samba_ad;
     /// Whether the scavenger has the bug of assigning a new local version ID to each replica that
     /// it verifies. The replica keeps its original owner. The bug affects NT 4.0 before SP4
     /// (Q187555).
@@ -277,7 +324,11 @@ profile! {
     replica_challenge_joins: bool = from(W2k3, 0);
     /// The smallest allowed value of `UpdateCount`, the number of changes after which a partner is
     /// notified.
-    update_count_min: u32 = UPDATE_COUNT;
+    update_count_min: u32 = if samba { 1 } else { UPDATE_COUNT };
+    /// `wreplsrv:periodic_interval`: the period in which a partner's update count must be reached,
+    /// because the count restarts when the period ends. A server with such a period sends no other
+    /// automatic notifications, and propagates none. If `None`, changes accumulate.
+    update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
     /// Whether every registration triggers a notification, regardless of `UpdateCount` (Q126132,
     /// 3.5).
     update_count_ignored: bool = !from(Nt351, 0);
@@ -335,6 +386,10 @@ profile! {
     persona_members_pass: bool = version == Nt40;
     /// `CommRetryCount`: retries of a failed pull.
     pull_retries: u32 = 3;
+    /// `pullRetryInterval`: if this is set, a failed pull is repeated at once, and after the n-th
+    /// consecutive failure the server waits n times this long, but at most the pull interval. The
+    /// retries never end.
+    pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
     /// Whether the server also logs each notification that it accepts and the records that it pulls
     /// (`LogDetailedEvents`, Q176498).
     detailed_events: bool = false;
@@ -429,6 +484,13 @@ impl WinsProfile {
         self.scavenge_every.unwrap_or(self.renewal_interval / 2).max(SimDuration::from_secs(1))
     }
 
+    /// Returns the lifetime of a registration for which the client requested `ttl` seconds.
+    pub(crate) fn lifetime(&self, ttl: u32) -> SimDuration {
+        let longest = self.ttl_max.unwrap_or(self.renewal_interval);
+        let requested = SimDuration::from_secs(ttl.into());
+        self.ttl_min.map_or(longest, |shortest| requested.max(shortest).min(longest))
+    }
+
     /// Returns how long a pulled tombstone is kept.
     pub(crate) fn replica_tombstone_life(&self) -> SimDuration {
         if self.tombstone_replicas_stay_long {
@@ -446,8 +508,11 @@ impl WinsProfile {
     /// (Q142305), that Windows 2000 replaces values that are too small (MS-WINSRA `<9>`), and that
     /// the longest replication interval is taken into account (Q123170). The exact formula is not
     /// public. Here both the extinction interval and the timeout are raised to at least
-    /// `longest_pull`.
+    /// `longest_pull`. Samba adjusts nothing.
     pub(crate) fn fitted(mut self, longest_pull: SimDuration) -> (WinsProfile, Vec<WinsEvent>) {
+        if self.version.is_samba() {
+            return (self, Vec::new());
+        }
         let nt = self.version < WinsVersion::W2k;
         let interval = match (nt, self.extinction_interval < EXTINCTION_MIN) {
             (true, _) => self.extinction_interval.max(self.renewal_interval),
@@ -483,7 +548,8 @@ impl WinsProfile {
     }
 
     /// Checks the profile against the ranges given by the administration tools and the registry
-    /// reference (Q135922, Q142305, Q176505, Q184693).
+    /// reference (Q135922, Q142305, Q176505, Q184693). Samba's four record timers only have to be
+    /// positive.
     ///
     /// # Errors
     ///
@@ -508,19 +574,31 @@ impl WinsProfile {
         // 0x7FFFFFFF seconds in the registry; 999 h in the user interface of NT.
         let longest = SimDuration::from_secs(0x7FFF_FFFF);
         let longest_nt = if nt { hours(999) } else { longest };
-        within("renewal_interval", self.renewal_interval, SimDuration::from_mins(40), longest);
+        let mut timer = |field, value, minimum, maximum| match self.version.is_samba() {
+            true => within(field, value, SimDuration::from_secs(1), longest),
+            false => within(field, value, minimum, maximum),
+        };
+        timer("renewal_interval", self.renewal_interval, SimDuration::from_mins(40), longest);
         // At least the renewal interval in NT (Q142305), and always at least twice the minimum
         // renewal interval (Q135922).
         let least = if nt { self.renewal_interval.max(EXTINCTION_MIN) } else { EXTINCTION_MIN };
-        within("extinction_interval", self.extinction_interval, least, longest_nt);
-        within("extinction_timeout", self.extinction_timeout, hours(24), longest_nt);
+        timer("extinction_interval", self.extinction_interval, least, longest_nt);
+        timer("extinction_timeout", self.extinction_timeout, hours(24), longest_nt);
         let verify_min = hours(576).max(self.extinction_interval * 3);
         let verify_max = SimDuration::from_secs(9999 * 3600 + 59 * 60 + 59);
-        within("verification_interval", self.verification_interval, verify_min, verify_max);
+        timer("verification_interval", self.verification_interval, verify_min, verify_max);
         // A periodic task needs a positive interval.
         let tick = SimDuration::from_millis(1);
-        if let Some(every) = self.scavenge_every {
-            within("scavenge_every", every, SimDuration::from_secs(1), longest);
+        for (field, time) in [
+            ("scavenge_every", self.scavenge_every),
+            ("ttl_min", self.ttl_min),
+            ("ttl_max", self.ttl_max),
+            ("update_count_period", self.update_count_period),
+            ("pull_retry_step", self.pull_retry_step),
+        ] {
+            if let Some(time) = time {
+                within(field, time, SimDuration::from_secs(1), longest);
+            }
         }
         within("scavenge_pause", self.scavenge_pause, tick, longest);
         within("challenge_interval", self.challenge_interval, tick, hours(1));
@@ -584,7 +662,7 @@ mod tests {
     #[test]
     fn every_default_profile_is_valid() {
         use WinsVersion::*;
-        for version in [Nt35, Nt351, Nt40, W2k, W2k3] {
+        for version in [Nt35, Nt351, Nt40, W2k, W2k3, SambaAd, Nmbd] {
             for pack in 0..=6 {
                 let profile = WinsProfile::new(version, pack);
                 assert_eq!(profile.validate(), Ok(()), "{version:?} {pack}");

@@ -11,7 +11,7 @@
 
 use super::io::{Observation, RequestKind, WinsOutput};
 use super::policy::Refusal;
-use super::record::{NameKind, NameRecord, RecordState};
+use super::record::{NameKind, NameRecord};
 use super::registration::GROUP_ADDRESS;
 use super::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -120,7 +120,7 @@ impl WinsServer {
             answer.add(GROUP_ADDRESS);
             return Some(answer);
         }
-        if stored.effective_state(own, now.wall) != RecordState::Active {
+        if !self.core.is_active(&stored, now.wall) {
             return None;
         }
         match stored.kind {
@@ -143,14 +143,16 @@ impl WinsServer {
     /// Returns the holder of the domain's `<1B>` name, if that name is active.
     fn domain_master(&self, question: &Question, now: Now) -> Option<Ipv4Addr> {
         let name = question.name.with_suffix(Suffix::DOMAIN_MASTER);
-        self.core.names.get(&name, &question.scope)?.holder(self.core.own, now.wall)
+        let record = self.core.names.get(&name, &question.scope)?;
+        record.holder(self.core.own, now.wall).filter(|_| !self.core.has_expired(&record, now.wall))
     }
 
     /// Returns the addresses of a group's unexpired members, in the order used in query responses.
     ///
     /// Members registered at this server come first. Among them, the domain master `primary` leads,
     /// and the others are in registration order (Q167365). Members from preferred partners come
-    /// next, followed by all remaining members (Q135922).
+    /// next, followed by all remaining members (Q135922). Samba's domain controller keeps the
+    /// stored order.
     fn ordered_members(
         &self,
         stored: &NameRecord,
@@ -160,6 +162,7 @@ impl WinsServer {
         let own = self.core.own;
         let mut members: Vec<_> = stored.live_members(own, now.wall).collect();
         members.sort_by_key(|member| match member.owner {
+            _ if self.core.profile.newest_member_first => 0,
             owner if owner == own => u8::from(primary != Some(member.address)),
             owner if self.replication.members_first(owner.address()) => 2,
             _ => 3,

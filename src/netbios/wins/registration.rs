@@ -64,7 +64,7 @@ fn decide(
     if stored.is_static() {
         return decide_static(core, stored, kind, address, same.is_some());
     }
-    let active = stored.effective_state(core.own, wall) == RecordState::Active;
+    let active = core.is_active(stored, wall);
     let ours = stored.owner == core.own;
     let renew = if ours { Decision::Restamp } else { Decision::TakeOver };
     match stored.kind {
@@ -219,6 +219,9 @@ impl Ctx<'_> {
             }
             (_, Some(stored)) => self.with_member(stored, request, decision),
         };
+        if record.kind == NameKind::InternetGroup {
+            self.arrange_members(&mut record, request.address, decision);
+        }
         if let Some(version) = version {
             record.owner = self.core.own;
             record.version = version;
@@ -230,9 +233,27 @@ impl Ctx<'_> {
         self.answer(request, Rcode::Ok);
     }
 
+    /// Applies Samba's rules to the special group `record`, in which `address` has just been
+    /// registered or refreshed.
+    fn arrange_members(&self, record: &mut NameRecord, address: Ipv4Addr, decision: Decision) {
+        let profile = &self.core.profile;
+        if profile.newest_member_first
+            && let Some(place) = record.members.iter().position(|it| it.address == address)
+        {
+            match decision {
+                Decision::Restamp | Decision::TakeOver => record.members[place..].rotate_left(1),
+                _ => record.members[..=place].rotate_right(1),
+            }
+        }
+        if profile.members_expire_together && !record.is_static() {
+            let stamp = record.stamp;
+            record.members.iter_mut().for_each(|member| member.stamp = stamp);
+        }
+    }
+
     /// Creates an active record for `request`. The caller sets the final owner and version.
     fn new_record(&self, request: &NameRequest) -> NameRecord {
-        let stamp = self.now.wall + self.core.profile.renewal_interval;
+        let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
         let kind = request.kind(&self.core.profile);
         let address = if kind == NameKind::Group { GROUP_ADDRESS } else { request.address };
         NameRecord {
@@ -252,7 +273,7 @@ impl Ctx<'_> {
     /// Returns `stored` with the time stamps of the record and of the requested address renewed.
     fn renewed(&self, mut stored: NameRecord, request: &NameRequest) -> NameRecord {
         let own = self.core.own;
-        let stamp = self.now.wall + self.core.profile.renewal_interval;
+        let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
         remove_expired_members(&mut stored, own, self.now.wall);
         let address = if stored.kind == NameKind::Group { GROUP_ADDRESS } else { request.address };
         if stored.is_static() && stored.kind.has_single_holder() {
@@ -281,7 +302,7 @@ impl Ctx<'_> {
         decision: Decision,
     ) -> NameRecord {
         let own = self.core.own;
-        let stamp = self.now.wall + self.core.profile.renewal_interval;
+        let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
         remove_expired_members(&mut stored, own, self.now.wall);
         match decision {
             Decision::MigrateGroup => {
@@ -314,7 +335,14 @@ impl Ctx<'_> {
     /// Completes `request` according to the outcome of the challenge that it caused.
     pub(super) fn challenge_answered(&mut self, request: &NameRequest, outcome: ChallengeOutcome) {
         self.core.source = ChangeSource::Client(*request.from.ip());
+        let profile = &self.core.profile;
         match outcome {
+            ChallengeOutcome::Free
+                if profile.multihomed_needs_holder
+                    && request.kind(profile) == NameKind::Multihomed =>
+            {
+                self.answer(request, Rcode::Refused)
+            }
             ChallengeOutcome::Free => self.apply_registration(request, Decision::Insert),
             ChallengeOutcome::Changed => self.answer(request, Rcode::Active),
             ChallengeOutcome::Held { addresses } => {
@@ -343,7 +371,7 @@ impl Ctx<'_> {
             return self.postpone_request(request);
         };
         let own = self.core.own;
-        let stamp = self.now.wall + self.core.profile.renewal_interval;
+        let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
         record.members.retain(|member| listed.contains(&member.address));
         // The record may still hold the requested address as an expired member.
         record.members.remove(request.address);

@@ -53,7 +53,7 @@ impl Ctx<'_> {
         let stored = self.core.names.get(&request.name, &request.scope).map(Cow::into_owned);
         let releasable = stored.filter(|stored| {
             request.name.suffix() != Suffix::LOCAL_MASTER
-                && stored.effective_state(own, self.now.wall) == RecordState::Active
+                && self.core.is_active(stored, self.now.wall)
         });
         let Some(mut stored) = releasable else { return self.answer(&request, Rcode::Ok) };
         remove_expired_members(&mut stored, own, self.now.wall);

@@ -30,6 +30,8 @@ pub(super) struct NameRequest {
     pub(super) scope: ScopeId,
     pub(super) nb_flags: NbFlags,
     pub(super) address: Ipv4Addr,
+    /// The requested lifetime, in seconds.
+    pub(super) ttl: u32,
 }
 
 /// Returns `true` if a registration carries more addresses than a name can hold.
@@ -68,6 +70,7 @@ impl NameRequest {
             scope: question.scope.clone(),
             nb_flags: entry.flags,
             address: entry.address,
+            ttl: record.ttl,
         })
     }
 
@@ -96,10 +99,14 @@ impl NameRequest {
 
 impl Ctx<'_> {
     /// Responds to a registration, refresh or release. The TTL of a positive response is the
-    /// renewal interval (Q154409).
+    /// lifetime of the registration, which on Windows is the renewal interval (Q154409).
     pub(super) fn answer(&mut self, request: &NameRequest, code: Rcode) {
-        let renewal = self.core.profile.renewal_interval.secs();
-        let ttl = if code == Rcode::Ok { renewal.min(u64::from(u32::MAX)) as u32 } else { 0 };
+        let profile = &self.core.profile;
+        let ttl = match code {
+            Rcode::Ok if profile.echoes_ttl => request.ttl,
+            Rcode::Ok => profile.lifetime(request.ttl).secs().min(u64::from(u32::MAX)) as u32,
+            _ => 0,
+        };
         self.answer_with_ttl(request, code, ttl);
     }
 

@@ -2,7 +2,7 @@
 
 use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::nbt::model::keywords::in_scope;
-use crate::wins::{PullPartner, PushPartner, StaticMapping};
+use crate::wins::{PullPartner, PushPartner, StaticMapping, WinsVersion};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::amounts::{clock, plural, time};
@@ -39,6 +39,11 @@ pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMappin
 /// Describes a server's configuration, one line per setting.
 pub fn server_lines(describer: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     let mut lines = describe_partners(describer, &wins.pull_from, &wins.push_to);
+    match wins.profile.version {
+        WinsVersion::SambaAd => lines.insert(0, "software: samba-ad (domain controller)".into()),
+        WinsVersion::Nmbd => lines.insert(0, "software: nmbd".into()),
+        _ => {}
+    }
     for mapping in &wins.statics {
         lines.push(format!("static mapping: {}", describe_mapping(describer, mapping)));
     }

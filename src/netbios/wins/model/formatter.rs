@@ -200,6 +200,11 @@ impl ServerHistory {
                 let (owner, from) = (who(owner.0), who(from));
                 return unnamed(Change, format!("pulls {records} owned by {owner} from {from}"));
             }
+            Observation::PullBlocked { partner, name, owner } => {
+                let (partner, owner) = (who(partner), who(owner.0));
+                let text = format!("aborts its pull from {partner} at {name}, static on {owner}");
+                (Change, text, name)
+            }
             Observation::Scavenged { released, tombstoned, deleted, .. } => {
                 let kind = if released + tombstoned + deleted > 0 { Change } else { Routine };
                 let counts =

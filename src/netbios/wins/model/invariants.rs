@@ -233,7 +233,10 @@ fn describe_violation(
         let holds = world.host(holder).is_up() && world.host(holder).nbt()?.holds_on(&name, None);
         holds.then_some(holder)
     };
-    let mut members = before.live_members(core.own, world.host(host).wall(at));
+    let wall = world.host(host).wall(at);
+    // The holder of an expired record has no claim to the name.
+    let mut members =
+        before.live_members(core.own, wall).filter(|_| !core.has_expired(before, wall));
     let holder = members.find_map(|member| holder_at(member.address))?;
     let who = run.name_of(holder);
     let Some(now) = registered(core, &name) else {

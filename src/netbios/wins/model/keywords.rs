@@ -60,6 +60,18 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
             "How long a record stays released before it becomes a tombstone (TombStoneInterval).";
         extinction_timeout: Interval,
             "How long a tombstone is kept before it is deleted (TombStoneTimeOut).";
+        ttl_min: Interval,
+            "The shortest lifetime of a registration (`min wins ttl`). If set, the server grants \
+             the lifetime that the client requests, within the limits.";
+        ttl_max: Interval,
+            "The longest lifetime of a registration (`max wins ttl`). If unset, it is the renewal \
+             interval.";
+        echoes_ttl: Switch,
+            "Whether a registration response repeats the requested TTL, even if the server keeps \
+             the name for another time.";
+        expires_on_time: Switch,
+            "Whether the server stops answering for a name at the moment it expires, instead of at \
+             the next scavenging pass.";
         verification_interval: Interval,
             "The age at which an active replica is verified with its owner (VerifyInterval).";
         scavenge_every: Interval,
@@ -90,6 +102,9 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         challenge_joins: Switch,
             "Whether a record becomes multihomed when the challenged name owner responds with a \
              list that includes the new address.";
+        multihomed_needs_holder: Switch,
+            "Whether a multihomed registration is refused if the challenged name owner does not \
+             defend the name.";
         challenges_max: Number(1, 65_535),
             "The maximum number of name challenges in progress. Requests that need another one \
              are dropped.";
@@ -106,6 +121,14 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
              Q231305).";
         members_max: Number(1, 25),
             "The maximum number of addresses in a group or multihomed record.";
+        newest_member_first: Switch,
+            "Whether a 1C list starts with its newest member and has the same order on all \
+             partners.";
+        members_expire_together: Switch,
+            "Whether a refresh by one member of a 1C group renews all members.";
+        dns_proxy: Switch,
+            "Whether the real server looks up unknown computer names in DNS (`dns proxy`). This is \
+             not simulated, and causes a warning if the scenario has a DNS server.";
         migrate_on: Switch,
             "Whether static unique and multihomed records can be replaced like dynamic ones \
              (MigrateOn).";
@@ -144,6 +167,12 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
             "Whether the server replicates only with its configured partners (RplOnlyWCnfPnrs).";
         statics_to_non_partners: Switch,
             "Whether static records are sent to servers that are not configured partners.";
+        sends_statics: Switch,
+            "Whether static records are sent to other servers. Samba does not send those that \
+             have no `versionID`.";
+        static_stops_pull: Switch,
+            "Whether every pull fails at the first replica that is static or conflicts with a \
+             static record.";
         persistent_associations: Switch,
             "Whether replication connections stay open between exchanges.";
         replica_beats_own: Switch,
@@ -161,6 +190,9 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         merge_always_takes_ownership: Switch,
             "Whether merging a replica into a group takes ownership and assigns a new version ID \
              even if no member was added (Q190506).";
+        full_merge_takes_version: Switch,
+            "Whether merging a replica into a full group assigns a new version ID, so that the \
+             group replicates at every pull.";
         merged_groups_never_age: Switch,
             "Whether a special group never expires once it has been merged with a replica \
              (Q190506).";
@@ -192,6 +224,9 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
         update_count_ignored: Switch,
             "Whether every registration triggers a push notification, regardless of UpdateCount \
              (Q126132).";
+        update_count_period: Interval,
+            "The period in which the number of changes must reach a partner's `after_changes` \
+             (`wreplsrv:periodic_interval`). If unset, changes accumulate.";
         propagation_circulates: Switch,
             "Whether a propagated push notification can circulate forever in a ring of servers \
              (Q129816).";
@@ -221,6 +256,9 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
             "How many times a failed pull is retried, once per pull interval (CommRetryCount). If \
              the last retry fails too, the server skips its next three scheduled pulls from that \
              partner.";
+        pull_retry_step: Interval,
+            "If set, `pull_retries` does not apply: a failed pull is repeated at once, and after \
+             the n-th failure in a row the server waits n times this long (`pullRetryInterval`).";
         detailed_events: Switch,
             "Whether the server also logs accepted notifications and pulled records \
              (LogDetailedEvents, Q176498).";
@@ -248,7 +286,7 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
             "Whether the database is backed up when the service stops (DoBackupOnTerm).";
     }
     without {
-        version service_pack: "set by the host's `profile`";
+        version service_pack: "set by the host's `profile` and by `software`";
         backup: "set by `backup_every` and `backup_at_stop`";
         persona_non_grata:
             "has its own key, which takes hosts whose addresses are resolved on loading";
@@ -309,8 +347,8 @@ pub static PUSH: Spec = spec(
         key(
             "after_changes",
             Number(0, 1_000_000),
-            "The number of changes, at least 20, after which this partner is notified. Default: \
-             the server's `push_after_changes`.",
+            "The number of changes, at least 20 on Windows, after which this partner is notified. \
+             Default: the server's `push_after_changes`.",
         ),
         key(
             "on_start",
@@ -343,6 +381,13 @@ pub static SERVER: Spec = Spec {
         "a WINS server",
         &[
             key(
+                "software",
+                Keyword(&["windows", "samba-ad", "nmbd"]),
+                "The program that serves WINS: Microsoft's service, the server of a Samba domain \
+                 controller, or Samba's nmbd, which cannot replicate. Default: `windows`; on a \
+                 Samba host, `samba-ad` if the server lists partners and otherwise `nmbd`.",
+            ),
+            key(
                 "partners",
                 Refs("WINS server"),
                 "The servers that are both pull and push partners of this server. Default: none.",
@@ -366,8 +411,8 @@ pub static SERVER: Spec = Spec {
             key(
                 "push_after_changes",
                 Number(0, 1_000_000),
-                "The number of changes, at least 20, after which push partners are notified \
-                 (UpdateCount). Default: 20.",
+                "The number of changes, at least 20 on Windows, after which push partners are \
+                 notified (UpdateCount). Default: 20; Samba sends no notifications.",
             ),
             key(
                 "starts_after",

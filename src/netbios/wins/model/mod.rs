@@ -14,6 +14,7 @@ mod packets;
 pub mod plan;
 mod probes;
 pub mod registry;
+pub mod samba;
 pub mod server_config;
 mod state;
 mod steps;

@@ -11,6 +11,10 @@ use winstorm_base::SimDuration;
 use winstorm_scenario::{Assumption, HostProfile, HostRef, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::net::SubnetId;
 
+/// Samba's WINS servers, by their values of the key `software`.
+pub const SAMBA_SERVERS: [(&str, WinsVersion); 2] =
+    [("samba-ad", WinsVersion::SambaAd), ("nmbd", WinsVersion::Nmbd)];
+
 /// The configuration of the WINS service on a host.
 #[derive(Clone, PartialEq, Debug)]
 pub struct WinsPlan {
@@ -72,6 +76,10 @@ pub struct StaticFile {
 /// A marker in the plan that records that a scenario step changes the replication partners of this
 /// WINS server.
 pub(crate) struct NewPartners(pub HostRef);
+
+/// A marker in the plan for a WINS server whose `dns_proxy` could change the results.
+#[derive(Debug)]
+pub(super) struct UnsimulatedDnsProxy(pub HostRef);
 
 /// A WINS server that runs as a cluster resource. The cluster plugin adds it to the plan's parts.
 #[derive(Debug)]
@@ -220,24 +228,44 @@ pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
 
 /// Returns the profiles whose values the reference shows as defaults.
 pub(super) fn default_profiles() -> Vec<(&'static str, WinsProfile)> {
-    HostProfile::map_all(|_, host| {
-        let has_server = host == HostProfile::Samba || host.why_unsupported("WINS").is_none();
-        has_server.then(|| wins_profile(host))
-    })
+    let mut profiles = HostProfile::map_all(|_, host| {
+        host.why_unsupported("WINS").is_none().then(|| wins_profile(host))
+    });
+    profiles.extend(SAMBA_SERVERS.map(|(name, version)| (name, WinsProfile::new(version, 0))));
+    profiles
 }
 
-/// Returns the results that depend on the servers for which Server 2003 stands in.
+/// Returns the results that depend on the servers for which Server 2003 stands in, in whole or in
+/// part, or on `dns proxy`.
 pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let is_unmodeled = |host: &HostRef| {
-        matches!(plan.group_of(*host).profile, HostProfile::Later(_) | HostProfile::Samba)
+    let servers = |version, applies: fn(HostProfile) -> bool| {
+        let has_version = |host| plan.wins_of(host).is_some_and(|it| it.profile.version == version);
+        let all = plan.wins_servers().filter(|&host| has_version(host));
+        Vec::from_iter(all.filter(|&host| applies(plan.group_of(host).profile)))
     };
-    let hosts = Vec::from_iter(plan.wins_servers().filter(is_unmodeled));
+    let later = servers(WinsVersion::W2k3, |it| matches!(it, HostProfile::Later(_)));
+    let nmbd = servers(WinsVersion::Nmbd, |_| true);
+    let proxies = Assumption {
+        hosts: plan.parts.of::<UnsimulatedDnsProxy>().iter().map(|it| it.0).collect(),
+        reason: "dns proxy not simulated",
+        metrics: vec!["lookup.".into(), "impact.".into()],
+        conditions: &[],
+    };
+    vec![
+        server_assumption(plan, later, "WINS modeled as Server 2003"),
+        server_assumption(plan, nmbd, "nmbd modeled in part as Server 2003"),
+        proxies,
+    ]
+}
+
+/// Returns an assumption that marks the results about the databases of the servers `hosts`.
+fn server_assumption(plan: &Plan, hosts: Vec<HostRef>, reason: &'static str) -> Assumption {
     let shared = ["wins.", "replication.", "databases.", "fault.LABEL.convergence_time"];
     let own = hosts.iter().map(|&server| format!("server.{}.", plan.server_name(server)));
     let metrics = shared.map(String::from).into_iter().chain(own).collect();
     let conditions =
         &["databases_agree", "server_knows", "server_lacks", "record_count", "owner_known"];
-    vec![Assumption { hosts, reason: "WINS modeled as Server 2003", metrics, conditions }]
+    Assumption { hosts, reason, metrics, conditions }
 }
 
 fn wins_profile(profile: HostProfile) -> WinsProfile {
@@ -246,8 +274,8 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
         HostProfile::Nt351 { sp } => (WinsVersion::Nt351, sp),
         HostProfile::Nt40 { sp } => (WinsVersion::Nt40, sp),
         HostProfile::W2k => (WinsVersion::W2k, 0),
-        // Later Windows versions still have this server, and Samba's is modeled on it. Profiles
-        // without a WINS server are rejected when the scenario is read.
+        // Later Windows versions still have this server. Samba's servers are selected by
+        // `software`, and profiles without a WINS server are rejected when the scenario is read.
         _ => (WinsVersion::W2k3, 0),
     };
     WinsProfile::new(version, sp)

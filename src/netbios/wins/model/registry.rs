@@ -91,6 +91,11 @@ pub(super) fn wins_from_registry(
     if !registry.exists(&service_key(wins::SERVICE)) {
         return;
     }
+    if plan.profile.version.is_samba() {
+        let message = "Samba does not read WINS settings from a registry".to_string();
+        let error = builder.registry_diagnostic(origin, &service_key(wins::SERVICE), "", message);
+        return builder.out.add(error.hint("use the keys of `wins`"));
+    }
     let reading = WinsSettings::read(registry);
     builder.warn_unusable_values(origin, &reading.diagnostics);
     warn_ignored_wins_values(builder, &text);

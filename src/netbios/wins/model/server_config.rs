@@ -6,10 +6,11 @@ use super::plan::{
     PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
 };
 use super::registry::{registry_limit, wins_from_registry};
+use super::samba::{refuse_nmbd, samba_server, without_windows_keys};
 use crate::nbt::model::client_config::scope_of_name;
 use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
-    lmhosts_warnings, parse_lmhosts,
+    WinsProfile, lmhosts_warnings, parse_lmhosts,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
@@ -24,7 +25,7 @@ use winstorm_wire::{ParsedName, Suffix};
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
 
-/// Gives a new host the default WINS server for its Windows version.
+/// Gives a new host the default WINS server for its operating system or its `software`.
 pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let profile = builder.plan.group_of(host).profile;
     if table.switch("nbt") == Some(false) {
@@ -34,7 +35,12 @@ pub(crate) fn add_wins_server(builder: &mut PlanBuilder<'_>, host: HostRef, tabl
     if let Some(why) = unsupported.filter(|_| profile != HostProfile::Samba) {
         builder.report_error(table.span("wins"), why);
     }
-    builder.plan.set_part_of_group(host, default_wins_plan(profile));
+    let mut wins = default_wins_plan(profile);
+    if let Some(version) = samba_server(profile, table.inner("wins")) {
+        wins.profile = WinsProfile::new(version, 0);
+        wins.plain_profile = wins.profile.clone();
+    }
+    builder.plan.set_part_of_group(host, wins);
     builder.plan.set_part_of_group(host, NeedsFixedAddress);
     let own = &mut builder.plan.hosts[host.index()];
     (own.has_server, own.needs_registry) = (true, true);
@@ -175,6 +181,11 @@ pub fn read_wins_server(
 ) {
     (wins.pull_from, wins.push_to) = read_partners(builder, own, table);
     wins_from_registry(builder, own, host, wins, table);
+    if table.text("software").is_some_and(|it| it != "windows") && !wins.profile.version.is_samba()
+    {
+        let message = "a clustered WINS server cannot be Samba";
+        builder.out.refuse(table.span("software"), message, "remove `software`");
+    }
     wins.starts_after = table.parse("starts_after", values::duration).unwrap_or_default();
     let store = table.get("store").and_then(|node| node.text());
     wins.has_file = store == Some("redb");
@@ -195,9 +206,10 @@ pub fn read_wins_server(
         let span = own.map_or(table.span("renewal_interval"), |node| node.span);
         let in_registry = registry_limit(builder, &description, &text).filter(|_| own.is_none());
         let diagnostic = in_registry.unwrap_or(Diagnostic::new(span, text));
-        builder
-            .out
-            .add(diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505"));
+        builder.out.add(match wins.profile.version.is_samba() {
+            true => diagnostic,
+            false => diagnostic.note("the limits are documented in Q135922, Q142305 and Q176505"),
+        });
     }
     for node in table.items("statics") {
         wins.statics.extend(node.table().and_then(|it| static_mapping(builder, it, node.span)));
@@ -215,7 +227,10 @@ pub(super) fn read_partners(
     table: &Table,
 ) -> (Vec<PullPlan>, Vec<PushPlan>) {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
-    let changes = update_count(builder, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
+    let is_samba = builder.plan.own_wins(own).is_some_and(|it| it.profile.version.is_samba());
+    let least = builder.plan.own_wins(own).map_or(UPDATE_COUNT, |it| it.profile.update_count_min);
+    let changes = update_count(builder, table, "push_after_changes", least)
+        .or((!is_samba).then_some(UPDATE_COUNT));
     let pull = |entry: &Table| PullPartner {
         interval: (entry.text("interval") != Some("none"))
             .then(|| entry.parse("interval", values::interval).unwrap_or(interval)),
@@ -224,7 +239,7 @@ pub(super) fn read_partners(
         members_first: entry.is_on("high_precedence"),
     };
     let push = |builder: &mut PlanBuilder<'_>, entry: &Table| PushPartner {
-        update_count: update_count(builder, entry, "after_changes").or(Some(changes)),
+        update_count: update_count(builder, entry, "after_changes", least).or(changes),
         at_start: entry.is_on("on_start"),
         on_address_change: entry.is_on("on_address_change"),
         only_dynamic: entry.is_on("only_dynamic"),
@@ -249,7 +264,8 @@ fn partners_for_direction<S>(
     for (place, node) in both_ways.iter().chain(table.items(key)).enumerate() {
         let Some(name) = node.or_key("host") else { continue };
         for host in read_partner(builder, own, name) {
-            let settings = read_settings(builder, node.keys());
+            let supported = without_windows_keys(builder, own, node.keys());
+            let settings = read_settings(builder, supported.as_ref().unwrap_or(node.keys()));
             if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
                 builder.report_error(name.span, "this partner is listed twice");
             }
@@ -274,17 +290,27 @@ fn read_partner(builder: &mut PlanBuilder<'_>, own: HostRef, node: &Item) -> Vec
             continue;
         }
         check_wins_route(builder, own, host, subnet_of(builder, host), node.span);
+        refuse_nmbd(builder, &[own, host], node.span);
         found.push(host);
     }
     found
 }
 
-fn update_count(builder: &mut PlanBuilder<'_>, table: &Table, key: &str) -> Option<u32> {
+fn update_count(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    key: &str,
+    least: u32,
+) -> Option<u32> {
     let count = table.count(key)?;
-    if count < UPDATE_COUNT.into() {
+    if count < least.into() {
         let span = table.get(key)?.span;
-        let message = format!("`{key}` is {count}, but the minimum is {UPDATE_COUNT}");
-        builder.out.refuse(span, message, "write 20 or more (UpdateCount: Q135922, Q147356)");
+        let message = format!("`{key}` is {count}, but the minimum is {least}");
+        let hint = match least {
+            UPDATE_COUNT => "write 20 or more (UpdateCount: Q135922, Q147356)",
+            _ => "remove the key to send no notifications",
+        };
+        builder.out.refuse(span, message, hint);
     }
     u32::try_from(count).ok()
 }

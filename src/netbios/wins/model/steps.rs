@@ -263,8 +263,8 @@ static SET_PARTNERS: Spec = Spec {
         key(
             "push_after_changes",
             Number(0, 1_000_000),
-            "The number of changes, at least 20, after which push partners are notified \
-             (UpdateCount). Default: 20.",
+            "The number of changes, at least 20 on Windows, after which push partners are \
+             notified (UpdateCount). Default: 20; Samba sends no notifications.",
         ),
     ],
     ..spec(

@@ -1,4 +1,5 @@
-//! The timeline entries about replication: suspended pulls, and the end of a notable divergence.
+//! The timeline entries about replication: suspended and blocked pulls, and the end of a notable
+//! divergence.
 //!
 //! Databases differ briefly after every registration. A divergence is notable if a server stopped
 //! or a pull failed during it, or if it is the longest so far and lasted more than [`LONG`].
@@ -8,6 +9,7 @@ use crate::wins::Observation;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::amounts::clock;
+use winstorm_wire::NetbiosName;
 
 /// The length above which a divergence is notable in itself: twice the default pull interval.
 const LONG: SimDuration = SimDuration::from_hours(1);
@@ -29,6 +31,8 @@ pub(super) struct ReplicationTimeline {
     pulled: Option<(SimTime, usize, Ipv4Addr)>,
     /// The number of suspensions since the last successful pull, by server index and partner.
     suspensions: SortedMap<(usize, Ipv4Addr), u32>,
+    /// The static record at which pulls last stopped, by server index and partner.
+    blockers: SortedMap<(usize, Ipv4Addr), NetbiosName>,
 }
 
 impl ReplicationTimeline {
@@ -62,6 +66,16 @@ impl ReplicationTimeline {
                     format!(
                         "suspends its pulls from {partner} after {retries} failed {noun}, until \
                          {until}"
+                    )
+                });
+            }
+            WinsProtocolEvent::Observed(Observation::PullBlocked { partner, name, owner }) => {
+                let is_new = self.blockers.insert((server, partner), name) != Some(name);
+                return is_new.then(|| {
+                    let (partner, owner) = (name_of(partner), name_of(owner.0));
+                    format!(
+                        "stops replicating from {partner}: every pull fails at the static record \
+                         {name} of {owner}"
                     )
                 });
             }

@@ -4,6 +4,7 @@
 //! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
 
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
+use super::samba::warn_about_samba;
 use crate::nbt::model::plan::NbtPlanExt;
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
@@ -24,6 +25,7 @@ pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
         let Some(wins) = builder.plan.own_wins(host).cloned() else { continue };
         warn_about_partners(builder, host, &wins);
         warn_about_statics(builder, host, &wins);
+        warn_about_samba(builder, host, &wins);
         warn_split_registration(builder, host);
         warn_multihomed_wins_server(builder, host, &wins);
     }
@@ -45,7 +47,9 @@ pub fn warn_unused_partner_settings(builder: &mut PlanBuilder<'_>, host: HostRef
         || !wins.profile.only_configured_partners;
     let pulls = all || lacks("pull_from", "interval");
     let pushes = all || lacks("push_to", "after_changes");
+    let counts_retries = wins.profile.pull_retry_step.is_none();
     let keys = [
+        ("pull_retries", counts_retries || !replicates, "`pull_retry_step` is set"),
         ("pull_interval", pulls, "no pull partner uses it"),
         ("push_after_changes", pushes, "no push partner uses it"),
         ("pull_retries", replicates, "the server has no partners"),

@@ -146,6 +146,17 @@ pub(in crate::wins) fn admit_replica(
     (in_scope(scope, &record) && drop_unwanted_members(ctx.core, &mut record)).then_some(record)
 }
 
+/// Returns the owner of the static record that keeps this server from handling `incoming`, if any
+/// ([`WinsProfile::static_stops_pull`]). That record is `incoming` itself or the stored one.
+pub(super) fn blocking_static(core: &Core, incoming: &NameRecord) -> Option<Owner> {
+    if !core.profile.static_stops_pull {
+        return None;
+    }
+    let stored = core.names.get(&incoming.name, &incoming.scope);
+    let own = stored.filter(|stored| stored.is_static() && stored.owner == core.own);
+    own.map(|_| core.own).or(incoming.is_static().then_some(incoming.owner))
+}
+
 /// Resolves any conflict between the received replica `incoming` and the stored record of the same
 /// name, and updates the database accordingly.
 pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
@@ -388,7 +399,13 @@ fn merge_groups(
 ) -> ApplyOutcome {
     let is_own = stored.owner == ctx.core.own;
     let merged = merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming);
-    let (members, merged_owner) = match merged {
+    let overflows = |members: &Members| {
+        ctx.core.profile.full_merge_takes_version
+            && incoming.addresses().any(|address| members.find(address).is_none())
+    };
+    let (mut members, merged_owner) = match merged {
+        Merge::Keep if overflows(&stored.members) => (stored.members.clone(), MergedOwner::Own),
+        Merge::Joined { members, .. } if overflows(&members) => (members, MergedOwner::Own),
         // The bug of Q190506: the record is taken over with a new version although the list did not
         // grow.
         Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
@@ -402,6 +419,9 @@ fn merge_groups(
         Merge::Replace => return store(Some(&stored), incoming, ctx),
         Merge::Joined { members, owner } => (members, owner),
     };
+    if ctx.core.profile.newest_member_first {
+        winstorm_base::sort_by_key(&mut members, |member| member.owner);
+    }
     let (owner, version) = match merged_owner {
         MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
             Some(version) => (ctx.core.own, version),

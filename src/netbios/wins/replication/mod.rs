@@ -119,6 +119,8 @@ pub struct Replication {
     /// The partners that were discovered through multicast announcements.
     discovered_partners: SortedSet<Ipv4Addr>,
     next_announcement: Option<SimTime>,
+    /// The end of the current `update_count_period`, if changes have been counted in it.
+    period_ends: Option<SimTime>,
     streams_opened: u32,
     handles_given: u32,
 }
@@ -355,6 +357,7 @@ impl Replication {
             self.abort(stream, ctx);
         }
         self.pulls_by_interval(ctx);
+        self.end_count_period(ctx);
         self.check_by_schedule(ctx);
         if self.next_announcement.is_some_and(|at| at <= ctx.now.time) {
             self.announce(true, TimerPhase::ZERO, ctx);
@@ -364,7 +367,8 @@ impl Replication {
 
     /// Returns the earliest deadline, if any.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let mut next = earliest(&[self.verification.next_check, self.next_announcement]);
+        let mut next =
+            earliest(&[self.verification.next_check, self.next_announcement, self.period_ends]);
         for state in &self.states {
             next = earliest(&[next, state.next_pull]);
         }

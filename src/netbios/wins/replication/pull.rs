@@ -11,13 +11,13 @@
 //! pull. If an association that worked before is lost on its next use, it is reopened once, because
 //! the peer may only have restarted.
 
-use super::apply::{ApplyOutcome, admit_replica, apply, from_wire};
+use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
 use super::{BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
-use crate::wins::partners::owner_wanted;
+use crate::wins::partners::{PULL_INTERVAL, owner_wanted};
 use crate::wins::policy::ChangeSource;
 use crate::wins::record::{NameRecord, VersionId};
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
@@ -156,7 +156,7 @@ impl Replication {
             job.offer(partner, owners);
             job.responded.push(partner);
             self.recovery.on_map(partner, owners, ctx.core.own);
-            self.mark_answered(stream, partner);
+            self.mark_answered(stream, partner, ctx);
         }
         self.advance(ctx);
     }
@@ -181,7 +181,7 @@ impl Replication {
             return self.abort(stream, ctx);
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
-        self.mark_answered(stream, fetch.from);
+        self.mark_answered(stream, fetch.from, ctx);
         ctx.core.source = ChangeSource::Peer(fetch.from);
         if verifies {
             self.verify_records(fetch, records, ctx);
@@ -191,12 +191,15 @@ impl Replication {
         self.advance(ctx);
     }
 
-    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr) {
+    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr, ctx: &Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
             association.deadline = None;
         }
-        if let Some(index) = self.partner_index(partner) {
+        // With `pull_retry_step`, only a complete pull ends a series of failures.
+        if ctx.core.profile.pull_retry_step.is_none()
+            && let Some(index) = self.partner_index(partner)
+        {
             self.states[index].failures = 0;
             self.states[index].intervals_to_skip = 0;
         }
@@ -235,6 +238,12 @@ impl Replication {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
+            if let Some(owner) = blocking_static(ctx.core, &record) {
+                ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
+                self.give_up_on(from, ctx);
+                stopped = true;
+                break;
+            }
             let again = record.clone();
             match apply(record, ctx) {
                 ApplyOutcome::Stored => stored += 1,
@@ -305,6 +314,9 @@ impl Replication {
         for &partner in job.responded.iter().filter(|_| !job.is_verification()) {
             if let Some(index) = self.partner_index(partner) {
                 self.states[index].last_success = Some(ctx.now.time);
+                if ctx.core.profile.pull_retry_step.is_some() {
+                    self.states[index].failures = 0;
+                }
             }
         }
         match job.kind {
@@ -324,7 +336,9 @@ impl Replication {
                     ctx.core.paused = false;
                 }
             }
-            JobKind::Notified { from, propagate: true, initiator } if job.stored > 0 => {
+            JobKind::Notified { from, propagate: true, initiator }
+                if job.stored > 0 && ctx.core.profile.update_count_period.is_none() =>
+            {
                 self.propagate_notification(initiator, from, ctx);
             }
             JobKind::Notified { .. } => {}
@@ -364,33 +378,48 @@ impl Replication {
     pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
-        if proven && !job.reopened && job.reversed_stream.is_none() {
+        // A server with `pull_retry_step` repeats the whole pull at once instead.
+        let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
+        if proven && !repeats && !job.reopened && job.reversed_stream.is_none() {
             job.reopened = true;
             job.waiting = None;
             return;
         }
-        job.drop_partner(waiting.partner);
+        self.give_up_on(waiting.partner, ctx);
+    }
+
+    /// Ends the part of the current pull that concerns `partner`, as a failure.
+    fn give_up_on(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
+        let job = self.current_job();
+        job.drop_partner(partner);
         if job.kind == JobKind::Standard {
-            self.pull_failed(waiting.partner, ctx);
+            self.pull_failed(partner, ctx);
         }
     }
 
     /// Records a failed standard pull from `partner`.
     ///
     /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
+    /// A server with `pull_retry_step` schedules a retry instead.
     fn pull_failed(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
         // The partner may have been removed during the pull.
         let Some(index) = self.partner_index(partner) else { return };
+        let period = self.period(index);
         let state = &mut self.states[index];
         let (retries, mut suspended_until) = (state.failures, None);
         state.failures += 1;
-        if state.failures > ctx.core.profile.pull_retries {
+        if let Some(step) = ctx.core.profile.pull_retry_step {
+            let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
+            let wait =
+                SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));
+            state.next_pull = Some(ctx.now.time + wait);
+        } else if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
             state.intervals_to_skip = BACKOFF_INTERVALS;
             ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
             // A drifting schedule has no next pull yet, and will count from the end of this one.
             let next = self.states[index].next_pull;
-            suspended_until = self.period(index).map(|every| {
+            suspended_until = period.map(|every| {
                 next.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS)
             });
         }

@@ -10,6 +10,7 @@
 //! single message on the notifier's pull association. Otherwise a connection is opened for the
 //! notification, and the partner pulls over it.
 
+use super::job::next_due;
 use super::{Ctx, NOTIFIED_PEER_TIMEOUT, Purpose, Replication};
 use crate::wins::core::OwnChanges;
 use crate::wins::io::{EventSubject, Observation, WinsEvent};
@@ -43,6 +44,9 @@ impl PendingPush {
 impl Replication {
     /// Counts local changes and notifies the partners whose push triggers have fired.
     pub(super) fn push_triggers(&mut self, changes: OwnChanges, ctx: &mut Ctx<'_>) {
+        if let Some(period) = ctx.core.profile.update_count_period {
+            return self.count_in_period(changes.increments, period, ctx);
+        }
         for index in 0..self.usable_partner_count(ctx) {
             let Some(push) = &self.partners[index].push else { continue };
             let at_least = ctx.core.profile.update_count_min;
@@ -60,6 +64,32 @@ impl Replication {
             let propagate = moved || changes.urgent > 0;
             if propagate || reached {
                 self.notify(index, PendingPush::local(propagate, ctx), ctx);
+            }
+        }
+    }
+
+    /// Adds `increments` to the changes of the current `update_count_period`, and sets a deadline
+    /// for its end if a partner has an update count.
+    fn count_in_period(&mut self, increments: u32, period: SimDuration, ctx: &Ctx<'_>) {
+        for (partner, state) in self.partners.iter().zip(&mut self.states) {
+            if increments > 0 && partner.push.as_ref().is_some_and(|it| it.update_count.is_some()) {
+                state.increments = state.increments.saturating_add(increments);
+                self.period_ends.get_or_insert(next_due(ctx.core.started, period, ctx.now.time));
+            }
+        }
+    }
+
+    /// If the current `update_count_period` is over, notifies the partners whose update count it
+    /// has reached, and restarts all counts.
+    pub(super) fn end_count_period(&mut self, ctx: &mut Ctx<'_>) {
+        if self.period_ends.take_if(|at| *at <= ctx.now.time).is_none() {
+            return;
+        }
+        for index in 0..self.usable_partner_count(ctx) {
+            let increments = std::mem::take(&mut self.states[index].increments);
+            let count = self.partners[index].push.as_ref().and_then(|push| push.update_count);
+            if count.is_some_and(|count| increments >= count) {
+                self.notify(index, PendingPush::local(false, ctx), ctx);
             }
         }
     }
@@ -87,7 +117,8 @@ impl Replication {
     pub(super) fn notify(&mut self, index: usize, pending: PendingPush, ctx: &mut Ctx<'_>) {
         let state = &mut self.states[index];
         let recent = |&&at: &&winstorm_base::SimTime| ctx.now.time.since(at) <= FAILURES_WINDOW;
-        if state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
+        let is_samba = ctx.core.profile.version.is_samba();
+        if !is_samba && state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
             let about = EventSubject::peer(self.partners[index].address);
             return ctx.log_about(WinsEvent::NotificationSkipped, about);
         }

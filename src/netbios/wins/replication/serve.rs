@@ -61,6 +61,7 @@ impl Replication {
         let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
         let partner = self.partner(peer);
         let statics = match partner {
+            _ if !ctx.core.profile.sends_statics => false,
             Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
             None => ctx.core.profile.statics_to_non_partners,
         };

@@ -196,10 +196,10 @@ impl<'a, 'i> Case<'a, 'i> {
         name: NetbiosName,
         scope: &ScopeId,
     ) -> Option<NameRecord> {
-        let own = self.wins(server)?.core().own;
+        let core = self.wins(server)?.core();
         let wall = self.world.host(self.node(server).id()).wall(self.at);
-        let is_live = |it: &NameRecord| it.live_members(own, wall).next().is_some();
-        self.record(server, name, scope).filter(|it| it.is_active() && is_live(it))
+        let is_live = |it: &NameRecord| it.live_members(core.own, wall).next().is_some();
+        self.record(server, name, scope).filter(|it| core.is_active(it, wall) && is_live(it))
     }
 
     /// Returns the names in the name tables of `host`, including those of its cluster addresses.

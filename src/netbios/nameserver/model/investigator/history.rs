@@ -55,6 +55,8 @@ pub(super) struct ServerHistory {
     pub refused: SortedMap<Ipv4Addr, SimTime>,
     /// The partners from which the latest pull failed.
     pub failures: SortedMap<Ipv4Addr, PullFailure>,
+    /// The partners whose latest records ended at a static record, with its name and owner.
+    pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
 }
 
 /// A failed registration, or a name that was taken away.
@@ -186,7 +188,11 @@ impl History {
             Observation::PullFailed { partner, retries, suspended_until } => {
                 past.failures.insert(partner, PullFailure { at, retries, suspended_until });
             }
+            Observation::PullBlocked { partner, name, owner } => {
+                past.blockers.insert(partner, (name, owner));
+            }
             Observation::Pulled { from, owner, records } => {
+                past.blockers.remove(&from);
                 let failure = past.failures.remove(&from);
                 let known = past.versions.get(&owner).and_then(|all| all.last());
                 let oldest = known.map_or(VersionId::FIRST, |it| it.0.next());

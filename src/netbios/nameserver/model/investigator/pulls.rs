@@ -88,11 +88,13 @@ impl Case<'_, '_> {
                 let setting = self.wins_setting(to, "pull_retries", Some(&retries));
                 return self.report(self.shorten(cause.fix(setting, [1000]), wait));
             } else if at >= since {
+                let backs_off = self.profile(to).pull_retry_step.is_some();
                 let retry = every.zip(next).map_or("is not retried".into(), |(every, next)| {
-                    format!(
-                        "is retried only after the pull interval of {every}, at {}",
-                        clock(next)
-                    )
+                    let when = match backs_off {
+                        true => "after a growing delay".into(),
+                        false => format!("only after the pull interval of {every}"),
+                    };
+                    format!("is retried {when}, at {}", clock(next))
                 });
                 let summary =
                     format!("The pull by {own} from {source} failed at {} and {retry}.", clock(at));
@@ -103,8 +105,10 @@ impl Case<'_, '_> {
         let got = format!("{source} got {subject} at {}", clock(since));
         let push = self.partner(from, to).and_then(|it| it.push);
         let count = push.as_ref().and_then(|it| it.update_count);
+        let period = self.profile(from).update_count_period;
+        let within = period.map_or(String::new(), |period| format!(" within {period}"));
         let notifies = match count {
-            Some(count) => format!("{source} notifies {own} only after {count} changes"),
+            Some(count) => format!("{source} notifies {own} only after {count} changes{within}"),
             None => format!("{source} does not notify {own} of changes"),
         };
         let pull = self.partner(to, from).and_then(|it| it.pull);

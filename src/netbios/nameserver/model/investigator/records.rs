@@ -198,6 +198,27 @@ impl Case<'_, '_> {
         }
         let profile = &wins.core().profile;
         let (client, renewal) = (&nbt.config().profile, profile.renewal_interval);
+        let lifetime = profile.lifetime(client.name_ttl);
+        let stored = self.record(server, name, &nbt.config().scope);
+        let has_expired = stored.is_some_and(|it| it.state != RecordState::Tombstone)
+            && profile.expires_on_time
+            && self.at.since(granted) >= lifetime;
+        if has_expired && profile.echoes_ttl && next.since(granted) > lifetime {
+            let summary = format!(
+                "{own} kept {name} for only {lifetime}, but confirmed the longer TTL that {who} \
+                 requested. {refresh}"
+            );
+            let setting = self.wins_setting(server, "ttl_max", Some(&lifetime));
+            return self
+                .report(reason(server, Setting, "wins.expired", summary).fix(setting, ["6d"]));
+        } else if has_expired && !past.removals.contains_key(&name) {
+            let summary = format!(
+                "{name} expired on {own}, because no refresh has arrived since {}. {refresh}",
+                clock(granted)
+            );
+            let question = self.unreachable(host, self.plan.server_address(server), granted);
+            return self.ask_or_report(&question, reason(server, Timer, "wins.expired", summary));
+        }
         let removal = past.removals.get(&name).filter(|removal| removal.at >= granted);
         let cause =
             |kind, code, text: String| reason(server, kind, code, format!("{text}. {refresh}"));

@@ -32,7 +32,7 @@ impl<'a> Case<'a, '_> {
         }
     }
 
-    fn profile(&self, server: HostRef) -> &'a WinsProfile {
+    pub(super) fn profile(&self, server: HostRef) -> &'a WinsProfile {
         let planned = || &self.plan.wins_of(server).expect("the host is a server").profile;
         self.wins(server).map_or_else(planned, |wins| &wins.core().profile)
     }
@@ -107,6 +107,7 @@ impl<'a> Case<'a, '_> {
             || self.server_down(to, &consequence)
             || self.filtered(from, to, &record)
             || self.rejected(from, to, &record)
+            || self.blocked(from, to, &subject)
             || self.server_down(from, &consequence)
             || self.ask(&self.pull_question(wait, self.at), &consequence)
             || self.not_pulled(wait, &subject)
@@ -256,6 +257,13 @@ impl<'a> Case<'a, '_> {
                 format!("{name} is owned by {owner}, and {own} {lists}, so {own} never pulls it.");
             reason(to, Setting, "wins.persona-non-grata", summary)
                 .fix(self.wins_setting(to, key, None), ["[]"])
+        } else if record.is_static() && !self.profile(from).sends_statics {
+            let summary = format!("{name} is a static mapping, and {source} sends none of those.");
+            reason(from, Setting, "wins.statics-withheld", summary).blame(self.wins_setting(
+                from,
+                "sends_statics",
+                Some(&false),
+            ))
         } else if record.is_static()
             && there.as_ref().is_some_and(|it| it.push.as_ref().is_some_and(|it| it.only_dynamic))
         {
@@ -303,6 +311,22 @@ impl<'a> Case<'a, '_> {
             return false;
         };
         self.report(cause)
+    }
+
+    /// Reports the static record at which the pulls of `to` from `from` fail, if there is one.
+    fn blocked(&mut self, from: HostRef, to: HostRef, subject: &str) -> bool {
+        let blocker = self.past(to).and_then(|it| it.blockers.get(&self.plan.server_address(from)));
+        let Some(&(name, owner)) = blocker else { return false };
+        let holder = self.server_at(owner.0).unwrap_or(from);
+        let summary = format!(
+            "Samba on {} aborts every pull from {} at {name}, which is a static record on {}, so \
+             {subject} never arrives.",
+            self.plan.server_name(to),
+            self.plan.server_name(from),
+            self.server_label(owner.0)
+        );
+        let cause = reason(holder, Setting, "wins.static-blocks-pull", summary);
+        self.report(cause.fix(self.wins_setting(holder, "statics", None), ["[]"]))
     }
 
     /// Reports why `to` lacks `record` although it already knows that version ID, if it does.

@@ -1,0 +1,102 @@
+//! The selection of Samba's WINS servers in a scenario, and the diagnostics that concern only them.
+
+use super::plan::{SAMBA_SERVERS, UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
+use crate::wins::WinsVersion;
+use winstorm_base::SimDuration;
+use winstorm_scenario::diagnose::Diagnostic;
+use winstorm_scenario::document::{Span, Table};
+use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
+
+/// The keys of a partner entry that have an equivalent in Samba's `wins_config.ldb`.
+pub const SAMBA_PARTNER_KEYS: [&str; 3] = ["host", "interval", "after_changes"];
+/// The TTL that Windows clients request, in seconds. They refresh a name after half of it.
+const WINDOWS_TTL: u32 = 300_000;
+
+/// Returns the Samba server that the table `wins` selects on a host with `profile`, or `None` for
+/// Microsoft's server.
+pub(super) fn samba_server(profile: HostProfile, wins: &Table) -> Option<WinsVersion> {
+    let has_partners = ["partners", "pull_from", "push_to"].iter().any(|it| wins.get(it).is_some());
+    match wins.text("software") {
+        Some(word) => SAMBA_SERVERS.iter().find(|it| it.0 == word).map(|it| it.1),
+        None if profile != HostProfile::Samba => None,
+        None if has_partners => Some(WinsVersion::SambaAd),
+        None => Some(WinsVersion::Nmbd),
+    }
+}
+
+fn version_of(builder: &PlanBuilder<'_>, server: HostRef) -> Option<WinsVersion> {
+    builder.plan.own_wins(server).map(|wins| wins.profile.version)
+}
+
+/// Reports an error if one of `servers`, which are meant to replicate, is nmbd.
+pub(super) fn refuse_nmbd(builder: &mut PlanBuilder<'_>, servers: &[HostRef], span: Span) {
+    let is_nmbd = |server: &&HostRef| version_of(builder, **server) == Some(WinsVersion::Nmbd);
+    if let Some(&server) = servers.iter().find(is_nmbd) {
+        let name = builder.plan.server_name(server);
+        let message = format!("`{name}` runs Samba's nmbd, which cannot replicate");
+        let hint =
+            format!("if `{name}` is a domain controller, set `wins.software = \"samba-ad\"`");
+        builder.out.refuse(span, message, hint);
+    }
+}
+
+/// If `server` is Samba, returns its partner `entry` without the keys that only Windows has, and
+/// warns about those keys.
+pub(super) fn without_windows_keys(
+    builder: &mut PlanBuilder<'_>,
+    server: HostRef,
+    entry: &Table,
+) -> Option<Table> {
+    version_of(builder, server).filter(|version| version.is_samba())?;
+    let mut supported = entry.clone();
+    supported.entries.retain(|it| {
+        let is_known = SAMBA_PARTNER_KEYS.contains(&it.key.as_str());
+        if !is_known {
+            builder.warn_no_effect(entry, &it.key, "Samba has no such setting");
+        }
+        is_known
+    });
+    Some(supported)
+}
+
+/// Warns about the harmful and the unsimulated behavior of the server `host`.
+pub(super) fn warn_about_samba(builder: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
+    let (name, profile) = (builder.plan.server_name(host), &wins.profile);
+    let span = builder.span_of(host);
+    for pull in wins.pull_from.iter().filter(|_| profile.static_stops_pull) {
+        let Some(source) = builder.plan.wins_of(pull.host) else { continue };
+        let mut pushes = source.push_to.iter();
+        let withholds = !source.profile.sends_statics
+            || pushes.any(|push| push.host == host && push.settings.only_dynamic);
+        if withholds || source.statics.is_empty() && source.static_files.is_empty() {
+            continue;
+        }
+        let other = builder.plan.server_name(pull.host);
+        let hint = match source.profile.version.is_samba() {
+            true => "add static records without a `versionID` (`sends_statics = false`)",
+            false => "set `only_dynamic` for this partner on the other server",
+        };
+        let message = format!(
+            "{name} will not replicate from {other}, because Samba aborts every pull at the first \
+             static record"
+        );
+        builder.out.warn(Diagnostic::new(span, message).hint(hint));
+    }
+    let lifetime = profile.lifetime(WINDOWS_TTL);
+    if profile.echoes_ttl && lifetime <= SimDuration::from_secs(WINDOWS_TTL.into()) / 2 {
+        let message = format!("{name} keeps a name for {lifetime}, but does not tell its clients");
+        let hint = "Windows clients refresh too late, so their names expire; raise `ttl_max`";
+        builder.out.warn(Diagnostic::new(span, message).hint(hint));
+    }
+    if profile.dns_proxy && builder.first_hosts().iter().any(|it| it.1.get("dns_server").is_some())
+    {
+        let message = format!(
+            "`dns proxy` on {name} is not simulated: in reality, its clients also resolve names \
+             that only DNS has, and lose them with WINS unless they query DNS themselves"
+        );
+        let hint = "add such names to `statics`, and set `wins.dns_proxy = false`";
+        builder.out.warn(Diagnostic::new(span, message.clone()).hint(hint));
+        builder.plan.impact_caveats.push(message);
+        builder.plan.parts.of_mut().push(UnsimulatedDnsProxy(host));
+    }
+}
