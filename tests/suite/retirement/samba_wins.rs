@@ -19,13 +19,14 @@ use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::compose::{self, Claim};
 use winstorm_wire::name_service::{NamePacket, NbFlags, NodeType};
 
-/// Returns two Samba partners `a` and `b` whose `wins` tables also have `keys`, and a host `tool`.
+/// Returns two Samba partners `a` and `b` whose `wins` tables also have `keys`, and the hosts
+/// `tool` and `far`. The servers do not register their own names.
 fn partners(duration: &str, keys: &str) -> String {
     let comma = if keys.is_empty() { "" } else { ", " };
     let server = |name, subnet, other| {
         format!(
             "[host.{name}]\non = '{subnet}'\nprofile = 'samba'\nboot = '0s'\nboot_takes = '0s'\n\
-             wins = {{ partners = ['{other}']{comma}{keys} }}\n"
+             nbt.servers = []\nwins = {{ partners = ['{other}']{comma}{keys} }}\n"
         )
     };
     format!(
@@ -102,14 +103,6 @@ impl ServerProbe<'_> {
 
     fn version(&self, server: &str, name: &str) -> u64 {
         self.record(server, name).map_or(0, |it| it.version.0)
-    }
-
-    /// Returns the version ID of the first name that `a` registers after its own.
-    fn first_version(&self) -> u64 {
-        let core = self.host("a").wins().expect("a server").core();
-        let own = core.names.iter().filter(|it| it.owner == core.own && it.version.0 > 0);
-        let own = own.filter(|it| !["N0", "CORP"].contains(&it.name.text().as_str()));
-        own.map(|it| it.version.0).max().unwrap_or(0) + 1
     }
 }
 

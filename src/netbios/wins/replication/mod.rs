@@ -540,7 +540,7 @@ impl Replication {
         if lost.purpose == Purpose::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);
         }
-        self.job_lost(stream, lost.proven, ctx);
+        self.job_lost(&lost, ctx);
         self.advance(ctx);
     }
 

@@ -13,9 +13,10 @@
 
 use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
+use super::recovery::recovers_own_records;
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
+use super::{Association, BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::partners::{PULL_INTERVAL, owner_wanted};
 use crate::wins::policy::ChangeSource;
@@ -28,6 +29,8 @@ use winstorm_base::{SimDuration, SimTime};
 /// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
 /// later accept (MS-WINSRA `<8>`).
 pub const NAME_LEN_MAX: usize = 255;
+/// The time after a request from which the loss of its connection indicates silence, not a refusal.
+const SILENCE_MIN: SimDuration = SimDuration::from_secs(10);
 
 impl Replication {
     /// Returns each pull partner with the time at which the last pull from it finished, whether or
@@ -115,7 +118,7 @@ impl Replication {
             self.current_job().plan = Some(plan);
             return;
         }
-        let empty = ctx.core.names.is_empty();
+        let empty = recovers_own_records(ctx);
         let lost = self.recovery.source(job);
         let mut ours = None;
         let mut owners = ctx.core.owner_versions().count();
@@ -240,7 +243,7 @@ impl Replication {
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             if let Some(owner) = blocking_static(ctx.core, &record) {
                 ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
-                self.give_up_on(from, ctx);
+                self.give_up_on(from, ctx.now.time, ctx);
                 stopped = true;
                 break;
             }
@@ -353,13 +356,13 @@ impl Replication {
 
     /// Closes the open pull and verification associations that are not persistent.
     pub(super) fn close_non_persistent(&mut self, ctx: &mut Ctx<'_>) {
-        let keeps = |association: &super::Association| {
+        let keeps = |association: &Association| {
             let partner = self.partner(association.peer);
             association.is_persistent()
                 && ctx.core.profile.persistent_associations
                 && partner.is_some_and(|partner| partner.persistent)
         };
-        let is_done = |association: &&super::Association| match association.purpose {
+        let is_done = |association: &&Association| match association.purpose {
             Purpose::Pull => association.is_open() && !keeps(association),
             Purpose::Verify => association.is_open(),
             Purpose::Notify | Purpose::Serve => false,
@@ -370,12 +373,12 @@ impl Replication {
         }
     }
 
-    /// Handles the loss of `stream` if the current pull is waiting on it, by retrying or by giving
+    /// Handles the loss of an association if the current pull is waiting on it, by retrying or by giving
     /// up on the partner.
     ///
-    /// `proven` is `true` if the connection had worked before. Only such a connection is retried,
-    /// and only once.
-    pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
+    /// Only a connection that had worked before is retried, and only once.
+    pub(super) fn job_lost(&mut self, lost: &Association, ctx: &mut Ctx<'_>) {
+        let &Association { stream, proven, deadline, .. } = lost;
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
         // A server with `pull_retry_step` repeats the whole pull at once instead.
@@ -385,23 +388,27 @@ impl Replication {
             job.waiting = None;
             return;
         }
-        self.give_up_on(waiting.partner, ctx);
+        // The simulated TCP is that of Windows, which gives up on a silent peer before the request
+        // times out. Linux does not, so Samba's retries count from the timeout.
+        let was_silent = |at: &SimTime| *at + SILENCE_MIN <= ctx.now.time + REQUEST_TIMEOUT;
+        let failed_at = deadline.filter(was_silent).unwrap_or_default().max(ctx.now.time);
+        self.give_up_on(waiting.partner, failed_at, ctx);
     }
 
-    /// Ends the part of the current pull that concerns `partner`, as a failure.
-    fn give_up_on(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
+    /// Ends the part of the current pull that concerns `partner`, as a failure at time `at`.
+    fn give_up_on(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
         let job = self.current_job();
         job.drop_partner(partner);
         if job.kind == JobKind::Standard {
-            self.pull_failed(partner, ctx);
+            self.pull_failed(partner, at, ctx);
         }
     }
 
     /// Records a failed standard pull from `partner`.
     ///
     /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
-    /// A server with `pull_retry_step` schedules a retry instead.
-    fn pull_failed(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
+    /// A server with `pull_retry_step` schedules a retry instead, counting from `at`.
+    fn pull_failed(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
         // The partner may have been removed during the pull.
         let Some(index) = self.partner_index(partner) else { return };
         let period = self.period(index);
@@ -412,7 +419,7 @@ impl Replication {
             let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
             let wait =
                 SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));
-            state.next_pull = Some(ctx.now.time + wait);
+            state.next_pull = Some(at + wait);
         } else if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
             state.intervals_to_skip = BACKOFF_INTERVALS;

@@ -81,6 +81,12 @@ impl Recovery {
     }
 }
 
+/// Returns `true` if the server should request its own records from its partners. Samba does not:
+/// its deleted records were seen to stay deleted while a partner still had them.
+pub(super) fn recovers_own_records(ctx: &Ctx<'_>) -> bool {
+    ctx.core.names.is_empty() && !ctx.core.profile.version.is_samba()
+}
+
 impl Replication {
     /// Starts recovering this server's records from its pull partners if the database is empty.
     /// Otherwise, removes former partners from any recovery in progress.
@@ -89,7 +95,7 @@ impl Replication {
     pub(super) fn begin_recovery(&mut self, ctx: &Ctx<'_>) {
         let pulled = self.partners.iter().filter(|partner| partner.pull.is_some());
         let partners: SortedSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
-        if ctx.core.names.is_empty() {
+        if recovers_own_records(ctx) {
             let known = ctx.core.own_maximum();
             self.recovery = Recovery { pending_partners: partners, known, ..Recovery::default() };
         } else {

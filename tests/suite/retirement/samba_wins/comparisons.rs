@@ -13,6 +13,7 @@ use winstorm_scenario::amounts::clock;
 /// The largest difference between a live and a simulated time that counts as agreement. Live
 /// servers took up to a minute of their accelerated time to start.
 const TOLERANCE: SimDuration = SimDuration::from_secs(90);
+const NEWEST_FIRST: [&str; 3] = ["10.0.1.103", "10.0.1.102", "10.0.1.101"];
 
 /// When a condition became true on live Samba.
 #[derive(Copy, Clone, Debug)]
@@ -75,7 +76,7 @@ fn silent_client(name: &str, until: &str) -> String {
 #[test]
 fn the_domain_controller_agrees_with_live_samba() {
     let third = "[host.c]\non = 'two'\nprofile = 'samba'\nboot = '0s'\nboot_takes = '0s'\n\
-                 wins.partners = ['b']\n";
+                 nbt.servers = []\nwins.partners = ['b']\n";
     let chain =
         |keys| partners("2h", keys).replace("partners = ['a']", "partners = ['a', 'c']") + third;
     let release = |at, server| claim(at, server, "name = 'N0#20', release = true");
@@ -106,10 +107,11 @@ fn the_domain_controller_agrees_with_live_samba() {
     let scavenged =
         partners("1h", short).replace("80min", "1s") + &names(1, 120, 0) + &release("3min", "a");
     let revived = partners("35min", short) + &names(1, 120, 0) + &release("15min", "b");
-    let long = partners("17d", "pull_interval = '30min'")
+    let long = partners("17d", "pull_interval = '1d'")
         + &names(1, 120, 0)
         + &release("2h", "a")
         + &silent_client("gone", "3min");
+    let three = partners("10min", "") + &controllers(3);
     let six = partners("2h", "") + &controllers(3);
     let thirty = partners("5h", "") + &controllers(15);
     let member = partners("100min", "")
@@ -117,6 +119,7 @@ fn the_domain_controller_agrees_with_live_samba() {
         + &claim("3min", "a", "name = 'CORP#1C', kind = 'group', address = '10.0.1.101'")
         + &claim("62min", "a", "name = 'CORP#1C', kind = 'group', release = true");
 
+    #[rustfmt::skip]
     let observations: &[Observation<'_>] = &[
         (1, &plain, "0s", |it| it.knows("b", "N0#20"), At("00:30:05")),
         (1, &plain, "0s", |it| it.knows("c", "N0#20"), At("01:01")),
@@ -135,36 +138,18 @@ fn the_domain_controller_agrees_with_live_samba() {
         (11, &aging, "0s", |it| it.state("a", "GONE#20") == Some(Tombstone), At("02:21")),
         (11, &aging, "0s", |it| it.state("b", "GONE#20") == Some(Tombstone), By("02:31")),
         (12, &scavenged, "5min", |it| it.state("a", "N0#20") != Some(Released), At("00:20")),
-        (13, &revived, "15min", |it| it.version("a", "N0#20") > it.first_version(), At("00:21")),
+        (13, &revived, "15min", |it| it.version("a", "N0#20") > 1, At("00:21")),
         (13, &revived, "16min", |it| it.knows("b", "N0#20"), By("00:31")),
         (14, &long, "5min", |it| !it.knows("a", "GONE#20"), At("5002min")),
         (14, &long, "3h", |it| it.state("a", "N0#20") != Some(Released), At("216h")),
         (14, &long, "145h", |it| it.state("a", "GONE#20") != Some(Released), At("288h")),
         (14, &long, "3h", |it| it.state("a", "GONE#20").is_none(), At("360h")),
         (14, &long, "3h", |it| it.state("b", "N0#20").is_none(), Never),
-        (
-            15,
-            &six,
-            "0s",
-            |it| it.answer("a", "CORP#1C").first().is_some_and(|it| it == "10.0.1.103"),
-            By("00:03"),
-        ),
-        (
-            15,
-            &six,
-            "5min",
-            |it| it.answer("a", "CORP#1C") == it.answer("b", "CORP#1C"),
-            By("01:01"),
-        ),
+        (15, &three, "0s", |it| it.answer("a", "CORP#1C") == NEWEST_FIRST, By("00:03")),
+        (15, &six, "5min", |it| it.answer("a", "CORP#1C") == it.answer("b", "CORP#1C"), By("01:01")),
         (16, &thirty, "5min", |it| it.answer("a", "CORP#1C") == it.answer("b", "CORP#1C"), Never),
         (16, &thirty, "5min", |it| it.answer("a", "CORP#1C").len() == 25, By("00:31")),
-        (
-            16,
-            &thirty,
-            "5min",
-            |it| it.version("a", "CORP#1C") >= it.first_version() + 14 + 9,
-            By("04:31"),
-        ),
+        (16, &thirty, "5min", |it| it.version("a", "CORP#1C") >= 15 + 9, By("04:31")),
         (17, &member, "40min", |it| it.answer("a", "CORP#1C").len() == 1, At("01:02")),
         (17, &member, "40min", |it| it.answer("b", "CORP#1C").len() == 1, Never),
     ];

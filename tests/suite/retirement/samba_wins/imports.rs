@@ -121,6 +121,7 @@ fn a_name_that_the_server_took_from_dns_is_no_host_and_is_lost_with_wins() {
     let text = scenario(&exports);
     assert_contains(&text, &["software = \"nmbd\"", "name = \"ARCHIVE#20\", addresses"]);
     assert!(!text.contains("[host.archive]"), "{text}");
-    let plan = try_load(&text, &["vary.plan=switch-off"]).unwrap_or_else(|errors| panic!("{errors}"));
+    let plan =
+        try_load(&text, &["vary.plan=switch-off"]).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(run_default(&plan).impact.expect("an impact").cut_off, 1, "{text}");
 }
