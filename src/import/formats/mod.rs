@@ -25,6 +25,7 @@ mod netsh_show;
 mod netsh_wins;
 mod samba_dns;
 mod smb_conf;
+mod smb_server;
 mod tdb;
 mod wins_dat;
 mod winsdmp;

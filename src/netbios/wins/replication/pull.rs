@@ -11,13 +11,14 @@
 //! pull. If an association that worked before is lost on its next use, it is reopened once, because
 //! the peer may only have restarted.
 
-use super::apply::{ApplyOutcome, admit_replica, apply, from_wire};
+use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
+use super::recovery::recovers_own_records;
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
+use super::{Association, BACKOFF_INTERVALS, Ctx, Purpose, REQUEST_TIMEOUT, Replication};
 use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
-use crate::wins::partners::owner_wanted;
+use crate::wins::partners::{PULL_INTERVAL, owner_wanted};
 use crate::wins::policy::ChangeSource;
 use crate::wins::record::{NameRecord, VersionId};
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
@@ -28,6 +29,8 @@ use winstorm_base::{SimDuration, SimTime};
 /// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
 /// later accept (MS-WINSRA `<8>`).
 pub const NAME_LEN_MAX: usize = 255;
+/// The time after a request from which the loss of its connection indicates silence, not a refusal.
+const SILENCE_MIN: SimDuration = SimDuration::from_secs(10);
 
 impl Replication {
     /// Returns each pull partner with the time at which the last pull from it finished, whether or
@@ -115,7 +118,7 @@ impl Replication {
             self.current_job().plan = Some(plan);
             return;
         }
-        let empty = ctx.core.names.is_empty();
+        let empty = recovers_own_records(ctx);
         let lost = self.recovery.source(job);
         let mut ours = None;
         let mut owners = ctx.core.owner_versions().count();
@@ -156,7 +159,7 @@ impl Replication {
             job.offer(partner, owners);
             job.responded.push(partner);
             self.recovery.on_map(partner, owners, ctx.core.own);
-            self.mark_answered(stream, partner);
+            self.mark_answered(stream, partner, ctx);
         }
         self.advance(ctx);
     }
@@ -181,7 +184,7 @@ impl Replication {
             return self.abort(stream, ctx);
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
-        self.mark_answered(stream, fetch.from);
+        self.mark_answered(stream, fetch.from, ctx);
         ctx.core.source = ChangeSource::Peer(fetch.from);
         if verifies {
             self.verify_records(fetch, records, ctx);
@@ -191,12 +194,15 @@ impl Replication {
         self.advance(ctx);
     }
 
-    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr) {
+    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr, ctx: &Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
             association.deadline = None;
         }
-        if let Some(index) = self.partner_index(partner) {
+        // With `pull_retry_step`, only a complete pull ends a series of failures.
+        if ctx.core.profile.pull_retry_step.is_none()
+            && let Some(index) = self.partner_index(partner)
+        {
             self.states[index].failures = 0;
             self.states[index].intervals_to_skip = 0;
         }
@@ -235,6 +241,12 @@ impl Replication {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
+            if let Some(owner) = blocking_static(ctx.core, &record) {
+                ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
+                self.give_up_on(from, ctx.now.time, ctx);
+                stopped = true;
+                break;
+            }
             let again = record.clone();
             match apply(record, ctx) {
                 ApplyOutcome::Stored => stored += 1,
@@ -305,6 +317,9 @@ impl Replication {
         for &partner in job.responded.iter().filter(|_| !job.is_verification()) {
             if let Some(index) = self.partner_index(partner) {
                 self.states[index].last_success = Some(ctx.now.time);
+                if ctx.core.profile.pull_retry_step.is_some() {
+                    self.states[index].failures = 0;
+                }
             }
         }
         match job.kind {
@@ -324,7 +339,9 @@ impl Replication {
                     ctx.core.paused = false;
                 }
             }
-            JobKind::Notified { from, propagate: true, initiator } if job.stored > 0 => {
+            JobKind::Notified { from, propagate: true, initiator }
+                if job.stored > 0 && ctx.core.profile.update_count_period.is_none() =>
+            {
                 self.propagate_notification(initiator, from, ctx);
             }
             JobKind::Notified { .. } => {}
@@ -339,13 +356,13 @@ impl Replication {
 
     /// Closes the open pull and verification associations that are not persistent.
     pub(super) fn close_non_persistent(&mut self, ctx: &mut Ctx<'_>) {
-        let keeps = |association: &super::Association| {
+        let keeps = |association: &Association| {
             let partner = self.partner(association.peer);
             association.is_persistent()
                 && ctx.core.profile.persistent_associations
                 && partner.is_some_and(|partner| partner.persistent)
         };
-        let is_done = |association: &&super::Association| match association.purpose {
+        let is_done = |association: &&Association| match association.purpose {
             Purpose::Pull => association.is_open() && !keeps(association),
             Purpose::Verify => association.is_open(),
             Purpose::Notify | Purpose::Serve => false,
@@ -356,41 +373,60 @@ impl Replication {
         }
     }
 
-    /// Handles the loss of `stream` if the current pull is waiting on it, by retrying or by giving
+    /// Handles the loss of an association if the current pull is waiting on it, by retrying or by giving
     /// up on the partner.
     ///
-    /// `proven` is `true` if the connection had worked before. Only such a connection is retried,
-    /// and only once.
-    pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
+    /// Only a connection that had worked before is retried, and only once.
+    pub(super) fn job_lost(&mut self, lost: &Association, ctx: &mut Ctx<'_>) {
+        let &Association { stream, proven, deadline, .. } = lost;
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
-        if proven && !job.reopened && job.reversed_stream.is_none() {
+        // A server with `pull_retry_step` repeats the whole pull at once instead.
+        let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
+        if proven && !repeats && !job.reopened && job.reversed_stream.is_none() {
             job.reopened = true;
             job.waiting = None;
             return;
         }
-        job.drop_partner(waiting.partner);
+        // The simulated TCP is that of Windows, which gives up on a silent peer before the request
+        // times out. Linux does not, so Samba's retries count from the timeout.
+        let was_silent = |at: &SimTime| *at + SILENCE_MIN <= ctx.now.time + REQUEST_TIMEOUT;
+        let failed_at = deadline.filter(was_silent).unwrap_or_default().max(ctx.now.time);
+        self.give_up_on(waiting.partner, failed_at, ctx);
+    }
+
+    /// Ends the part of the current pull that concerns `partner`, as a failure at time `at`.
+    fn give_up_on(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
+        let job = self.current_job();
+        job.drop_partner(partner);
         if job.kind == JobKind::Standard {
-            self.pull_failed(waiting.partner, ctx);
+            self.pull_failed(partner, at, ctx);
         }
     }
 
     /// Records a failed standard pull from `partner`.
     ///
     /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
-    fn pull_failed(&mut self, partner: Ipv4Addr, ctx: &mut Ctx<'_>) {
+    /// A server with `pull_retry_step` schedules a retry instead, counting from `at`.
+    fn pull_failed(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
         // The partner may have been removed during the pull.
         let Some(index) = self.partner_index(partner) else { return };
+        let period = self.period(index);
         let state = &mut self.states[index];
         let (retries, mut suspended_until) = (state.failures, None);
         state.failures += 1;
-        if state.failures > ctx.core.profile.pull_retries {
+        if let Some(step) = ctx.core.profile.pull_retry_step {
+            let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
+            let wait =
+                SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));
+            state.next_pull = Some(at + wait);
+        } else if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
             state.intervals_to_skip = BACKOFF_INTERVALS;
             ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
             // A drifting schedule has no next pull yet, and will count from the end of this one.
             let next = self.states[index].next_pull;
-            suspended_until = self.period(index).map(|every| {
+            suspended_until = period.map(|every| {
                 next.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS)
             });
         }
