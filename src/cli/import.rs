@@ -13,15 +13,15 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
-use winstorm_import::{ImportedScenario, anonymous, formats};
+use winstorm_import::formats::{EXPORT_LEN_MAX, FormatError};
+use winstorm_import::{ImportedScenario, anonymous, formats, unread_files};
 use winstorm_report::{command_line, is_desktop_file, path_argument, shell_line};
 use winstorm_scenario::{Plugins, load_text};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
-/// The size limit in bytes for an imported file other than a packet capture. The limit allows for a
-/// million records in the most verbose export format.
-const EXPORT_LEN_MAX: u64 = 512 << 20;
+/// The length in bytes above which the path to the imported folders is omitted from file names.
+const SHOWN_PATH_LEN_MAX: usize = 12;
 /// Number of leading bytes needed to recognize a capture.
 const MAGIC_LEN: u64 = 16;
 
@@ -29,11 +29,11 @@ const MAGIC_LEN: u64 = 16;
 #[command(after_help = "Example:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
                         --out ours.toml\n\nIf sources disagree, live servers take precedence, \
                         then files in the order given, then captures.\n\nExit codes: 0 the \
-                        scenario was written; 2 usage error or unreadable file; 4 a server did \
-                        not respond or refused the connection.")]
+                        scenario was written; 2 usage error, or no file could be read; 4 a server \
+                        did not respond or refused the connection.")]
 pub(super) struct ImportArguments {
-    /// Packet captures, DHCP configurations, WINS databases and scripts, LMHOSTS files and DNS
-    /// zones, or folders that contain such files.
+    /// Packet captures, configurations of DHCP servers, routers and VPN servers, WINS databases and
+    /// scripts, LMHOSTS files and DNS zones, or folders that contain such files.
     #[arg(value_name = "FILE", required_unless_present = "server")]
     files: Vec<PathBuf>,
     /// A live WINS server to read by replication. The server is not modified. Can be repeated.
@@ -96,33 +96,49 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     Ok(Exit::Success)
 }
 
-/// Expands each folder to the files in it, because cmd.exe does not expand wildcards. Hidden files
-/// and scenarios are skipped.
+/// Expands each folder to the files in it and in its subfolders. Hidden files and scenarios are
+/// skipped. A subfolder that cannot be listed is returned like a file, so that it is reported.
 fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     let is_source = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        path.is_file()
+        (path.is_file() || path.is_dir() || !path.exists())
             && !name.starts_with('.')
             && !name.ends_with(".toml")
             && !is_desktop_file(&name)
     };
+    let list = |path: &Path| -> io::Result<SortedSet<_>> {
+        fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect()
+    };
     let mut all = Vec::new();
-    for path in given {
-        if !path.is_dir() {
-            all.push(path.clone());
-            continue;
+    for top in given {
+        let (known, mut ahead, mut visited) = (all.len(), vec![top.clone()], SortedSet::new());
+        while let Some(path) = ahead.pop() {
+            // Symbolic links may form a loop, or lead to a file that was already found.
+            if !visited.insert(path.canonicalize().unwrap_or_else(|_| path.clone())) {
+                continue;
+            }
+            match path.is_dir().then(|| list(&path)) {
+                Some(Ok(within)) => ahead.extend(within.into_iter().rev().filter(is_source)),
+                Some(Err(error)) if path == *top => {
+                    return Err(usage_error!("cannot read {}: {error}", path.display()));
+                }
+                _ => all.push(path),
+            }
         }
-        let listed: io::Result<SortedSet<_>> =
-            fs::read_dir(path).and_then(|it| it.map(|entry| Ok(entry?.path())).collect());
-        let mut within =
-            listed.map_err(|error| usage_error!("cannot read {}: {error}", path.display()))?;
-        within.retain(is_source);
-        if within.is_empty() {
-            return Err(usage_error!("the folder {} has no files to import", path.display()));
+        if all.len() == known {
+            return Err(usage_error!("the folder {} has no files to import", top.display()));
         }
-        all.extend(within);
     }
     Ok(all)
+}
+
+/// Returns the part of the paths that is omitted from file names: the folder that contains all of
+/// `given`, if its path is long and a folder is among `given`.
+fn omitted_path(given: &[PathBuf]) -> &Path {
+    let mut outer = given.iter().take(1).flat_map(|first| first.ancestors().skip(1));
+    let common = outer.find(|it| given.iter().all(|path| path.starts_with(it) && path != it));
+    let is_long = |it: &&Path| it.as_os_str().len() > SHOWN_PATH_LEN_MAX;
+    common.filter(is_long).filter(|_| given.iter().any(|it| it.is_dir())).unwrap_or(Path::new(""))
 }
 
 /// Reads the servers, export files and captures to import. Returns their contents in order of
@@ -133,11 +149,16 @@ fn read_sources(
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
     // Read the files first, so that an unreadable file is reported before any server is contacted.
-    let all = Vec::from_iter(paths.iter().map(|path| read_export(path, arguments.code_page)));
-    for (path, read) in paths.iter().zip(all) {
-        match read? {
-            Some(export) => files.push(export),
-            None => captures.push(path.clone()),
+    let omitted = omitted_path(&arguments.files);
+    for path in paths {
+        let name = path.strip_prefix(omitted).unwrap_or(path).display().to_string();
+        match read_export(path, &name, arguments.code_page) {
+            Ok(Some(export)) => files.push(export),
+            Ok(None) => captures.push(path.clone()),
+            Err(error) if arguments.files.contains(path) => {
+                return Err(usage_error!("cannot read {}: {error}", path.display()));
+            }
+            Err(_) => files.push(Export::unread(&name, FormatError::Unreadable)),
         }
     }
     for &server in &arguments.server {
@@ -155,25 +176,31 @@ fn read_sources(
     let (seen, _) = traffic::read(&captures, Some(arguments.code_page))?;
     exports.extend(Export::from_traffic(&seen, arguments.code_page));
     if exports.iter().all(Export::is_empty) {
-        let warnings = exports.iter().flat_map(|it| it.warnings.first());
+        if arguments.anonymous {
+            anonymous::anonymize(&mut exports, arguments.code_page);
+        }
+        let read = exports.iter().filter(|it| it.format != Export::UNKNOWN);
+        let warnings = read.flat_map(|it| it.warnings.first());
         let warnings = warnings.map(|it| format!("{}: {}", it.at, it.why));
+        let warnings = unread_files(&exports).into_iter().chain(warnings);
         let why = String::from_iter(warnings.chain(seen.notes).map(|it| format!("\n  {it}")));
         return Err(usage_error!("the sources contain no computer, server or subnet{why}"));
     }
     Ok((exports, seen.notes))
 }
 
-/// Parses the file at `path` as an export, or returns `None` if it is a capture.
-fn read_export(path: &Path, page: CodePage) -> Result<Option<Export>, Exit> {
-    let name = path.display().to_string();
-    let unread = |error: io::Error| usage_error!("cannot read {name}: {error}");
-    let (mut file, mut bytes) = (File::open(path).map_err(unread)?, Vec::new());
-    file.by_ref().take(MAGIC_LEN).read_to_end(&mut bytes).map_err(unread)?;
+/// Parses the file at `path` as an export called `name`, or returns `None` if it is a capture.
+fn read_export(path: &Path, name: &str, page: CodePage) -> io::Result<Option<Export>> {
+    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    file.by_ref().take(MAGIC_LEN).read_to_end(&mut bytes)?;
     if traffic::is_traffic_file(&bytes) {
         return Ok(None);
     }
-    if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {
-        return Err(usage_error!("{name} is not a capture, and is too large for an export"));
-    }
-    formats::read(&name, &bytes, page).map(Some).map_err(|error| usage_error!("{name}: {error}"))
+    // The metadata of a pipe does not give its length.
+    let is_too_large = file.metadata()?.len() > EXPORT_LEN_MAX
+        || file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes)? as u64 == EXPORT_LEN_MAX;
+    Ok(Some(match is_too_large {
+        true => Export::unread(name, FormatError::TooLarge),
+        false => formats::read_or_describe(name, &bytes, page),
+    }))
 }

@@ -68,7 +68,7 @@ impl_anonymize! {
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
     PartnerFact { at partner; pull push }
     DhcpServerFact { at server options scopes reservations; software }
-    ScopeFact { at subnet name ranges excluded options; active }
+    ScopeFact { at subnet name ranges excluded options; kind active }
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }

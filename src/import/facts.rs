@@ -165,6 +165,8 @@ pub struct ScopeFact {
     pub subnet: Prefix,
     /// The scope's display name.
     pub name: Option<String>,
+    /// How the scope's clients are attached to the network.
+    pub kind: ScopeKind,
     /// Whether the scope leases addresses.
     pub active: bool,
     /// The first and last address of each leased range within the subnet. May be empty.
@@ -173,6 +175,20 @@ pub struct ScopeFact {
     pub excluded: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The scope's options, which override the server's.
     pub options: OptionFacts,
+}
+
+/// How the clients of a scope are attached to the network.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub enum ScopeKind {
+    /// The clients share broadcasts with all other hosts in the scope's subnet.
+    #[default]
+    Lan,
+    /// The clients share broadcasts with no other hosts, whatever their addresses. VPN pools are of
+    /// this kind.
+    Isolated,
+    /// The source does not give the subnet. The scope's `subnet` is a placeholder, and its ranges
+    /// give only offsets.
+    Unplaced,
 }
 
 /// A DHCP reservation. The hardware address is not needed and not kept.
@@ -330,7 +346,8 @@ pub struct ExportWarning {
     /// The reason for the warning. The text contains nothing specific to the file, so that lines
     /// with the same reason can be reported together.
     pub why: &'static str,
-    /// The line's text, truncated and without control characters. Empty for a file as a whole.
+    /// The keywords and addresses of the line, if it was understood as name resolution. The text
+    /// never contains other words of the line, which could be secrets.
     pub text: String,
 }
 
@@ -338,6 +355,10 @@ pub struct ExportWarning {
 /// the final result of the import.
 pub(crate) const NEVER_ANSWERED: &str =
     "this WINS server never responded; it is assumed to be running, but may already be retired";
+
+/// The text of the warning about a line that has nothing to do with name resolution. Such lines are
+/// only counted.
+pub(crate) const NOT_RELEVANT: &str = "not relevant to name resolution";
 
 /// The way in which an importer treated a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -355,6 +376,8 @@ pub enum ExportWarningKind {
 impl Export {
     /// The format name of packet captures.
     pub const CAPTURE: &str = "capture";
+    /// The format name of files that could not be read.
+    pub const UNKNOWN: &str = "unknown";
 
     /// Returns `true` if the export shows the contents of a server's database. A script of static
     /// mappings does not.
@@ -415,8 +438,8 @@ impl RecordFact {
 impl ScopeFact {
     /// Creates an active scope without ranges or options.
     pub fn new(at: Citation, subnet: Prefix) -> ScopeFact {
-        let (ranges, excluded, options) = Default::default();
-        ScopeFact { at, subnet, name: None, active: true, ranges, excluded, options }
+        let (kind, ranges, excluded, options) = Default::default();
+        ScopeFact { at, subnet, name: None, kind, active: true, ranges, excluded, options }
     }
 }
 

@@ -18,4 +18,4 @@ mod observed;
 mod text;
 pub mod traffic;
 
-pub use text::ImportedScenario;
+pub use text::{ImportedScenario, unread_files};

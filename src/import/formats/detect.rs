@@ -1,57 +1,90 @@
 //! Detects the format and encoding of a file.
 
-use super::lines::{LineIssue, lines};
+use super::evidence::Sample;
+use super::lines::{ExportLine, LineIssue, lines};
+use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::{
     browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
     wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
+use flate2::read::MultiGzDecoder;
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::io::Read;
 use thiserror::Error;
 use winstorm_netbios::wire::lmhosts::decode_text;
 use winstorm_registry::reg_file_text;
 use winstorm_wire::CodePage;
 
+/// The size limit in bytes for an imported file other than a packet capture. The limit allows for a
+/// million records in the most verbose export format, and also applies after decompression.
+pub const EXPORT_LEN_MAX: u64 = 512 << 20;
 /// The maximum number of lines in a file, enough for the LDIF of 300,000 records.
 const LINES_MAX: usize = 5_000_000;
-/// The number of non-comment lines sampled to detect the format.
-const SAMPLE: usize = 2_000;
+/// The maximum number of formats in which a file is parsed before it counts as unknown.
+const ATTEMPTS_MAX: usize = 3;
+/// The number of leading characters that are examined to recognize a binary file.
+const BINARY_SAMPLE_LEN: usize = 4_096;
+/// The first bytes of zip, bzip2, xz, Zstandard, 7-Zip and cabinet archives.
+const ARCHIVE_SIGNATURES: [&[u8]; 6] =
+    [b"PK\x03\x04", b"BZh9", b"\xFD7zXZ", b"\x28\xB5\x2F\xFD", b"7z\xBC\xAF", b"MSCF"];
 /// Bytes 4 to 7 of an Extensible Storage Engine database.
 const ESE_SIGNATURE: &[u8] = b"\xEF\xCD\xAB\x89";
 
 /// The reason why a file could not be read, with advice. The caller should prefix the message with
 /// the file name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
+#[error("{}", self.advice())]
 pub enum FormatError {
     /// The file contains only whitespace and comments.
-    #[error("the file is empty or contains only comments")]
     Empty,
     /// The file is a Jet database, such as `wins.mdb` or `dhcp.mdb`.
-    #[error(
-        "the file is a Jet database, such as wins.mdb, whose format is undocumented; start the \
-         WINS service and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for \
-         dhcp.mdb, run `netsh dhcp server dump > dhcp.txt`"
-    )]
     Database,
     /// The file is a TDB database without WINS names or partners.
-    #[error(
-        "the file is a Samba database without WINS records or partners; import wins.ldb, \
-         wins_config.ldb, wins.dat or the output of `ldbsearch -H FILE`"
-    )]
     OtherTdb,
-    /// The file is a zip or gzip archive.
-    #[error("the file is compressed; extract it, or save the spreadsheet as CSV")]
+    /// The file is an archive, or a damaged gzip file.
     Packed,
+    /// The file is not text.
+    Binary,
     /// The file has more lines than any real export.
-    #[error("the file has more than {LINES_MAX} lines; split it into smaller files")]
     TooLong,
+    /// The file has more than [`EXPORT_LEN_MAX`] bytes.
+    TooLarge,
+    /// The operating system could not read the file or folder.
+    Unreadable,
     /// The file matches no known format.
-    #[error(
-        "unknown file format; winstorm reads packet captures, WINSDMP lists, WINS console \
-         exports, `netsh wins` and `netsh dhcp` dumps and output, Export-DhcpServer, dhcpd.conf, \
-         dnsmasq.conf, LMHOSTS, zone files, `ipconfig /all`, wins.dat, wins.ldb, smb.conf and \
-         browse.dat; see docs/formats.md for how to obtain each"
-    )]
     Unknown,
+}
+
+impl FormatError {
+    /// Returns the reason and the advice as one sentence.
+    pub fn advice(self) -> &'static str {
+        match self {
+            FormatError::Empty => "the file is empty or contains only comments",
+            FormatError::Database => {
+                "the file is a Jet database, such as wins.mdb, whose format is undocumented; start \
+                 the WINS service and let winstorm pull from it, or run `winsdmp ADDRESS > \
+                 records.txt`; for dhcp.mdb, run `netsh dhcp server dump > dhcp.txt`"
+            }
+            FormatError::OtherTdb => {
+                "the file is a Samba database without WINS records or partners; import wins.ldb, \
+                 wins_config.ldb, wins.dat or the output of `ldbsearch -H FILE`"
+            }
+            FormatError::Packed => {
+                "the file is compressed; extract it, or save the spreadsheet as CSV"
+            }
+            FormatError::Binary => "the file is binary; export its contents as text",
+            FormatError::TooLong => "the file has too many lines; split it into smaller files",
+            FormatError::TooLarge => {
+                "the file is too large for an export; split it into smaller files"
+            }
+            FormatError::Unreadable => "the file cannot be opened or read; check its permissions",
+            FormatError::Unknown => {
+                "unknown file format; docs/formats.md lists the formats and how to obtain each"
+            }
+        }
+    }
 }
 
 /// The kind of author that writes a file format: a person, a console command or a GUI program.
@@ -71,9 +104,23 @@ enum Writer {
 /// the format.
 type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export));
 
-/// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
-/// a tie, the format listed later wins.
-const FORMATS: [TextFormat; 13] = [
+/// The known text formats. A file is parsed in the format whose detector accepts the most lines,
+/// provided that the result [confirms](Sample::is_confirmed_by) the format. In a tie, the format
+/// listed later wins.
+const FORMATS: &[TextFormat] = &[
+    ("OpenVPN configuration", Writer::Hand, openvpn::is_typical, openvpn::read),
+    ("OpenWrt configuration", Writer::Hand, openwrt::is_typical, openwrt::read),
+    ("MikroTik export", Writer::Command, mikrotik::is_typical, mikrotik::read),
+    ("FortiGate configuration", Writer::Hand, fortigate::is_typical, fortigate::read),
+    ("Cisco IOS configuration", Writer::Hand, cisco::is_typical_of_ios, cisco::read_ios),
+    ("Cisco ASA configuration", Writer::Hand, cisco::is_typical_of_asa, cisco::read_asa),
+    ("pfSense configuration", Writer::Hand, pfsense::is_typical_of_pfsense, pfsense::read_pfsense),
+    (
+        "OPNsense configuration",
+        Writer::Hand,
+        pfsense::is_typical_of_opnsense,
+        pfsense::read_opnsense,
+    ),
     ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", Writer::Hand, zone::is_typical, zone::read),
     ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
@@ -100,9 +147,10 @@ const FORMATS: [TextFormat; 13] = [
 /// within a file are reported in [`Export::warnings`] instead.
 pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, FormatError> {
     let mut export = Export { file: name.into(), code_page, ..Export::default() };
+    let bytes = &*decompressed(bytes)?;
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
         return Err(FormatError::Database);
-    } else if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\x1F\x8B") {
+    } else if ARCHIVE_SIGNATURES.iter().any(|it| bytes.starts_with(it)) {
         return Err(FormatError::Packed);
     } else if bytes.starts_with(tdb::SIGNATURE) {
         tdb::read(bytes, &mut export).ok_or(FormatError::OtherTdb)?;
@@ -119,12 +167,51 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     Ok(export)
 }
 
+/// Returns the contents of a gzip file, or `bytes` unchanged if they are not compressed.
+pub(super) fn decompressed(bytes: &[u8]) -> Result<Cow<'_, [u8]>, FormatError> {
+    if !bytes.starts_with(b"\x1F\x8B") {
+        return Ok(bytes.into());
+    }
+    let mut plain = Vec::new();
+    match MultiGzDecoder::new(bytes).take(EXPORT_LEN_MAX).read_to_end(&mut plain) {
+        Ok(len) if len as u64 == EXPORT_LEN_MAX => Err(FormatError::TooLarge),
+        Ok(_) => Ok(plain.into()),
+        Err(_) => Err(FormatError::Packed),
+    }
+}
+
 fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
-    let mut text = decode_text(bytes, export.code_page);
+    let text = decode_text(bytes, export.code_page);
     if text.lines().nth(LINES_MAX).is_some() {
         return Err(FormatError::TooLong);
     }
-    let (format, writer, _, reader) = format_of(&text)?;
+    let start = text.trim_end_matches('\0').chars().take(BINARY_SAMPLE_LEN);
+    if start.filter(|it| it.is_control() && !"\t\n\r\x08\x1B".contains(*it)).count()
+        > BINARY_SAMPLE_LEN / 32
+    {
+        return Err(FormatError::Binary);
+    }
+    let sample = Sample::of(&text);
+    let scores = FORMATS.iter().rev().map(|format| (sample.score(format.2), format));
+    let ranked = winstorm_base::sorted_by_key(scores.filter(|it| it.0 > 0), |it| Reverse(it.0));
+    for (score, format) in ranked.into_iter().take(ATTEMPTS_MAX) {
+        let mut attempt = export.clone();
+        parse(bytes, Cow::Borrowed(&text), *format, &mut attempt);
+        if sample.is_confirmed_by(&attempt, score) {
+            *export = attempt;
+            return Ok(());
+        }
+    }
+    Err(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })
+}
+
+/// Parses `text`, which is the first decoding of `bytes`, in one format.
+fn parse(
+    bytes: &[u8],
+    mut text: Cow<str>,
+    (format, writer, _, reader): TextFormat,
+    export: &mut Export,
+) {
     let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
     if !is_wide && std::str::from_utf8(bytes).is_err() {
         export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer, export.code_page) {
@@ -141,20 +228,10 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     let is_open = writer != Writer::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
     if is_open && let Some(last) = lines(text).last() {
         export.warn(
-            last,
+            ExportLine { text: "", ..last },
             LineIssue::warning("the file ends in the middle of this line and may be truncated"),
         );
     }
-    Ok(())
-}
-
-fn format_of(text: &str) -> Result<TextFormat, FormatError> {
-    let is_content = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
-    let content = lines(text).map(|line| line.text).filter(is_content);
-    let sample: Vec<String> = content.take(SAMPLE).map(str::to_lowercase).collect();
-    let typical = |format: &TextFormat| sample.iter().filter(|line| format.2(line)).count();
-    let best = FORMATS.into_iter().max_by_key(typical).filter(|best| typical(best) > 0);
-    best.ok_or(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })
 }
 
 /// Returns `true` if the text is more likely to be in Windows-1252 than in the OEM code page

@@ -56,7 +56,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
 /// are still open.
 ///
 /// Returns the repaired text, and `true` if any end tags had to be added.
-fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
+pub(super) fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
     let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
     while let Some(start) = text[at..].find('<') {
         let rest = &text[at + start + 1..];

@@ -1,15 +1,13 @@
 //! Numbered lines, and the helpers with which parsers record facts and warnings.
 
+use super::quote::safe_quote;
 use crate::facts::{
-    Citation, Export, ExportWarning, ExportWarningKind, MachineRef, PartnerFact, RecordFact,
-    WinsServerFact,
+    Citation, Export, ExportWarning, ExportWarningKind, MachineRef, NOT_RELEVANT, PartnerFact,
+    RecordFact, WinsServerFact,
 };
-use winstorm_base::escape_controls;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::is_host_address;
 
-/// The maximum number of characters of a line that a warning quotes.
-const QUOTED_MAX: usize = 160;
 /// The maximum number of servers per file, and of partners per server. The largest real networks
 /// had far fewer.
 const SERVERS_MAX: usize = 1_000;
@@ -62,7 +60,7 @@ pub(super) fn find_or_insert<T>(
 impl LineIssue {
     /// The issue reported for a setting that does not affect name resolution. Most settings in a
     /// configuration file are of this kind.
-    pub(crate) const IRRELEVANT: LineIssue = LineIssue::left_out("not relevant to name resolution");
+    pub(crate) const IRRELEVANT: LineIssue = LineIssue::left_out(NOT_RELEVANT);
     /// The issue for a line that includes another file.
     pub(super) const INCLUDE: LineIssue =
         LineIssue::warning("included files are not read; import the included file as well");
@@ -107,10 +105,11 @@ impl Export {
         outcome.map_err(|issue| self.warn(line, issue)).ok()
     }
 
+    /// Records a warning about `line`. The warning [quotes](safe_quote) the line only if the line was
+    /// understood and concerns name resolution.
     pub(super) fn warn(&mut self, line: ExportLine, LineIssue(kind, why): LineIssue) {
-        let blank = |letter: char| if letter.is_whitespace() { ' ' } else { letter };
-        let text: String = line.text.chars().take(QUOTED_MAX).map(blank).collect();
-        let text = escape_controls(&text).into_owned();
+        let is_understood = matches!(kind, ExportWarningKind::Guessed | ExportWarningKind::Warning);
+        let text = if is_understood { safe_quote(line.text) } else { String::new() };
         self.warnings.push(ExportWarning { at: self.cite(line), kind, why, text });
     }
 

@@ -6,6 +6,7 @@ mod evidence;
 mod machines;
 mod network;
 mod partners;
+mod pools;
 mod records;
 mod servers;
 mod subnets;
@@ -31,6 +32,7 @@ impl ImportedNetwork {
         }
         network.add_machines(exports);
         network.add_known_subnets(exports);
+        network.add_separate_pools(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
         network.apply_observed_queries(exports);

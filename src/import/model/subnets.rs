@@ -2,7 +2,7 @@
 //! every host has a subnet.
 
 use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
-use crate::facts::{Citation, Export, OptionFacts, ScopeFact};
+use crate::facts::{Citation, Export, OptionFacts, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 
@@ -18,7 +18,7 @@ impl ImportedNetwork {
         let mut known = Vec::new();
         for fact in exports.iter().flat_map(|it| &it.dhcp) {
             let mut server = None;
-            for scope in fact.scopes.iter().filter(|it| it.active) {
+            for scope in fact.scopes.iter().filter(|it| it.active && it.kind == ScopeKind::Lan) {
                 if !self.add_subnet(scope.subnet, &scope.at) {
                     continue;
                 }
@@ -89,7 +89,7 @@ impl ImportedNetwork {
         self.subnets.insert(prefix.network(), subnet);
     }
 
-    fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {
+    pub(super) fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {
         let before = self.subnets.range(..=prefix.broadcast()).rev().map(|(_, it)| it);
         before.take_while(move |it| it.prefix.overlaps(prefix))
     }

@@ -3,10 +3,14 @@
 use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
 use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
-use crate::facts::{Export, ExportWarning};
+use crate::facts::{Export, ExportWarning, NOT_RELEVANT};
 use crate::model::{Findings, ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+
+/// The maximum number of line numbers or addresses in one item.
+const LISTED_MAX: usize = 20;
 
 /// A titled list of findings.
 pub(crate) struct FindingList {
@@ -22,8 +26,8 @@ pub(crate) struct FindingList {
 impl ImportedNetwork {
     /// Returns the non-empty lists of findings.
     pub(super) fn finding_lists(&self, exports: &[Export], notes: &[String]) -> Vec<FindingList> {
-        let warnings =
-            |kind| exports.iter().flat_map(|it| &it.warnings).filter(move |it| it.kind == kind);
+        let read = || exports.iter().filter(|it| it.format != Export::UNKNOWN);
+        let warnings = |kind| read().flat_map(|it| &it.warnings).filter(move |it| it.kind == kind);
         let list = |title, is_urgent, items: Vec<String>| FindingList {
             title,
             count: items.len(),
@@ -36,7 +40,8 @@ impl ImportedNetwork {
         let count = differences.values().map(Vec::len).sum();
         let mut all = vec![
             list("Contradictions", true, conflicts.iter().cloned().collect()),
-            list("Not understood", true, warnings(NotUnderstood).map(one_line).collect()),
+            list("Files not read", true, unread_files(exports)),
+            list("Not understood", true, by_reason(warnings(NotUnderstood))),
             list("Warnings", true, [notes.to_vec(), by_reason(warnings(Warning))].concat()),
             list("Guessed", true, [guesses.clone(), by_reason(warnings(Guessed))].concat()),
             list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
@@ -83,6 +88,47 @@ impl ImportedNetwork {
     }
 }
 
+/// Describes the files of `exports` that could not be read, in one sentence per item.
+///
+/// Each file that mentions WINS has an item with the line numbers and addresses. These items come
+/// first. The other files are grouped by the reason why they were not read.
+pub fn unread_files(exports: &[Export]) -> Vec<String> {
+    let (mut items, mut others) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
+    for export in exports.iter().filter(|it| it.format == Export::UNKNOWN) {
+        let [advice, mentions @ ..] = &export.warnings[..] else { continue };
+        if mentions.is_empty() {
+            others.entry(advice.why).or_default().push(&export.file);
+            continue;
+        }
+        let addresses = mentions.iter().flat_map(|it| it.text.split_terminator(", "));
+        let addresses = unique_in_order(addresses);
+        let found = match addresses.is_empty() {
+            true => String::new(),
+            false => format!(" ({})", bounded_list(&addresses)),
+        };
+        let lines = line_numbers(mentions.iter());
+        let item = format!("{}: WINS is mentioned on {lines}{found}; {}", export.file, advice.why);
+        items.push((addresses.is_empty(), item));
+    }
+    let items = winstorm_base::sorted_by_key(items, |it| it.0).into_iter().map(|it| it.1);
+    let others =
+        others.into_iter().map(|(why, files)| format!("{}: {why}", abbreviate_list(files)));
+    items.chain(others).collect()
+}
+
+fn bounded_list(all: &[impl ToString]) -> String {
+    let listed = comma_list(all.iter().take(LISTED_MAX).map(ToString::to_string));
+    match all.len().saturating_sub(LISTED_MAX) {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
+    }
+}
+
+fn line_numbers<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> String {
+    let numbers = unique_in_order(warnings.map(|it| it.at.line));
+    format!("{} {}", if numbers.len() == 1 { "line" } else { "lines" }, bounded_list(&numbers))
+}
+
 fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     format!("{at}: {why}{}{text}", if text.is_empty() { "" } else { ": " })
@@ -92,8 +138,11 @@ fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<Strin
     let mut alike: SortedMap<_, Vec<&ExportWarning>> = SortedMap::new();
     warnings.for_each(|it| alike.entry((&it.at.file, it.why)).or_default().push(it));
     let together = alike.into_iter().map(|((file, why), all)| match all[..] {
+        _ if why == NOT_RELEVANT => {
+            format!("{file}: {why}: {}", pluralize(all.len() as u64, "line"))
+        }
         [one] => one_line(one),
-        _ => format!("{file}: {why}: lines {}", comma_list(all.iter().map(|it| it.at.line))),
+        _ => format!("{file}: {why}: {}", line_numbers(all.into_iter())),
     });
     together.collect()
 }

@@ -11,6 +11,7 @@ mod templates;
 use super::facts::Export;
 use super::model::{ImportedNetwork, comma_list};
 use findings::FindingList;
+pub use findings::unread_files;
 use hosts::{DomainIds, HostEntry, HostSection};
 use page::{TomlWriter, toml_string};
 use plans::PlanTimes;
@@ -46,7 +47,9 @@ impl ImportedScenario {
         let (entries, lists) = (network.entries(&domains), network.finding_lists(exports, notes));
         let sources =
             Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
-        let files = winstorm_base::unique_in_order(exports.iter().map(|it| &it.file));
+        let is_read = |it: &&Export| it.format != Export::UNKNOWN;
+        let files =
+            winstorm_base::unique_in_order(exports.iter().filter(is_read).map(|it| &it.file));
         let mut page = TomlWriter::new(code_page);
         let counts = [
             (network.machines.len(), "computer"),

@@ -1,0 +1,355 @@
+//! Parses `show running-config` of Cisco IOS and Cisco ASA.
+//!
+//! Sources: Cisco's "IP Addressing: DHCP Configuration Guide" and "ASA Series Command Reference".
+
+use super::router::{Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, network};
+use super::sections::{Section, by_name, of_kind};
+use crate::facts::{Export, OptionFacts};
+use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
+use crate::formats::fields::{address, is_among, number, starts_with_any};
+use crate::formats::lines::{ExportLine, LineIssue, lines};
+use crate::model::merge_ranges;
+use winstorm_base::{Prefix, SortedMap};
+
+const DHCP_POOL: &str = "ip dhcp pool";
+const CLIENT_GROUP: &str = "crypto isakmp client configuration group";
+const IKEV2_POLICY: &str = "crypto ikev2 authorization policy";
+/// The commands that open a block whose settings are read. The name of the block follows.
+const BLOCKS: [&str; 6] =
+    [DHCP_POOL, CLIENT_GROUP, IKEV2_POLICY, "interface", "group-policy", "tunnel-group"];
+/// The group policy from which all others inherit.
+const DEFAULT_POLICY: &str = "DfltGrpPolicy";
+/// The beginnings of lines that are typical of IOS, separated by commas.
+const IOS_LINES: &str = "ip dhcp pool ,ip dhcp excluded-address ,ip helper-address ,default-router ,\
+    service timestamps ,service password-enc,boot-start-marker,boot-end-marker,enable secret ,\
+    line vty ,line con ,ip cef,ip forward-protocol ,no ip http ,aaa new-model,no aaa new-model,\
+    current configuration :,crypto isakmp client ,crypto ikev2 authorization ,ppp ipcp wins ,\
+    async-bootp ,peer default ip ,switchport mode ,transport input ,ip nat inside,duplex auto";
+const ASA_LINES: &str = "asa version ,pix version ,nameif ,security-level ,group-policy ,\
+    tunnel-group ,dhcpd address ,dhcpd enable ,dhcpd wins ,dhcpd dns ,wins-server value ,\
+    dns-server value ,address-pools value ,cryptochecksum:,timeout xlate ,object network ";
+
+pub(in crate::formats) fn is_typical_of_ios(line: &str) -> bool {
+    IOS_LINES.split(',').any(|start| line.starts_with(start))
+}
+
+pub(in crate::formats) fn is_typical_of_asa(line: &str) -> bool {
+    ASA_LINES.split(',').any(|start| line.starts_with(start))
+}
+
+pub(in crate::formats) fn read_ios(text: &str, export: &mut Export) {
+    read(text, export, "cisco-ios");
+}
+
+pub(in crate::formats) fn read_asa(text: &str, export: &mut Export) {
+    read(text, export, "cisco-asa");
+}
+
+/// Reads the commands of both systems, which do not conflict.
+fn read(text: &str, export: &mut Export, software: &'static str) {
+    let all = sections(text);
+    let global = &all[0];
+    let mut router = Router::new(export, software, global.text("hostname"));
+    let has_any = |keys: &[&str]| keys.iter().any(|key| global.has(key));
+    if has_any(&["current configuration", "asa version", "boot-start-marker"])
+        && !has_any(&["end", ": end"])
+        && !text.contains("Cryptochecksum:")
+    {
+        router.export.warn_on_file(TRUNCATED.into());
+    }
+    let mut local_pools: SortedMap<&str, Vec<Range>> = SortedMap::new();
+    for (line, values) in global.all("ip local pool") {
+        let [name, first, rest @ ..] = &values[..] else { continue };
+        let last = rest.first().filter(|it| address(it).is_ok()).unwrap_or(&"");
+        local_pools.entry(*name).or_default().extend(router.range(line, first, last));
+    }
+    let ranges = |names: &[&str]| -> Vec<Range> {
+        let pools = names.iter().filter_map(|name| local_pools.get(name));
+        pools.flatten().copied().take(RANGES_MAX).collect()
+    };
+    read_interfaces(&mut router, &all);
+    read_dhcp_pools(&mut router, &all);
+    read_remote_access(&mut router, &all, &ranges);
+    read_group_policies(&mut router, &all, &ranges);
+    router.finish(text, &all);
+}
+
+/// Splits the configuration into blocks. The first section holds all other commands. Blocks with
+/// the same name add up, and the ASA's `dhcpd` commands form one section per interface.
+fn sections(text: &str) -> Vec<Section<'_>> {
+    let (mut all, mut places) = (vec![Section::default()], SortedMap::new());
+    let (mut current, mut is_indented, mut aliases) = (0, false, SortedMap::new());
+    for line in lines(text) {
+        // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
+        let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
+        let command = paged.map_or(line.text, |it| it.1).replace('\x08', " ");
+        let words = Vec::from_iter(command.split_whitespace().take_while(|it| *it != "!"));
+        let command = words.join(" ");
+        let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
+        if is_outside || command == "exit" || starts_with_any(&command, &["router ", "line "]) {
+            current = 0;
+        }
+        let mut place = |kind: &'static str, name: &str| {
+            *places.entry((kind, name.to_string())).or_insert_with(|| {
+                all.push(Section::new(line, kind, name));
+                all.len() - 1
+            })
+        };
+        let block = BLOCKS.iter().find_map(|kind| {
+            Some((*kind, command.strip_prefix(kind)?.strip_prefix(' ')?.split(' ').next()?))
+        });
+        if let Some((kind, name)) = block {
+            (current, is_indented) = (place(kind, name), false);
+            continue;
+        }
+        is_indented |= line.is_indented;
+        let (target, words) = match &words[..] {
+            ["name", at, alias, ..] if address(at).is_ok() => {
+                aliases.insert(alias.to_string(), at.to_string());
+                continue;
+            }
+            ["dhcpd", rest @ .., "interface", name] => (place("dhcpd", name), rest),
+            ["dhcpd", "address" | "enable", .., name] => (place("dhcpd", name), &words[1..]),
+            ["dhcpd", rest @ ..] => (place("dhcpd", ""), rest),
+            _ => (current, &words[..]),
+        };
+        let takes_servers =
+            words.first().is_some_and(|it| is_among(it, "wins dns wins-server dns-server"));
+        let resolved = words.iter().enumerate().map(|(index, word)| {
+            let alias = aliases.get(*word).filter(|_| takes_servers && index > 0);
+            alias.cloned().unwrap_or_else(|| word.to_string())
+        });
+        all[target].push(line, resolved.collect());
+    }
+    all
+}
+
+/// Reads the addresses of the interfaces, and the ASA's DHCP server for each of them.
+fn read_interfaces(router: &mut Router, all: &[Section]) {
+    let is_forwarding = !["netbios-ns", "137"]
+        .iter()
+        .any(|port| all[0].has(&format!("no ip forward-protocol udp {port}")));
+    let mut named = SortedMap::new();
+    for section in of_kind(all, "interface").filter(|it| !it.has("shutdown")) {
+        let name = section.list("nameif").pop().unwrap_or(&section.name);
+        for (line, values) in section.all("ip address") {
+            named.extend(router.interface(line, name, &values).map(|it| (name, it)));
+        }
+        for (line, _) in section.all("ip helper-address").into_iter().filter(|_| is_forwarding) {
+            let why = "the router forwards NetBIOS broadcasts to this address, which is not \
+                       simulated; some names may resolve this way without WINS";
+            router.export.warn(line, LineIssue::warning(why));
+        }
+    }
+    let mut options_of = |section: &Section| {
+        let keys =
+            [("wins", WINS_SERVERS), ("dns", DNS_SERVERS), ("domain", DOMAIN), ("lease", LEASE)];
+        warn_of_imported_options(router, section, "auto_config");
+        numbered_options(router, section).or(&router.options(section, &keys))
+    };
+    let servers = Vec::from_iter(of_kind(all, "dhcpd").map(|it| (it, options_of(it))));
+    let shared = servers.iter().find(|it| it.0.name.is_empty()).map(|it| it.1.clone());
+    for (section, options) in servers {
+        let Some((line, values)) = section.all("address").pop() else { continue };
+        if !section.has("enable") {
+            let why = "`dhcpd enable` is missing; the pool is assumed to be in use";
+            router.export.warn(line, LineIssue::guessed(why));
+        }
+        let interface = named.get(&*section.name);
+        let mut pool = Pool::new(section, options.or(&shared.clone().unwrap_or_default()));
+        pool.options.router = pool.options.router.or(interface.map(|it| it.0));
+        pool.subnet = interface.map(|it| it.1);
+        pool.ranges.extend(router.range(line, values.first().unwrap_or(&""), ""));
+        router.add_dhcp_pool(pool, 1);
+    }
+}
+
+fn warn_of_imported_options(router: &mut Router, section: &Section, key: &str) {
+    for (line, _) in section.all(key) {
+        let why = "options are copied from an upstream server, and may include WINS servers";
+        router.export.warn(line, LineIssue::warning(why));
+    }
+}
+
+/// Reads the settings `option CODE [instance N] {ip | hex | ascii} VALUE...`.
+fn numbered_options(router: &mut Router, section: &Section) -> OptionFacts {
+    let mut options = OptionFacts::default();
+    for (line, values) in section.all("option") {
+        let ([code, "instance", _, rest @ ..] | [code, rest @ ..]) = &values[..] else { continue };
+        match (router.export.ok_or_warn(line, number(code)), rest) {
+            (Some(code), ["hex", digits @ ..]) => {
+                router.add_hex_option(&mut options, line, code, &digits.concat());
+            }
+            (Some(code), ["ip" | "ascii", values @ ..] | values) => {
+                let values = Vec::from_iter(values.iter().map(|it| it.trim_matches('"')));
+                router.add_option(&mut options, line, code, &values);
+            }
+            (None, _) => {}
+        }
+    }
+    options
+}
+
+fn pool_options(router: &mut Router, section: &Section) -> OptionFacts {
+    let keys = [
+        ("netbios-name-server", WINS_SERVERS),
+        ("dns-server", DNS_SERVERS),
+        ("default-router", ROUTERS),
+        ("domain-name", DOMAIN),
+    ];
+    let mut options = router.options(section, &keys).or(&numbered_options(router, section));
+    for (line, values) in section.all("netbios-node-type") {
+        let names = [("b-node", "1"), ("p-node", "2"), ("m-node", "4"), ("h-node", "8")];
+        let value = values.concat();
+        let code = names.iter().find(|it| it.0 == value).map_or(&*value, |it| it.1);
+        router.add_option(&mut options, line, NODE_TYPE, &[code]);
+    }
+    for (line, values) in section.all("lease") {
+        let parts = values.iter().zip(["d", "h", "m"]).map(|(count, unit)| [count, unit].concat());
+        let time = if values == ["infinite"] { values.concat() } else { parts.collect() };
+        router.add_option(&mut options, line, LEASE, &[&time]);
+    }
+    warn_of_imported_options(router, section, "import all");
+    options
+}
+
+/// Reads the DHCP pools of IOS. A pool inherits all options but the lease time from the pools
+/// whose networks contain its own.
+fn read_dhcp_pools(router: &mut Router, all: &[Section]) {
+    let mut excluded: SortedMap<&str, Vec<Range>> = SortedMap::new();
+    for (line, values) in all[0].all("ip dhcp excluded-address") {
+        let (vrf, ends) = match &values[..] {
+            ["vrf", vrf, ends @ ..] => (*vrf, ends),
+            ends => ("", ends),
+        };
+        let range = router.range(line, ends.first().unwrap_or(&""), ends.get(1).unwrap_or(&""));
+        excluded.entry(vrf).or_default().extend(range);
+    }
+    excluded.values_mut().for_each(|it| *it = merge_ranges(it.iter().copied()));
+    let mut pools = Vec::new();
+    for section in of_kind(all, DHCP_POOL) {
+        let (options, realm) = (pool_options(router, section), section.text("vrf"));
+        for (line, _) in section.all("vrf") {
+            router.export.warn(ExportLine { text: "", ..line }, SEPARATE_ROUTING);
+        }
+        if section.has("host") {
+            let host = section.text("host").split('/').next().unwrap_or_default();
+            router.reserve(section.line, host, section.text("client-name"), options);
+            continue;
+        }
+        let networks = section.all("network").into_iter();
+        let networks = networks.filter_map(|it| router.export.ok_or_warn(it.0, network(&it.1)));
+        let mut subnets = Vec::from_iter(networks.map(|it| Some(it.1)));
+        if subnets.is_empty() && options.wins.is_some() {
+            subnets.push(None);
+        }
+        let pool = |subnet| Pool { realm, subnet, ..Pool::new(section, options.clone()) };
+        pools.extend(subnets.into_iter().take(RANGES_MAX).map(pool));
+    }
+    let key = |realm, subnet: Prefix| (realm, subnet.network(), subnet.bits());
+    let places = pools.iter().enumerate();
+    let places =
+        SortedMap::from_iter(places.filter_map(|(at, it)| Some((key(it.realm, it.subnet?), at))));
+    let mut is_parent = vec![false; pools.len()];
+    for index in 0..pools.len() {
+        let Pool { realm, subnet: Some(subnet), .. } = pools[index] else { continue };
+        let wider = (8..subnet.bits()).rev().filter_map(|bits| Prefix::new(subnet.network(), bits));
+        for &parent in wider.filter_map(|it| places.get(&key(realm, it))) {
+            let inherited = OptionFacts { lease: None, ..pools[parent].options.clone() };
+            pools[index].options = pools[index].options.or(&inherited);
+            is_parent[parent] = true;
+        }
+        let holes = excluded.get(realm).map_or(&[][..], Vec::as_slice);
+        let later = holes[holes.partition_point(|it| it.1 < subnet.network())..].iter().copied();
+        pools[index].excluded = later.take_while(|it| it.0 <= subnet.broadcast()).collect();
+    }
+    for (pool, is_parent) in pools.into_iter().zip(is_parent) {
+        if is_parent {
+            let why = "the pool contains other pools, and is assumed to have no clients of its own";
+            router.export.warn(pool.line, LineIssue::guessed(why));
+        } else {
+            router.add_dhcp_pool(pool, 24);
+        }
+    }
+}
+
+/// Reads the VPN client groups and PPP interfaces of IOS.
+fn read_remote_access(
+    router: &mut Router,
+    all: &[Section],
+    ranges: &dyn Fn(&[&str]) -> Vec<Range>,
+) {
+    for section in of_kind(all, CLIENT_GROUP).chain(of_kind(all, IKEV2_POLICY)) {
+        let keys = [
+            ("wins", WINS_SERVERS),
+            ("dns", DNS_SERVERS),
+            ("domain", DOMAIN),
+            ("def-domain", DOMAIN),
+        ];
+        let pool = Pool::new(section, router.options(section, &keys));
+        if section.has("pool") || pool.options.wins.is_some() {
+            router.add_vpn_pool(Pool { ranges: ranges(&section.list("pool")), ..pool });
+        }
+    }
+    let global_keys =
+        [("async-bootp nbns-server", WINS_SERVERS), ("async-bootp dns-server", DNS_SERVERS)];
+    let (shared, mut is_used) = (router.options(&all[0], &global_keys), false);
+    for section in of_kind(all, "interface") {
+        let mut options = OptionFacts::default();
+        for (key, code) in [("ppp ipcp wins", WINS_SERVERS), ("ppp ipcp dns", DNS_SERVERS)] {
+            for (line, mut values) in section.all(key) {
+                values.retain(|it| !is_among(it, "accept reject request"));
+                if !values.is_empty() {
+                    router.add_option(&mut options, line, code, &values);
+                }
+            }
+        }
+        if section.has("peer default ip address") || options.wins.is_some() {
+            is_used |= options.wins.is_none();
+            let ranges = ranges(&section.list("peer default ip address pool"));
+            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, options.or(&shared)) });
+        }
+    }
+    if let Some((line, _)) = all[0].all(global_keys[0].0).pop().filter(|_| !is_used) {
+        router.add_vpn_pool(Pool { line, name: "dial-in", options: shared, ..Pool::default() });
+    }
+}
+
+/// Reads the group policies of an ASA. The address pools of a policy take precedence over those of
+/// the tunnel groups that use it.
+fn read_group_policies(
+    router: &mut Router,
+    all: &[Section],
+    ranges: &dyn Fn(&[&str]) -> Vec<Range>,
+) {
+    let mut policies = by_name(of_kind(all, "group-policy"));
+    let mut of_tunnels: SortedMap<&str, Vec<&str>> = SortedMap::new();
+    for tunnel in of_kind(all, "tunnel-group").filter(|it| it.has("address-pool")) {
+        let name = tunnel.list("default-group-policy").pop().unwrap_or(DEFAULT_POLICY);
+        policies.entry(name).or_insert(tunnel);
+        of_tunnels.entry(name).or_default().extend(tunnel.list("address-pool"));
+    }
+    let mut options_of = |policy: &Section| {
+        let keys = [
+            ("wins-server value", WINS_SERVERS),
+            ("dns-server value", DNS_SERVERS),
+            ("default-domain value", DOMAIN),
+        ];
+        let none = |key| policy.has(key).then(Vec::new);
+        let (wins, dns) = (none("wins-server none"), none("dns-server none"));
+        router.options(policy, &keys).or(&OptionFacts { wins, dns, ..Default::default() })
+    };
+    let options = SortedMap::from_iter(policies.iter().map(|(name, it)| (*name, options_of(it))));
+    let inherited = options.get(DEFAULT_POLICY).cloned().unwrap_or_default();
+    let own_ranges = |policy: &Section| ranges(&policy.list("address-pools value"));
+    let default_ranges = policies.get(DEFAULT_POLICY).map(|it| own_ranges(it)).unwrap_or_default();
+    for (name, policy) in policies {
+        let of_tunnels = of_tunnels.get(name).map(|it| ranges(it)).unwrap_or_default();
+        let sources = [own_ranges(policy), default_ranges.clone(), of_tunnels];
+        let ranges = sources.into_iter().find(|it| !it.is_empty()).unwrap_or_default();
+        let pool = Pool { name, ranges, ..Pool::new(policy, options[name].or(&inherited)) };
+        if !pool.ranges.is_empty() || pool.options.wins.as_ref().is_some_and(|it| !it.is_empty()) {
+            router.add_vpn_pool(pool);
+        }
+    }
+}

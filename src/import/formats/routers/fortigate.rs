@@ -1,0 +1,206 @@
+//! Parses a FortiGate configuration: DHCP servers, SSL VPN and IPsec VPN, in all virtual domains.
+//!
+//! Source: Fortinet's "FortiOS CLI Reference".
+
+use super::router::{Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, network, range};
+use super::sections::{Section, of_kind, shell_words};
+use crate::facts::{Export, OptionFacts};
+use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
+use crate::formats::fields::{address, number, starts_with_any};
+use crate::formats::lines::lines;
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
+
+/// A section, and the name of the virtual domain that contains it.
+type InDomain<'s> = (&'s Section<'s>, &'s str);
+
+pub(in crate::formats) fn is_typical(line: &str) -> bool {
+    let starts = ["config system ", "config firewall ", "config vpn ", "config ip-range"];
+    starts_with_any(line, &starts)
+        || starts_with_any(line, &["set vdom \"", "set wins-server", "set ipv4-wins-server"])
+}
+
+pub(in crate::formats) fn read(text: &str, export: &mut Export) {
+    let (all, domains) = sections(text, export);
+    let with_domain = |kinds: &'static [&str]| {
+        let all = all.iter().zip(domains.iter().map(String::as_str));
+        all.filter(|it| kinds.contains(&&*it.0.kind))
+    };
+    let name = of_kind(&all, "system global").next().map_or("", |it| it.text("hostname"));
+    let mut router = Router::new(export, "fortigate", name);
+    if SortedSet::from_iter(domains.iter().filter(|it| !it.is_empty())).len() > 1 {
+        router.export.warn_on_file(SEPARATE_ROUTING);
+    }
+    let mut interfaces = SortedMap::new();
+    for (section, _) in with_domain(&["system interface"]) {
+        for (line, values) in section.all("ip") {
+            let interface = router.interface(line, &section.name, &values);
+            interfaces.extend(interface.map(|it| (&*section.name, it)));
+        }
+    }
+    let keys = [("primary", DNS_SERVERS), ("secondary", DNS_SERVERS)];
+    let system_dns =
+        of_kind(&all, "system dns").next().and_then(|it| router.options(it, &keys).dns);
+    for (section, realm) in with_domain(&["system dhcp server"]) {
+        let options =
+            custom_options(&mut router, section, &all).or(&options(&mut router, section, ""));
+        if section.settings.is_empty() || section.text("status") == "disable" {
+            continue;
+        }
+        let name = section.text("interface");
+        let (mut pool, interface) =
+            (Pool { name, realm, ..Pool::new(section, options) }, interfaces.get(name));
+        match section.text("dns-service") {
+            "default" => pool.options.dns = system_dns.clone(),
+            "local" => pool.options.dns = interface.map(|it| vec![it.0]),
+            _ => {}
+        }
+        if section.text("lease-time") == "0" {
+            pool.options.lease = Some(SimDuration::MAX);
+        }
+        for (kind, ranges) in
+            [("ip-range", &mut pool.ranges), ("exclude-range", &mut pool.excluded)]
+        {
+            for it in section.nested(&all, kind).filter(|it| it.has("start-ip")) {
+                ranges.extend(router.range(it.line, it.text("start-ip"), it.text("end-ip")));
+            }
+        }
+        let first = pool.ranges.first().map(|it| it.0.to_string()).unwrap_or_default();
+        pool.subnet =
+            network(&[&first, section.text("netmask")]).ok().or(interface.copied()).map(|it| it.1);
+        for host in section.nested(&all, "reserved-address").filter(|it| it.has("ip")) {
+            router.reserve(host.line, host.text("ip"), "", OptionFacts::default());
+        }
+        match section.text("server-type") {
+            "ipsec" => router.add_vpn_pool(pool),
+            _ => router.add_dhcp_pool(pool, 7 * 24),
+        }
+    }
+    let objects = with_domain(&["firewall address"]).map(|(it, domain)| ((domain, &*it.name), it));
+    let objects = SortedMap::from_iter(objects);
+    let ranges = |(section, domain): InDomain, key: &str| -> Vec<Range> {
+        let named = section.list(key).into_iter().filter_map(|name| objects.get(&(domain, name)));
+        named.take(RANGES_MAX).filter_map(|it| object_range(it)).collect()
+    };
+    let mut ssl = SortedMap::new();
+    for (section, domain) in with_domain(&["vpn ssl settings"]) {
+        let shared = options(&mut router, section, "");
+        let ranges = ranges((section, domain), "tunnel-ip-pools");
+        ssl.insert(domain, (shared.clone(), ranges.clone()));
+        if section.text("status") != "disable" && (!ranges.is_empty() || shared.wins.is_some()) {
+            router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, shared) });
+        }
+    }
+    for (section, domain) in with_domain(&["vpn ssl web portal"]) {
+        let (shared, shared_ranges) = ssl.get(domain).cloned().unwrap_or_default();
+        let own = options(&mut router, section, "").or(&shared);
+        let ranges = Some(ranges((section, domain), "ip-pools")).filter(|it| !it.is_empty());
+        let ranges = ranges.unwrap_or(shared_ranges.clone());
+        if own != shared || ranges != shared_ranges && own.wins.is_some() {
+            router.add_vpn_pool(Pool { ranges, ..Pool::new(section, own) });
+        }
+    }
+    for (section, domain) in with_domain(&["vpn ipsec phase1-interface", "vpn ipsec phase1"]) {
+        let mut pool = Pool::new(section, options(&mut router, section, "ipv4-"));
+        let own = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
+        pool.ranges.extend(own.ok().filter(|it| !it.0.is_unspecified()));
+        pool.ranges.extend(ranges((section, domain), "ipv4-name"));
+        if !pool.ranges.is_empty() || pool.options.wins.is_some() {
+            router.add_vpn_pool(pool);
+        }
+    }
+    router.finish(text, &all);
+}
+
+/// Returns one section for each `config` and `edit` block, and the virtual domain of each section.
+///
+/// An `edit` block has the kind of its `config` block, and is a child of the enclosing `edit` block.
+fn sections<'a>(text: &'a str, export: &mut Export) -> (Vec<Section<'a>>, Vec<String>) {
+    let (mut all, mut domains) = (vec![Section::default()], vec![String::new()]);
+    // Each open `config` block, with the open `edit` block in it.
+    let mut open: Vec<(usize, Option<usize>)> = Vec::new();
+    let mut is_quoted = false;
+    for line in lines(text) {
+        // Certificates and scripts are quoted values of many lines.
+        let is_continued = is_quoted;
+        if !is_continued && line.text.starts_with('#') {
+            continue;
+        } else if is_continued || line.text.starts_with("set ") {
+            let bare = line.text.replace("\\\\", "").replace("\\\"", "");
+            is_quoted ^= bare.matches('"').count() % 2 == 1;
+        }
+        // A terminal log has the pager's prompt in front of a line.
+        let mut words = shell_words(line.text.trim_start_matches("--More--"), &['"']);
+        if is_continued || words.is_empty() {
+            continue;
+        }
+        let innermost =
+            |block: Option<&(usize, Option<usize>)>| block.map_or(0, |it| it.1.unwrap_or(it.0));
+        let (current, outer) = (innermost(open.last()), innermost(open.iter().nth_back(1)));
+        match (&*words.remove(0), open.last_mut()) {
+            ("config", _) => {
+                open.push((all.len(), None));
+                all.push(Section::new(line, &words.join(" "), ""));
+                domains.push(domains[current].clone());
+            }
+            ("edit", Some((config, edit))) => {
+                let (index, section) =
+                    (all.len(), Section::new(line, &all[*config].kind, &words.concat()));
+                domains.push(
+                    if section.kind == "vdom" { &section.name } else { &domains[*config] }.clone(),
+                );
+                *edit = Some(index);
+                all[outer].children.push(index);
+                all.push(section);
+            }
+            ("next", Some((_, edit))) => *edit = None,
+            ("end", _) => drop(open.pop()),
+            ("set" | "append", _) => all[current].push(line, words),
+            _ => {}
+        }
+    }
+    if !open.is_empty() {
+        export.warn_on_file(TRUNCATED.into());
+    }
+    (all, domains)
+}
+
+/// Reads the options of a DHCP server or a VPN. `prefix` precedes the keys of the server lists.
+fn options(router: &mut Router, section: &Section, prefix: &str) -> OptionFacts {
+    let lists = [("wins", WINS_SERVERS), ("dns", DNS_SERVERS)];
+    let numbered = |(kind, code)| (1..=4).map(move |n| (format!("{prefix}{kind}-server{n}"), code));
+    let lists = Vec::from_iter(lists.into_iter().flat_map(numbered));
+    let mut keys = vec![("default-gateway", ROUTERS), ("domain", DOMAIN), ("lease-time", LEASE)];
+    keys.extend(lists.iter().map(|(key, code)| (key.as_str(), *code)));
+    let mut options = router.options(section, &keys);
+    for (line, values) in section.all("dns-suffix") {
+        // The value is a list of suffixes, of which the first is used.
+        if let Some(first) = values.concat().split(';').next().filter(|it| !it.is_empty()) {
+            router.add_option(&mut options, line, DOMAIN, &[first]);
+        }
+    }
+    options
+}
+
+/// Reads the `config options` table of a DHCP server.
+fn custom_options(router: &mut Router, section: &Section, all: &[Section]) -> OptionFacts {
+    let mut options = OptionFacts::default();
+    for option in section.nested(all, "options") {
+        let Ok(code) = number(option.text("code")) else { continue };
+        match option.text("type") {
+            "ip" => router.add_option(&mut options, option.line, code, &option.list("ip")),
+            "" | "hex" => {
+                router.add_hex_option(&mut options, option.line, code, option.text("value"))
+            }
+            _ => router.add_option(&mut options, option.line, code, &option.list("value")),
+        }
+    }
+    options
+}
+
+/// Returns the addresses of a firewall address object.
+fn object_range(object: &Section) -> Option<Range> {
+    match address(object.text("start-ip")) {
+        Ok(_) => range(object.text("start-ip"), object.text("end-ip")).ok(),
+        Err(_) => range(&object.list("subnet").join("/"), "").ok(),
+    }
+}

@@ -1,0 +1,167 @@
+//! Parses the output of `/export` of MikroTik RouterOS 6 and 7, also with `terse` or `verbose`.
+//!
+//! Source: the pages "DHCP", "IP Pools", "PPP AAA" and "DNS" of MikroTik's RouterOS manual.
+
+use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, network, range};
+use super::sections::{Section, by_name, of_kind, shell_words};
+use crate::facts::{Export, OptionFacts};
+use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
+use crate::formats::fields::{is_among, number, starts_with_any};
+use crate::formats::lines::lines;
+use winstorm_base::SortedMap;
+
+const OPTIONS: [(&str, u16); 4] = [
+    ("wins-server", WINS_SERVERS),
+    ("dns-server", DNS_SERVERS),
+    ("gateway", ROUTERS),
+    ("domain", DOMAIN),
+];
+
+/// The DHCP options and option sets that other sections refer to by name.
+struct CustomOptions<'s> {
+    options: SortedMap<&'s str, &'s Section<'s>>,
+    sets: SortedMap<&'s str, &'s Section<'s>>,
+}
+
+pub(in crate::formats) fn is_typical(line: &str) -> bool {
+    let menus = ["/ip ", "/ip/dhcp-server", "/ip/pool", "/ip/address", "/ppp ", "/ppp/profile"];
+    starts_with_any(line, &menus)
+        || starts_with_any(line, &["/interface ", "/system ", "add address=", "add action="])
+}
+
+pub(in crate::formats) fn read(text: &str, export: &mut Export) {
+    let all = sections(text, export);
+    let enabled = |kind| of_kind(&all, kind).filter(|it| it.text("disabled") != "yes");
+    let name = enabled("system identity").last().map_or("", |it| &it.name);
+    let mut router = Router::new(export, "mikrotik", name);
+    let custom = CustomOptions {
+        options: by_name(enabled("ip dhcp-server option")),
+        sets: by_name(enabled("ip dhcp-server option sets")),
+    };
+    for section in enabled("ip address") {
+        router.interface(section.line, section.text("interface"), &section.list("address"));
+    }
+    let ranges_of = |pool: &Section| -> Vec<Range> {
+        pool.list("ranges").iter().filter_map(|it| range(it, "").ok()).take(RANGES_MAX).collect()
+    };
+    let pools = SortedMap::from_iter(enabled("ip pool").map(|it| (&*it.name, ranges_of(it))));
+    // The ranges of the DHCP servers by their first address, each with its server's name and options.
+    let mut leased = SortedMap::new();
+    for server in enabled("ip dhcp-server") {
+        let mut options = custom.read(&mut router, server);
+        for (line, values) in server.all("lease-time") {
+            // The time is written as `1d2h` or as `1d02:00:00`.
+            let time = values.concat().replacen(':', "h", 1).replacen(':', "m", 1);
+            router.add_option(&mut options, line, LEASE, &[&time]);
+        }
+        for range in pools.get(server.text("address-pool")).into_iter().flatten() {
+            leased.insert(range.0, (*range, &*server.name, options.clone()));
+        }
+    }
+    let dns = enabled("ip dns").last();
+    let is_resolver = dns.is_some_and(|it| it.text("allow-remote-requests") == "yes");
+    let upstream = dns.and_then(|it| router.options(it, &[("servers", DNS_SERVERS)]).dns);
+    for section in enabled("ip dhcp-server network") {
+        let options = custom.read(&mut router, section).or(&router.options(section, &OPTIONS));
+        if let Some(host) = section.text("address").strip_suffix("/32") {
+            router.reserve(section.line, host, "", options);
+            continue;
+        }
+        let mut pool = Pool::new(section, options);
+        let parsed = router.export.ok_or_warn(section.line, network(&section.list("address")));
+        pool.subnet = parsed.map(|it| it.1);
+        let within =
+            pool.subnet.into_iter().flat_map(|it| leased.range(it.network()..it.broadcast()));
+        for (_, (range, name, options)) in within.take(RANGES_MAX) {
+            pool.ranges.push(*range);
+            (pool.name, pool.options) = (name, pool.options.or(options));
+        }
+        if pool.options.dns.is_none() && section.text("dns-none") != "yes" {
+            let own = pool.options.router.filter(|_| is_resolver);
+            pool.options.dns = own.map(|it| vec![it]).or(upstream.clone());
+        }
+        router.add_dhcp_pool(pool, 1);
+    }
+    for lease in
+        enabled("ip dhcp-server lease").filter(|it| !pools.contains_key(it.text("address")))
+    {
+        let options = custom.read(&mut router, lease);
+        router.reserve(lease.line, lease.text("address"), "", options);
+    }
+    for profile in enabled("ppp profile") {
+        let mut pool = Pool::new(profile, router.options(profile, &OPTIONS));
+        let remote = profile.text("remote-address");
+        pool.ranges = pools.get(remote).cloned().unwrap_or(range(remote, "").into_iter().collect());
+        if !pool.ranges.is_empty() || pool.options.wins.is_some() {
+            router.add_vpn_pool(pool);
+        }
+    }
+    for entry in enabled("ip dns static") {
+        router.add_dns_record(entry.line, &entry.name, entry.text("address"));
+    }
+    router.finish(text, &all);
+}
+
+/// Returns one section for each `add` or `set` command. The kind of a section is its menu.
+fn sections<'a>(text: &'a str, export: &mut Export) -> Vec<Section<'a>> {
+    let (mut all, mut menu, mut command, mut first) =
+        (Vec::new(), String::new(), String::new(), None);
+    for line in lines(text).filter(|it| !it.text.starts_with('#')) {
+        let start = *first.get_or_insert(line);
+        command += line.text.strip_suffix('\\').unwrap_or(line.text);
+        if line.text.ends_with('\\') {
+            continue;
+        }
+        let words = shell_words(&std::mem::take(&mut command), &['"']);
+        first = None;
+        let is_verb = |word: &String| is_among(word, "add set") || word.contains('=');
+        let (path, arguments) =
+            words.split_at(words.iter().position(is_verb).unwrap_or(words.len()));
+        if start.text.starts_with('/') {
+            menu = path.join(" ").replace('/', " ").trim().into();
+            menu = menu.trim_end_matches(" add").trim_end_matches(" set").into();
+        }
+        let mut section = Section::new(start, &menu, "");
+        for (key, value) in arguments.iter().filter_map(|it| it.split_once('=')) {
+            if key == "name" {
+                section.name = value.into();
+            }
+            let values = value.split(',').filter(|it| !it.is_empty());
+            section.push(start, [key].into_iter().chain(values).map(String::from).collect());
+        }
+        all.extend((!section.settings.is_empty()).then_some(section));
+    }
+    if first.is_some() {
+        export.warn_on_file(TRUNCATED.into());
+    }
+    all
+}
+
+impl CustomOptions<'_> {
+    /// Reads the options that `section` refers to, directly or through an option set.
+    fn read(&self, router: &mut Router, section: &Section) -> OptionFacts {
+        let set = self.sets.get(section.text("dhcp-option-set"));
+        let names = [section.list("dhcp-option"), set.map_or(vec![], |it| it.list("options"))];
+        let mut options = OptionFacts::default();
+        for name in names.concat().into_iter().take(RANGES_MAX) {
+            let Some(option) = self.options.get(name) else {
+                router
+                    .export
+                    .warn(section.line, "the file does not define this DHCP option".into());
+                continue;
+            };
+            let (Ok(code), value) = (number(option.text("code")), option.text("value")) else {
+                continue;
+            };
+            if value.starts_with("0x") {
+                router.add_hex_option(&mut options, option.line, code, value);
+            } else {
+                // Each value is in single quotes, and a string may have the prefix `s`.
+                let values =
+                    Vec::from_iter(value.split('\'').filter(|it| !matches!(*it, "" | "s")));
+                router.add_option(&mut options, option.line, code, &values);
+            }
+        }
+        options
+    }
+}

@@ -1,0 +1,87 @@
+//! Parses the configuration of an OpenVPN server or client. Source: openvpn(8).
+
+use super::router::{Pool, Router, TRUNCATED, network};
+use super::sections::{Section, shell_words};
+use crate::facts::{Export, OptionFacts};
+use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYPE, WINS_SERVERS};
+use crate::formats::fields::starts_with_any;
+use crate::formats::lines::{ExportLine, LineIssue, lines};
+
+pub(in crate::formats) fn is_typical(line: &str) -> bool {
+    let starts = ["push \"", "push '", "dev tun", "dev tap", "ifconfig-pool", "server-bridge"];
+    let server = line.strip_prefix("server ").map(|it| Vec::from_iter(it.split_whitespace()));
+    starts_with_any(line, &starts)
+        || starts_with_any(line, &["persist-tun", "remote-cert-tls ", "tls-auth ", "tls-crypt "])
+        || line.starts_with("dhcp-option ") && !line.contains('=')
+        || server.is_some_and(|it| it.get(1).is_some_and(|it| it.starts_with("255.")))
+}
+
+pub(in crate::formats) fn read(text: &str, export: &mut Export) {
+    let (mut section, mut is_inline) = (Section::default(), false);
+    for line in lines(text) {
+        // Keys and certificates stand between tags such as `<key>` and `</key>`.
+        if line.text.starts_with('<') {
+            is_inline = !line.text.contains("</");
+        } else if !is_inline {
+            section.push(line, directive(line.text));
+        }
+    }
+    let mut router = Router::new(export, "openvpn", "");
+    if is_inline {
+        router.export.warn_on_file(TRUNCATED.into());
+    }
+    let mut pool = Pool { options: options(&mut router, &section), ..Pool::default() };
+    let first_line = |key: &str| section.all(key).first().map(|it| it.0);
+    let keys = ["server", "server-bridge", "ifconfig-pool", "dhcp-option"];
+    let start: Option<ExportLine> = keys.into_iter().find_map(first_line);
+    for (line, values) in section.all("server") {
+        pool.subnet = router.export.ok_or_warn(line, network(&values)).map(|it| it.1);
+    }
+    for (key, skipped) in [("ifconfig-pool", 0), ("server-bridge", 2)] {
+        for (line, values) in section.all(key) {
+            if let Some([first, last, ..]) = values.get(skipped..) {
+                pool.ranges.extend(router.range(line, first, last));
+            }
+        }
+    }
+    if let Some(line) = first_line("server-bridge") {
+        let why = "a bridged VPN forwards broadcasts, but is simulated as a routed subnet";
+        router.export.warn(line, LineIssue::warning(why));
+    }
+    for line in ["config", "client-config-dir"].into_iter().filter_map(first_line) {
+        router.export.warn(line, LineIssue::INCLUDE);
+    }
+    if let Some(line) = start {
+        router.add_vpn_pool(Pool { line, ..pool });
+    }
+    router.finish(text, std::slice::from_ref(&section));
+}
+
+/// Splits a directive into words. A pushed directive is treated like the client's own.
+pub(super) fn directive(text: &str) -> Vec<String> {
+    let mut words = shell_words(text, &['"', '\'']);
+    words.truncate(words.iter().position(|it| it.starts_with(';')).unwrap_or(words.len()));
+    match &words[..] {
+        [push, pushed @ ..] if push == "push" => shell_words(&pushed.join(" "), &[]),
+        _ => words,
+    }
+}
+
+/// Reads the `dhcp-option` directives of `section`.
+pub(super) fn options(router: &mut Router, section: &Section) -> OptionFacts {
+    let keys = [
+        ("dhcp-option WINS", WINS_SERVERS),
+        ("dhcp-option NBT", NODE_TYPE),
+        ("dhcp-option NBS", NETBIOS_SCOPE),
+        ("dhcp-option DOMAIN", DOMAIN),
+        ("dhcp-option ADAPTER_DOMAIN_SUFFIX", DOMAIN),
+    ];
+    let mut options = router.options(section, &keys);
+    for (line, values) in section.all("dhcp-option DNS") {
+        if !values.concat().contains(':') {
+            router.add_option(&mut options, line, DNS_SERVERS, &values);
+        }
+    }
+    options.netbios = section.has("dhcp-option DISABLE-NBT").then_some(false);
+    options
+}

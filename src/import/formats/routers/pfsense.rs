@@ -1,0 +1,198 @@
+//! Parses the `config.xml` of pfSense and OPNsense: DHCP, OpenVPN, IPsec mobile clients and DNS
+//! host overrides.
+
+use super::openvpn;
+use super::router::{Interface, Pool, Router, TRUNCATED, network, own_options};
+use super::sections::{Section, of_kind};
+use crate::facts::{Export, OptionFacts};
+use crate::formats::dhcp_options::{
+    DNS_SERVERS, DOMAIN, LEASE, NETBIOS_SCOPE, NODE_TYPE, ROUTERS, WINS_SERVERS,
+};
+use crate::formats::dhcp_xml::close_open_tags;
+use crate::formats::fields::{is_among, number};
+use crate::formats::lines::{ExportLine, LineIssue};
+use data_encoding::BASE64;
+use roxmltree::{Document, Node};
+use winstorm_base::SortedMap;
+
+const DHCP_OPTIONS: [(&str, u16); 5] = [
+    ("winsserver", WINS_SERVERS),
+    ("dnsserver", DNS_SERVERS),
+    ("gateway", ROUTERS),
+    ("domain", DOMAIN),
+    ("defaultleasetime", LEASE),
+];
+const VPN_OPTIONS: [(&str, u16); 9] = [
+    ("wins_server1", WINS_SERVERS),
+    ("wins_server2", WINS_SERVERS),
+    ("dns_server1", DNS_SERVERS),
+    ("dns_server2", DNS_SERVERS),
+    ("dns_server3", DNS_SERVERS),
+    ("dns_server4", DNS_SERVERS),
+    ("dns_domain", DOMAIN),
+    ("netbios_ntype", NODE_TYPE),
+    ("netbios_scope", NETBIOS_SCOPE),
+];
+
+pub(in crate::formats) fn is_typical_of_pfsense(line: &str) -> bool {
+    line.starts_with('<') && line.contains("<pfsense>")
+}
+
+pub(in crate::formats) fn is_typical_of_opnsense(line: &str) -> bool {
+    line.starts_with('<') && line.contains("<opnsense>")
+}
+
+pub(in crate::formats) fn read_pfsense(text: &str, export: &mut Export) {
+    read(text, export, "pfsense");
+}
+
+pub(in crate::formats) fn read_opnsense(text: &str, export: &mut Export) {
+    read(text, export, "opnsense");
+}
+
+fn read(text: &str, export: &mut Export, software: &'static str) {
+    let Some(all) = sections(text, export) else { return };
+    let top = |kind| all[0].nested(&all, kind);
+    let children = |kind| top(kind).flat_map(|it| &it.children).map(|&index| &all[index]);
+    let system = |key| top("system").next().map_or("", |it| it.text(key));
+    let mut router = Router::new(export, software, system("hostname"));
+    let mut interfaces = SortedMap::new();
+    for section in children("interfaces") {
+        let words = [section.text("ipaddr"), section.text("subnet")];
+        let interface = router.interface(section.line, &section.kind, &words);
+        interfaces.extend(interface.map(|it| (&section.kind, it)));
+    }
+    let shared = top("system").next().map(|it| router.options(it, &[("domain", DOMAIN)]));
+    for section in children("dhcpd") {
+        let interface = interfaces.get(&section.kind).copied();
+        read_dhcp(&mut router, &all, section, interface, &shared.clone().unwrap_or_default());
+    }
+    let mobile = top("ipsec").flat_map(|it| it.nested(&all, "client"));
+    let tunnels = children("openvpn").filter(|it| is_among(&it.kind, "openvpn-server openvpn-csc"));
+    for section in tunnels.chain(mobile) {
+        let mut custom = Section::default();
+        for (line, values) in section.all("custom_options") {
+            let text = values.concat();
+            text.split([';', '\n']).for_each(|it| custom.push(line, openvpn::directive(it)));
+        }
+        let mut options = router.options(section, &VPN_OPTIONS);
+        let pushed = openvpn::options(&mut router, &custom);
+        pushed.wins.iter().for_each(|more| options.wins.get_or_insert_default().extend(more));
+        let (name, subnet) = match &*section.kind {
+            "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
+            _ => ("openvpn", [section.text("tunnel_network"), ""]),
+        };
+        let subnet = network(&subnet).ok().map(|it| it.1);
+        let is_for_clients = subnet.is_some()
+            && section.kind != "openvpn-csc"
+            && !section.text("mode").starts_with("p2p");
+        if !is_on(section, "disable") && (is_for_clients || options.wins.is_some()) {
+            router.add_vpn_pool(Pool { name, subnet, ..Pool::new(section, options.or(&pushed)) });
+        }
+    }
+    let resolvers = top("unbound").chain(top("dnsmasq")).filter(|it| is_on(it, "enable"));
+    for host in resolvers.flat_map(|it| it.nested(&all, "hosts")).filter(|it| it.has("ip")) {
+        let name = format!("{}.{}", host.text("host"), host.text("domain"));
+        router.add_dns_record(host.line, &name, host.text("ip"));
+    }
+    let lists = of_kind(&all, "unboundplus").flat_map(|it| it.nested(&all, "hosts"));
+    for host in lists.flat_map(|it| it.nested(&all, "host")).filter(|it| is_on(it, "enabled")) {
+        let name = format!("{}.{}", host.text("hostname"), host.text("domain"));
+        router.add_dns_record(host.line, &name, host.text("server"));
+    }
+    router.finish(text, &all);
+}
+
+/// Returns `true` if a flag is set. An empty element means that the flag is set.
+fn is_on(section: &Section, key: &str) -> bool {
+    section.has(key) && section.text(key) != "0"
+}
+
+/// Reads the DHCP server of one interface.
+fn read_dhcp(
+    router: &mut Router,
+    all: &[Section],
+    section: &Section,
+    interface: Option<Interface>,
+    shared: &OptionFacts,
+) {
+    let own = interface.map(|it| own_options(it.0)).unwrap_or_default();
+    let options = dhcp_options(router, all, section).or(shared).or(&own);
+    let hosts = section.nested(all, "staticmap").map(|it| (it, dhcp_options(router, all, it)));
+    let hosts = Vec::from_iter(hosts);
+    if !is_on(section, "enable") {
+        if options.wins.is_some() {
+            let why = "the DHCP server is disabled on this interface";
+            router.export.warn(section.line, LineIssue::warning(why));
+        }
+        return;
+    }
+    let subnet = interface.map(|it| it.1);
+    let mut pool = Pool { name: &section.kind, subnet, ..Pool::new(section, options) };
+    // The WINS servers of an additional pool stay unread, and are therefore reported.
+    for part in [section].into_iter().chain(section.nested(all, "pool")) {
+        for range in part.nested(all, "range").filter(|it| !it.text("from").is_empty()) {
+            pool.ranges.extend(router.range(range.line, range.text("from"), range.text("to")));
+        }
+    }
+    router.add_dhcp_pool(pool, 2);
+    for (host, options) in hosts {
+        if !host.text("ipaddr").is_empty() {
+            router.reserve(host.line, host.text("ipaddr"), host.text("hostname"), options);
+        } else if options.wins.is_some() {
+            router.export.warn(host.line, "the host has WINS servers, but no fixed address".into());
+        }
+    }
+}
+
+fn dhcp_options(router: &mut Router, all: &[Section], section: &Section) -> OptionFacts {
+    let mut options = OptionFacts::default();
+    for item in section.nested(all, "numberoptions").flat_map(|it| it.nested(all, "item")) {
+        let Ok(code) = number(item.text("number")) else { continue };
+        // pfSense encodes the value in Base64, and OPNsense does not.
+        let decoded = BASE64.decode(item.text("value").as_bytes()).ok();
+        let value = decoded.and_then(|it| String::from_utf8(it).ok());
+        let value = value.as_deref().unwrap_or(item.text("value"));
+        match item.text("type") {
+            "string" => router.add_hex_option(&mut options, item.line, code, value),
+            _ => {
+                router.add_option(&mut options, item.line, code, &Vec::from_iter(value.split(',')))
+            }
+        }
+    }
+    let keys = DHCP_OPTIONS.into_iter().filter(|it| section.text(it.0) != "none");
+    options.or(&router.options(section, &Vec::from_iter(keys)))
+}
+
+/// Returns one section for each element that contains elements, starting with the root. The other
+/// elements are the settings.
+fn sections(text: &str, export: &mut Export) -> Option<Vec<Section<'static>>> {
+    let (whole, is_cut) = export.ok_or_warn(ExportLine::default(), close_open_tags(text))?;
+    if is_cut {
+        export.warn_on_file(TRUNCATED.into());
+    }
+    let line_at = |number| ExportLine { number, ..ExportLine::default() };
+    let malformed = "the XML is malformed here, so the whole file was skipped";
+    let document = Document::parse(&whole);
+    let document =
+        document.map_err(|it| export.warn(line_at(it.pos().row), malformed.into())).ok()?;
+    let ends = Vec::from_iter(whole.match_indices('\n').map(|(at, _)| at));
+    let line =
+        |node: Node| line_at(ends.partition_point(|&end| end < node.range().start) as u32 + 1);
+    let (mut all, mut open) = (vec![Section::default()], vec![(document.root_element(), 0)]);
+    while let Some((parent, place)) = open.pop() {
+        for node in parent.children().filter(Node::is_element) {
+            let (name, index) = (node.tag_name().name(), all.len());
+            if node.first_element_child().is_some() {
+                open.push((node, index));
+                all[place].children.push(index);
+                all.push(Section::new(line(node), name, ""));
+            } else {
+                let value = node.text().map(str::trim).filter(|it| !it.is_empty());
+                all[place]
+                    .push(line(node), [name].into_iter().chain(value).map(String::from).collect());
+            }
+        }
+    }
+    Some(all)
+}

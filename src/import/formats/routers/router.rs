@@ -1,0 +1,297 @@
+//! Turns the interfaces, address pools and static names of a router into facts.
+
+use super::sections::Section;
+use crate::facts::{
+    DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind, ZoneFact,
+};
+use crate::formats::dhcp_options::{DNS_SERVERS, LEASE, NODE_TYPE, VENDOR_OPTIONS, WINS_SERVERS};
+use crate::formats::fields::{self, address, is_among};
+use crate::formats::lines::{ExportLine, LineIssue, LineResult, lines};
+use crate::formats::unknown::mentions_wins;
+use data_encoding::HEXLOWER_PERMISSIVE;
+use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
+use winstorm_wire::is_host_address;
+
+/// The longest prefix of a subnet with clients. Longer prefixes are links between routers.
+const LAN_BITS_MAX: u8 = 29;
+/// The maximum number of address ranges that are kept for one pool.
+pub(super) const RANGES_MAX: usize = 256;
+/// The first words of settings that may mention WINS without configuring it: free text, packet
+/// filters, credentials and negations.
+const UNRELATED_KEYS: &str = "description descr remark comment comments banner name hostname \
+    permit deny access-list port-object service-object service member object object-group \
+    network-object password secret enable snmp-server no";
+
+pub(super) const TRUNCATED: &str = "the configuration has no end; the file may be truncated";
+pub(super) const SEPARATE_ROUTING: LineIssue =
+    LineIssue::warning("VRFs and virtual domains are simulated as one routed network");
+
+/// The first and last address of a range.
+pub(super) type Range = (Ipv4Addr, Ipv4Addr);
+/// An address of the router, and its subnet.
+pub(super) type Interface = (Ipv4Addr, Prefix);
+
+/// An address pool of a DHCP or VPN server.
+#[derive(Default)]
+pub(super) struct Pool<'a> {
+    pub line: ExportLine<'a>,
+    pub name: &'a str,
+    /// The VRF or virtual domain, or an empty string.
+    pub realm: &'a str,
+    pub subnet: Option<Prefix>,
+    pub ranges: Vec<Range>,
+    pub excluded: Vec<Range>,
+    pub options: OptionFacts,
+}
+
+/// The facts about one router, collected until [`Router::finish`] adds them to the export.
+pub(super) struct Router<'e> {
+    pub export: &'e mut Export,
+    server: DhcpServerFact,
+    interfaces: Vec<ScopeFact>,
+    own_addresses: SortedSet<Ipv4Addr>,
+    /// The realm of the first DHCP pool of each subnet.
+    realms: SortedMap<Ipv4Addr, String>,
+    zones: SortedMap<String, ZoneFact>,
+}
+
+impl<'a> Pool<'a> {
+    pub(super) fn new(section: &'a Section, options: OptionFacts) -> Pool<'a> {
+        Pool { line: section.line, name: &section.name, options, ..Pool::default() }
+    }
+}
+
+impl<'e> Router<'e> {
+    pub(super) fn new(export: &'e mut Export, software: &'static str, name: &str) -> Router<'e> {
+        let (at, server, software) = (export.cite_file(), MachineRef::of(name), Some(software));
+        let server = DhcpServerFact { at, server, software, ..Default::default() };
+        let (interfaces, own_addresses, realms, zones) = Default::default();
+        Router { export, server, interfaces, own_addresses, realms, zones }
+    }
+
+    /// Reads options from `section`. `keys` gives the DHCP option of each key. The servers of
+    /// several settings add up, and 0.0.0.0 means that the setting is not used.
+    pub(super) fn options(&mut self, section: &Section, keys: &[(&str, u16)]) -> OptionFacts {
+        let mut options = OptionFacts::default();
+        for &(key, code) in keys {
+            for (line, mut values) in section.all(key) {
+                values.retain(|it| !matches!(*it, "" | "0" | "0.0.0.0"));
+                if !values.is_empty() {
+                    self.add_option(&mut options, line, code, &values);
+                }
+            }
+        }
+        options
+    }
+
+    /// Sets the DHCP option `code`, or appends `values` to it if it is a list of servers.
+    pub(super) fn add_option(
+        &mut self,
+        options: &mut OptionFacts,
+        line: ExportLine,
+        code: u16,
+        values: &[&str],
+    ) {
+        let mut new = OptionFacts::default();
+        self.export.ok_or_warn(line, new.set("", code, values));
+        for (all, more) in
+            [(&mut options.wins, new.wins.take()), (&mut options.dns, new.dns.take())]
+        {
+            more.into_iter().for_each(|more| all.get_or_insert_default().extend(more));
+        }
+        let (wins, dns) = (options.wins.take(), options.dns.take());
+        *options = OptionFacts { wins, dns, ..new.or(options) };
+    }
+
+    /// Like [`Router::add_option`], for a value in hexadecimal, such as `0a09.0001` or `0x08`.
+    pub(super) fn add_hex_option(
+        &mut self,
+        options: &mut OptionFacts,
+        line: ExportLine,
+        code: u16,
+        hex: &str,
+    ) {
+        let digits = hex.trim_start_matches("0x").replace(['.', ':', ' '], "");
+        let bytes = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).unwrap_or_default();
+        let values = match (code, bytes.as_chunks::<4>(), &bytes[..]) {
+            (WINS_SERVERS | DNS_SERVERS, (all @ [_, ..], []), _) => {
+                all.iter().map(|&it| Ipv4Addr::from(it).to_string()).collect()
+            }
+            (NODE_TYPE, _, [byte]) => vec![byte.to_string()],
+            (WINS_SERVERS | DNS_SERVERS | NODE_TYPE | VENDOR_OPTIONS, ..) => vec![digits],
+            (LEASE, ..) => vec![format!("0x{digits}")],
+            _ => vec![String::from_utf8_lossy(&bytes).into()],
+        };
+        self.add_option(options, line, code, &Vec::from_iter(values.iter().map(String::as_str)));
+    }
+
+    /// Records an interface address, given as `ADDRESS MASK` or `ADDRESS/BITS`. Returns `None` for
+    /// a dynamic address, and for a subnet that has no room for clients.
+    pub(super) fn interface(
+        &mut self,
+        line: ExportLine,
+        name: &str,
+        words: &[&str],
+    ) -> Option<Interface> {
+        let (own, subnet) = network(words).ok().filter(|it| is_host_address(it.0))?;
+        self.own_addresses.insert(own);
+        if subnet.bits() > LAN_BITS_MAX {
+            return None;
+        }
+        let mut scope = ScopeFact::new(self.export.cite(line), subnet);
+        (scope.name, scope.active, scope.options) = (Some(name.into()), false, own_options(own));
+        self.interfaces.push(scope);
+        Some((own, subnet))
+    }
+
+    /// Parses a range, and reports it if it is invalid. An empty `last` means a single address.
+    pub(super) fn range(&mut self, line: ExportLine, first: &str, last: &str) -> Option<Range> {
+        self.export.ok_or_warn(line, range(first, last))
+    }
+
+    /// Adds a pool of the DHCP server. `lease` is the vendor's default lease time in hours.
+    pub(super) fn add_dhcp_pool(&mut self, mut pool: Pool, lease: u64) {
+        pool.options.lease.get_or_insert(SimDuration::from_secs(lease * 3600));
+        if pool.subnet.is_none() && !pool.ranges.is_empty() {
+            pool.subnet = enclosing_subnet(&pool.ranges);
+            let why =
+                "no subnet mask is given; assumed /24, or a shorter prefix if the range needs it";
+            self.export.warn(pool.line, LineIssue::guessed(why));
+        }
+        let Some(subnet) = pool.subnet else { return self.add_scope(pool, ScopeKind::Unplaced) };
+        let first = self.realms.entry(subnet.network()).or_insert(pool.realm.into());
+        let kind = if first == pool.realm { ScopeKind::Lan } else { ScopeKind::Isolated };
+        self.add_scope(pool, kind);
+    }
+
+    /// Adds a pool of VPN or dial-in clients. Its subnet follows from its ranges if it is not given.
+    pub(super) fn add_vpn_pool(&mut self, mut pool: Pool) {
+        pool.subnet = pool.subnet.or(enclosing_subnet(&pool.ranges));
+        let name = format!("vpn {}", pool.name);
+        let kind = if pool.subnet.is_some() { ScopeKind::Isolated } else { ScopeKind::Unplaced };
+        self.add_scope(Pool { name: &name, ..pool }, kind);
+    }
+
+    /// Adds a scope. A pool without ranges leases its whole subnet.
+    pub(super) fn add_scope(&mut self, pool: Pool, kind: ScopeKind) {
+        let subnet = pool.subnet.unwrap_or_else(unplaced_subnet);
+        let added = self.server.add_scope(self.export.cite(pool.line), subnet);
+        let Some(scope) = self.export.ok_or_warn(pool.line, added) else { return };
+        let (lowest, highest) = hosts_of(subnet);
+        let within = |ranges: &[Range]| {
+            let clamped = ranges.iter().map(|it| (it.0.max(lowest), it.1.min(highest)));
+            Vec::from_iter(clamped.filter(|(first, last)| first <= last))
+        };
+        (scope.ranges, scope.excluded) = (within(&pool.ranges), within(&pool.excluded));
+        if scope.ranges.is_empty() {
+            scope.ranges.push((lowest, highest));
+        }
+        scope.name = Some(pool.name.to_string()).filter(|it| !it.is_empty());
+        (scope.kind, scope.options) = (kind, pool.options);
+    }
+
+    pub(super) fn reserve(&mut self, line: ExportLine, at: &str, name: &str, options: OptionFacts) {
+        if let Some(reserved) = self.export.ok_or_warn(line, address(at)) {
+            *self.server.reserve(self.export.cite(line), reserved, name) = options;
+        }
+    }
+
+    /// Adds a static A record of the router's DNS server. Other types of records are skipped.
+    pub(super) fn add_dns_record(&mut self, line: ExportLine, name: &str, data: &str) {
+        let name = fields::dns_name(name).unwrap_or_default();
+        let (Some((label, zone)), Ok(data)) = (name.split_once('.'), address(data)) else {
+            let why = "only static DNS entries with a domain and an IPv4 address are imported";
+            return self.export.warn(line, LineIssue::warning(why));
+        };
+        let at = self.export.cite(line);
+        let new = || ZoneFact { at: at.clone(), name: zone.into(), ..Default::default() };
+        self.zones.entry(zone.into()).or_insert_with(new).addresses.push((at, label.into(), data));
+    }
+
+    /// Adds the facts to the export, and reports the lines of `text` that were not read.
+    pub(super) fn finish(mut self, text: &str, sections: &[Section]) {
+        self.report_unread(text, sections);
+        // The scenario has one set of DNS data, so the router's entries must not help clients that
+        // never query the router.
+        let leased = self.server.scopes.iter().filter(|it| it.kind == ScopeKind::Lan);
+        let mut first_servers = leased.map(|it| it.options.dns.as_ref().and_then(|it| it.first()));
+        if first_servers.all(|it| it.is_none_or(|it| self.own_addresses.contains(it))) {
+            self.export.zones.extend(self.zones.into_values());
+        } else if !self.zones.is_empty() {
+            self.export.warn_on_file(LineIssue::warning(
+                "the static DNS entries are not imported, because DHCP assigns another DNS server",
+            ));
+        }
+        self.interfaces.retain(|it| !self.realms.contains_key(&it.subnet.network()));
+        self.server.scopes.extend(self.interfaces);
+        self.export.dhcp.push(self.server);
+    }
+
+    fn report_unread(&mut self, text: &str, sections: &[Section]) {
+        let mut used = SortedSet::from_iter(self.export.warnings.iter().map(|it| it.at.line));
+        for setting in sections.iter().flat_map(|it| &it.settings) {
+            let [key, values @ ..] = &setting.words[..] else { continue };
+            let key = if key.parse::<u32>().is_ok() { values.first().unwrap_or(key) } else { key };
+            let is_set = values.iter().any(|it| !is_among(it, "0.0.0.0 none disable"));
+            if setting.is_read.get() {
+                used.insert(setting.line.number);
+            } else if is_set
+                && !is_among(key, UNRELATED_KEYS)
+                && mentions_wins(&setting.words.join(" "))
+            {
+                used.insert(setting.line.number);
+                let why = "the line mentions WINS, but the setting is not supported";
+                self.export.warn(setting.line, why.into());
+            }
+        }
+        for line in lines(text).filter(|it| !used.contains(&it.number)) {
+            if line.text.contains('\x1B') {
+                self.export.warn(line, "the line contains terminal control codes".into());
+            } else if !line.text.starts_with(['#', '!', ';']) {
+                self.export.warn(line, LineIssue::IRRELEVANT);
+            }
+        }
+    }
+}
+
+/// Returns the options of a router that names itself as gateway and DNS server.
+pub(super) fn own_options(own: Ipv4Addr) -> OptionFacts {
+    OptionFacts { router: Some(own), dns: Some(vec![own]), ..Default::default() }
+}
+
+/// Parses `ADDRESS MASK`, `ADDRESS /BITS` or `ADDRESS/BITS`.
+pub(super) fn network(words: &[&str]) -> LineResult<Interface> {
+    let word = |index: usize| words.get(index).copied().unwrap_or_default();
+    let (within, mask) = word(0).split_once('/').unwrap_or((word(0), word(1)));
+    let within = address(within)?;
+    Ok((within, fields::subnet(within, mask.trim_start_matches('/'))?))
+}
+
+/// Parses the ends of a range. If `last` is empty, `first` may be `FIRST-LAST`, a subnet or a
+/// single address.
+pub(super) fn range(first: &str, last: &str) -> LineResult<Range> {
+    if let Ok((_, subnet)) = network(&[first]) {
+        return Ok(hosts_of(subnet));
+    }
+    let (first, last) = first.split_once('-').unwrap_or((first, last));
+    let first = address(first.trim_end_matches("/32"))?;
+    let last = if last.is_empty() { first } else { address(last)? };
+    Ok((first.min(last), first.max(last)))
+}
+
+/// Returns the subnet of the scopes of the kind [`ScopeKind::Unplaced`].
+pub(super) fn unplaced_subnet() -> Prefix {
+    Prefix::new(Ipv4Addr::new(198, 19, 0, 0), 16).expect("the prefix is valid")
+}
+
+pub(super) fn hosts_of(subnet: Prefix) -> Range {
+    let (network, broadcast) = (subnet.network().to_bits(), subnet.broadcast().to_bits());
+    (Ipv4Addr::from_bits(network + 1), Ipv4Addr::from_bits(broadcast - 1))
+}
+
+/// Returns the smallest subnet of at least 256 addresses that contains the first of `ranges`.
+fn enclosing_subnet(ranges: &[Range]) -> Option<Prefix> {
+    let (first, last) = *ranges.first()?;
+    Prefix::new(first, (first.to_bits() ^ last.to_bits()).leading_zeros().min(24) as u8)
+}

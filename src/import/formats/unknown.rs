@@ -1,0 +1,67 @@
+//! Describes files that cannot be imported, without quoting them.
+
+use super::detect::{FormatError, decompressed, read};
+use super::fields::contains_any;
+use super::lines::lines;
+use crate::facts::{Export, ExportWarning, ExportWarningKind};
+use crate::model::comma_list;
+use std::net::Ipv4Addr;
+use winstorm_netbios::wire::lmhosts::decode_text;
+use winstorm_wire::CodePage;
+
+/// The length above which a word is taken to be encoded data, which may contain any letters.
+const WORD_LEN_MAX: usize = 60;
+/// The maximum number of lines of one file that are listed.
+const MENTIONS_MAX: usize = 10_000;
+/// The maximum number of addresses of one line that are listed.
+const ADDRESSES_MAX: usize = 12;
+
+/// Like [`read`], but returns an export of the format [`Export::UNKNOWN`] instead of an error.
+///
+/// That export has a warning with advice, and one warning for each line that mentions WINS. The
+/// text of such a warning is the list of the IPv4 addresses on the line.
+pub fn read_or_describe(name: &str, bytes: &[u8], code_page: CodePage) -> Export {
+    read(name, bytes, code_page).unwrap_or_else(|error| {
+        let mut export = Export::unread(name, error);
+        if !matches!(error, FormatError::Unknown | FormatError::TooLong) {
+            return export;
+        }
+        let bytes = decompressed(bytes).unwrap_or_default();
+        let text = decode_text(&bytes, code_page);
+        for line in lines(&text).filter(|it| mentions_wins(it.text)).take(MENTIONS_MAX) {
+            let words = line.text.split(|c: char| !c.is_ascii_digit() && c != '.');
+            let found = words.filter_map(|it| it.trim_matches('.').parse::<Ipv4Addr>().ok());
+            let found = Vec::from_iter(found.take(ADDRESSES_MAX));
+            export.warnings.push(ExportWarning {
+                at: export.cite(line),
+                kind: ExportWarningKind::NotUnderstood,
+                why: "the line mentions WINS",
+                text: if found.is_empty() { String::new() } else { comma_list(found) },
+            });
+        }
+        export
+    })
+}
+
+impl Export {
+    /// Creates the export of a file that could not be read, with the advice for `error`.
+    pub fn unread(name: &str, error: FormatError) -> Export {
+        let mut export = Export { file: name.into(), format: Export::UNKNOWN, ..Export::default() };
+        export.warn_on_file(error.advice().into());
+        export
+    }
+}
+
+/// Returns `true` if `text` mentions WINS, NetBIOS name servers or DHCP option 44.
+pub(super) fn mentions_wins(text: &str) -> bool {
+    let text = text.to_lowercase();
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"./+".contains(c));
+    let words = Vec::from_iter(words.filter(|it| (1..=WORD_LEN_MAX).contains(&it.len())));
+    let unrelated = ["twins", "darwins", "winsock", "winspool", "winstorm", "winsxs", "winscp"];
+    let is_wins =
+        |word: &&str| contains_any(word, &["wins", "nbns"]) && !contains_any(word, &unrelated);
+    let is_option = |word: &&str| word.ends_with("code") || word.contains("opt");
+    words.iter().any(is_wins)
+        || contains_any(&words.concat(), &["netbiosnameserver", "netbiosns", "option44"])
+        || words.iter().any(is_option) && words.iter().any(|it| matches!(*it, "44" | "044"))
+}

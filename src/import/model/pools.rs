@@ -1,0 +1,105 @@
+//! Gives a subnet to each address pool that is not simply a subnet of a site.
+//!
+//! VPN clients cannot reach a site by broadcast, even if their addresses are taken from one of its
+//! subnets. Because addresses in a scenario are unique, such a pool gets invented addresses.
+
+use super::network::{ImportedNetwork, ImportedSubnet, is_usable};
+use super::subnets::subtract_ranges;
+use crate::facts::{Citation, Export, ScopeFact, ScopeKind};
+use std::net::Ipv4Addr;
+use winstorm_base::{Prefix, SortedMap};
+
+/// The start of the shared address space (RFC 6598), from which subnets are invented.
+const FIRST_INVENTED: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
+/// The number of /24 subnets in the shared address space.
+const INVENTED_MAX: u32 = 1 << 14;
+
+impl ImportedNetwork {
+    /// Adds the scopes that are isolated or unplaced. The subnets of the sites must be known.
+    pub(super) fn add_separate_pools(&mut self, exports: &[Export]) {
+        let servers = Vec::from_iter(exports.iter().flat_map(|it| &it.dhcp));
+        let mut invented = (0..INVENTED_MAX).filter_map(|n| {
+            Prefix::new(Ipv4Addr::from_bits(FIRST_INVENTED.to_bits() + (n << 8)), 24)
+        });
+        let mut known: SortedMap<_, Vec<ScopeFact>> = SortedMap::new();
+        for (index, fact) in servers.iter().enumerate() {
+            let mut server = None;
+            for scope in fact.scopes.iter().filter(|it| it.kind != ScopeKind::Lan) {
+                // A second export of the same server repeats its pools.
+                let alike =
+                    known.entry((&fact.server, scope.subnet.network(), &scope.name)).or_default();
+                let bare = ScopeFact { at: Citation::default(), ..scope.clone() };
+                if fact.server.is_some() && alike.contains(&bare) {
+                    continue;
+                }
+                alike.push(bare);
+                let mut scope = scope.clone();
+                // OpenWrt has the interfaces in the file `network`, which follows `dhcp`.
+                let neighbors = [index + 1, index.wrapping_sub(1)].map(|it| servers.get(it));
+                let neighbors = neighbors.into_iter().flatten().filter(|it| {
+                    it.software == fact.software && it.scopes.iter().all(|it| !it.active)
+                });
+                let interface = neighbors.flat_map(|it| &it.scopes).find(|it| {
+                    let subnet = self.subnets.get(&it.subnet.network());
+                    scope.kind == ScopeKind::Unplaced
+                        && it.name == scope.name
+                        && subnet.is_some_and(|own| own.prefix == it.subnet && own.dhcp.is_none())
+                });
+                if let Some(interface) = interface {
+                    scope.options = scope.options.or(&interface.options);
+                    move_scope(&mut scope, interface.subnet);
+                } else if scope.kind == ScopeKind::Unplaced || !self.is_apart(&scope) {
+                    let Some(subnet) = invented.find(|it| self.is_vacant(*it)) else { return };
+                    let why = match scope.kind {
+                        ScopeKind::Unplaced => "no source gives the subnet of this pool".into(),
+                        _ => format!("this pool shares {} with other computers", scope.subnet),
+                    };
+                    self.findings.guesses.push(format!(
+                        "{}: {why}; its clients are simulated in {subnet}, from which broadcasts \
+                         reach no other computer",
+                        scope.at
+                    ));
+                    (scope.options.router, scope.ranges, scope.excluded) = Default::default();
+                    move_scope(&mut scope, subnet);
+                }
+                scope.ranges = subtract_ranges(&scope.ranges, &std::mem::take(&mut scope.excluded));
+                let server =
+                    *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
+                let (prefix, at, dhcp) =
+                    (scope.subnet, Some(scope.at.clone()), Some((server, scope)));
+                let subnet = ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp };
+                self.subnets.insert(prefix.network(), subnet);
+            }
+        }
+    }
+
+    /// Returns `true` if the subnet of `scope` contains nothing but the clients of the scope.
+    fn is_apart(&self, scope: &ScopeFact) -> bool {
+        let is_leased =
+            |it: &Ipv4Addr| scope.ranges.iter().any(|(first, last)| (first..=last).contains(&it));
+        let mut servers = scope.options.wins.iter().flatten();
+        scope.ranges.first().is_some_and(|it| is_usable(it.0))
+            && self.overlapping(scope.subnet).next().is_none()
+            && self.machines_on(scope.subnet).all(|(address, _)| is_leased(address))
+            && !servers.any(|it| scope.subnet.contains(*it))
+    }
+
+    fn is_vacant(&self, subnet: Prefix) -> bool {
+        self.overlapping(subnet).next().is_none() && self.machines_on(subnet).next().is_none()
+    }
+}
+
+/// Moves `scope` to `subnet`. Its ranges keep their offsets as far as they fit; if none is left, the
+/// scope leases the whole subnet.
+fn move_scope(scope: &mut ScopeFact, subnet: Prefix) {
+    let (start, last) = (subnet.network().to_bits(), !subnet.mask() - 1);
+    let offset = |it: Ipv4Addr| it.to_bits() & !scope.subnet.mask();
+    let offsets = scope.ranges.iter().map(|it| (offset(it.0), offset(it.1).min(last)));
+    let mut offsets = Vec::from_iter(offsets.filter(|(first, last)| first <= last));
+    if offsets.is_empty() {
+        offsets.push((2, last));
+    }
+    scope.ranges =
+        offsets.iter().map(|it| ((start + it.0).into(), (start + it.1).into())).collect();
+    scope.subnet = subnet;
+}
