@@ -1,0 +1,45 @@
+<?xml version="1.0"?>
+<pfsense>
+  <system>
+    <hostname>quay-pf</hostname>
+    <domain>pottery.test</domain>
+    <user><name>admin</name><bcrypt-hash>hunter2</bcrypt-hash></user>
+  </system>
+  <interfaces>
+    <wan><ipaddr>dhcp</ipaddr></wan>
+    <lan><ipaddr>10.7.3.1</ipaddr><subnet>24</subnet></lan>
+  </interfaces>
+  <dhcpd>
+    <lan>
+      <enable></enable>
+      <range><from>10.7.3.100</from><to>10.7.3.200</to></range>
+      <winsserver>10.7.9.1</winsserver>
+      <winsserver>10.7.9.2</winsserver>
+      <staticmap>
+        <ipaddr>10.7.3.110</ipaddr>
+        <hostname>wheel7</hostname>
+        <descr><![CDATA[WINS password hunter2]]></descr>
+        <winsserver>10.7.9.2</winsserver>
+      </staticmap>
+    </lan>
+  </dhcpd>
+  <ipsec>
+    <client>
+      <pool_address>10.7.21.0</pool_address>
+      <pool_netbits>24</pool_netbits>
+      <wins_server1>10.7.9.2</wins_server1>
+    </client>
+  </ipsec>
+  <openvpn>
+    <openvpn-server>
+      <tls>hunter2</tls>
+      <tunnel_network>10.7.20.0/24</tunnel_network>
+      <wins_server1>10.7.9.1</wins_server1>
+      <wins_server2></wins_server2>
+    </openvpn-server>
+  </openvpn>
+  <unbound>
+    <enable></enable>
+    <hosts><host>ledger</host><domain>pottery.test</domain><ip>10.7.9.5</ip></hosts>
+  </unbound>
+</pfsense>
