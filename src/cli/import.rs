@@ -15,7 +15,9 @@ use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::{EXPORT_LEN_MAX, FormatError};
 use winstorm_import::{ImportedScenario, anonymous, formats, unread_files};
-use winstorm_report::{command_line, is_desktop_file, path_argument, shell_line};
+use winstorm_report::{
+    command_line, is_desktop_file, is_results_folder, path_argument, shell_line,
+};
 use winstorm_scenario::{Plugins, load_text};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
@@ -96,12 +98,13 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     Ok(Exit::Success)
 }
 
-/// Expands each folder to the files in it and in its subfolders. Hidden files and scenarios are
-/// skipped. A subfolder that cannot be listed is returned like a file, so that it is reported.
+/// Expands each folder to the files in it and in its subfolders. Hidden files, scenarios and the
+/// results of simulations are skipped. A subfolder that cannot be listed is returned like a file,
+/// so that it is reported.
 fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     let is_source = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        (path.is_file() || path.is_dir() || !path.exists())
+        (path.is_file() || path.is_dir() && !is_results_folder(path) || !path.exists())
             && !name.starts_with('.')
             && !name.ends_with(".toml")
             && !is_desktop_file(&name)

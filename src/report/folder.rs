@@ -257,6 +257,11 @@ pub fn is_desktop_file(name: &str) -> bool {
         || ["~$", "._", ".~lock."].iter().any(|prefix| name.starts_with(prefix))
 }
 
+/// Returns whether winstorm has written results into `dir`.
+pub fn is_results_folder(dir: &Path) -> bool {
+    !listed(dir).is_empty()
+}
+
 /// Returns whether results can be written into `dir`. May wrongly return `false` while another
 /// process is writing its results there.
 pub(super) fn is_replaceable(dir: &Path) -> bool {

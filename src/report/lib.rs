@@ -44,7 +44,7 @@ pub use command::{
     shell_line, sweep_command,
 };
 pub use diagnosis::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
-pub use folder::{Folder, is_desktop_file};
+pub use folder::{Folder, is_desktop_file, is_results_folder};
 pub use json::json;
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use overview::charts;

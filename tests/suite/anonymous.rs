@@ -38,7 +38,7 @@ fn no_fact_contains_a_secret() {
         read(&format!("exports/{name}"), text.as_bytes(), CodePage::DEFAULT).unwrap()
     };
     let mut exports: Vec<Export> = samples().into_iter().map(export).collect();
-    assert_eq!(secrets_in(&debug_text(&exports)).join(" "), SECRETS);
+    assert_eq!(secrets_in(&debug_text(&(&exports, samples()))).join(" "), SECRETS);
     anonymize(&mut exports, CodePage::DEFAULT);
     assert_eq!(secrets_in(&debug_text(&exports)), [""; 0]);
 }

@@ -16,7 +16,8 @@ const KEYWORDS: [&str; 6] = ["#PRE", "#DOM:", "#MH", "#SG:", "#NOFNR", "#INCLUDE
 pub(super) fn is_typical(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let has_address = words.next().is_some_and(|word| address(word).is_ok());
-    let has_name = words.next().is_some_and(|word| !word.starts_with('-'));
+    let has_name =
+        words.next().is_some_and(|word| !word.starts_with('-') && address(word).is_err());
     has_address && has_name || line.starts_with("#include") && !line.contains('<')
 }
 

@@ -18,6 +18,7 @@ mod ipconfig;
 mod ldb;
 mod lines;
 mod lmhosts;
+mod mentions;
 mod netsh;
 mod netsh_dhcp;
 mod netsh_show;

@@ -2,7 +2,7 @@
 //!
 //! Configurations contain passwords and keys, also on lines that concern name resolution. A quote
 //! therefore contains only IPv4 addresses and words from a fixed list, so that no parser can reveal
-//! a secret by mistake.
+//! a secret.
 
 use super::fields::{address, is_among};
 
@@ -22,9 +22,9 @@ const KEYWORDS: &str = "a add address all bcast force hook host hosts in ip loca
 pub(super) fn safe_quote(line: &str) -> String {
     let code = line.split(['#', ';', '!']).next().unwrap_or_default();
     let code = code.split("//").next().unwrap_or_default();
-    let words = code.split(|c: char| c.is_whitespace() || "=,\"'(){}".contains(c));
+    let tokens = code.split(|c: char| c.is_whitespace() || "=,\"'(){}".contains(c));
     let (mut quoted, mut is_relevant) = (Vec::new(), false);
-    for word in words.filter(|it| !it.is_empty()).take(WORDS_MAX) {
+    for word in tokens.filter(|it| !it.is_empty()).take(WORDS_MAX) {
         let parts = || word.split(['-', '_', ':']);
         let is_safe = |it| is_among(it, SUBJECTS) || is_among(it, KEYWORDS) || address(it).is_ok();
         if parts().all(is_safe) {

@@ -1,16 +1,14 @@
 //! Describes files that cannot be imported, without quoting them.
 
 use super::detect::{FormatError, decompressed, read};
-use super::fields::contains_any;
 use super::lines::lines;
+use super::mentions::mentions_wins;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
 use crate::model::comma_list;
 use std::net::Ipv4Addr;
 use winstorm_netbios::wire::lmhosts::decode_text;
 use winstorm_wire::CodePage;
 
-/// The length above which a word is taken to be encoded data, which may contain any letters.
-const WORD_LEN_MAX: usize = 60;
 /// The maximum number of lines of one file that are listed.
 const MENTIONS_MAX: usize = 10_000;
 /// The maximum number of addresses of one line that are listed.
@@ -50,18 +48,4 @@ impl Export {
         export.warn_on_file(error.advice().into());
         export
     }
-}
-
-/// Returns `true` if `text` mentions WINS, NetBIOS name servers or DHCP option 44.
-pub(super) fn mentions_wins(text: &str) -> bool {
-    let text = text.to_lowercase();
-    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"./+".contains(c));
-    let words = Vec::from_iter(words.filter(|it| (1..=WORD_LEN_MAX).contains(&it.len())));
-    let unrelated = ["twins", "darwins", "winsock", "winspool", "winstorm", "winsxs", "winscp"];
-    let is_wins =
-        |word: &&str| contains_any(word, &["wins", "nbns"]) && !contains_any(word, &unrelated);
-    let is_option = |word: &&str| word.ends_with("code") || word.contains("opt");
-    words.iter().any(is_wins)
-        || contains_any(&words.concat(), &["netbiosnameserver", "netbiosns", "option44"])
-        || words.iter().any(is_option) && words.iter().any(|it| matches!(*it, "44" | "044"))
 }

@@ -212,6 +212,7 @@ fn foreign_files_are_not_taken_for_known_formats() {
         "sysname gw\nip pool hall\n gateway-list 10.7.3.1\n netbios-name-server 10.7.9.1\n\
          interface Vlanif7\n ip address 10.7.3.1 255.255.255.0\nreturn\n",
         "[global]\nindex-url = https://example.org/\ntimeout = 60\n",
+        "Destination Netmask Gateway\n10.7.3.0 255.255.255.0 10.7.3.9\n",
         "#!/bin/sh\nworkgroup=POTTERY\n",
         "import os\nworkgroup = os.name\ndef main():\n    return 0\n",
         "# Notes\n```\nip dhcp pool hall\n network 10.7.3.0 /24\n```\n",
@@ -300,10 +301,13 @@ fn no_fact_or_warning_of_any_format_contains_a_password() {
         "# WINS password hunter2",
     ];
     for (name, text) in samples() {
-        let commented = text.replace('\n', " # hunter2\n");
+        // In smb.conf, a `#` after a value is part of the value.
+        let has_comments =
+            name.ends_with(".conf") && name != "smb.conf" || ROUTERS.contains(&&*name);
+        let commented = has_comments.then(|| text.replace('\n', " # hunter2\n"));
         let cuts = text.match_indices('\n').map(|(at, _)| &text[..=at]);
         let cuts = cuts.flat_map(|start| planted.map(|line| format!("{start}{line}")));
-        for text in cuts.chain([commented]) {
+        for text in cuts.chain(commented) {
             let export = read_or_describe("file", text.as_bytes(), CodePage::DEFAULT);
             assert!(!format!("{export:?}").to_lowercase().contains(SECRET), "{name}:\n{text}");
         }
@@ -320,6 +324,8 @@ fn no_output_contains_a_password() {
     let mut text = output_of(0, &["import", arg(folder.path()), "--out", arg(&file)]);
     text += &output_of(0, &["import", arg(folder.path()), "--anonymous"]);
     text += &output_of(0, &["run", arg(&file), "--out", arg(&report)]);
+    // The results are not sources, so the folder has nothing to import.
+    assert_contains(&output_of(2, &["import", arg(out.path())]), &["has no files to import"]);
     let written = contents(out.path());
     assert!(written.len() > 2);
     text.extend(written.values().map(|it| String::from_utf8_lossy(it)));

@@ -17,6 +17,9 @@ const IKEV2_POLICY: &str = "crypto ikev2 authorization policy";
 /// The commands that open a block whose settings are read. The name of the block follows.
 const BLOCKS: [&str; 6] =
     [DHCP_POOL, CLIENT_GROUP, IKEV2_POLICY, "interface", "group-policy", "tunnel-group"];
+/// The commands that end a block even if the indentation of the file was lost.
+const GLOBAL_COMMANDS: [&str; 7] =
+    ["router ", "line ", "username ", "ip local pool ", "ip dhcp excluded", "async-bootp ", "end"];
 /// The group policy from which all others inherit.
 const DEFAULT_POLICY: &str = "DfltGrpPolicy";
 /// The beginnings of lines that are typical of IOS, separated by commas.
@@ -83,10 +86,11 @@ fn sections(text: &str) -> Vec<Section<'_>> {
         // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
         let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
         let command = paged.map_or(line.text, |it| it.1).replace('\x08', " ");
-        let words = Vec::from_iter(command.split_whitespace().take_while(|it| *it != "!"));
+        let words =
+            Vec::from_iter(command.split_whitespace().take_while(|it| !it.starts_with(['!', '#'])));
         let command = words.join(" ");
         let is_outside = !line.is_indented && paged.is_none() && (is_indented || words.is_empty());
-        if is_outside || command == "exit" || starts_with_any(&command, &["router ", "line "]) {
+        if is_outside || command == "exit" || starts_with_any(&command, &GLOBAL_COMMANDS) {
             current = 0;
         }
         let mut place = |kind: &'static str, name: &str| {

@@ -13,7 +13,7 @@ use crate::formats::dhcp_options::{
 };
 use crate::formats::fields::{contains_any, is_among, number, starts_with_any};
 use crate::formats::lines::{LineIssue, lines};
-use crate::formats::unknown::mentions_wins;
+use crate::formats::mentions::mentions_wins;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 

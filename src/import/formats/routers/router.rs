@@ -7,7 +7,7 @@ use crate::facts::{
 use crate::formats::dhcp_options::{DNS_SERVERS, LEASE, NODE_TYPE, VENDOR_OPTIONS, WINS_SERVERS};
 use crate::formats::fields::{self, address, is_among};
 use crate::formats::lines::{ExportLine, LineIssue, LineResult, lines};
-use crate::formats::unknown::mentions_wins;
+use crate::formats::mentions::mentions_wins;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
