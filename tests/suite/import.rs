@@ -195,8 +195,8 @@ fn timers_and_partners_are_imported_and_other_lines_are_listed() {
             "renewal_interval = \"1d\"",
             "{ host = \"wins-1\", interval = \"3h\" }",
             "s.txt:1: extinction_timeout = \"5s\" is outside the range",
-            "Not understood ---- - s.txt:4:",
-            "frobnicate all - s.txt:5:",
+            "Not understood ---- - s.txt: not a netsh command",
+            "netsh output: lines 4, 5",
             "10.1.0.77 only pulls records",
         ],
     );

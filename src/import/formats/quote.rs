@@ -14,7 +14,7 @@ const SUBJECTS: &str = "wins winsr nbns netbios dns dhcp dhcpd domain lmhosts re
 /// The other words that may be quoted.
 const KEYWORDS: &str = "a add address all bcast force hook host hosts in ip local name netmask no \
     node nodetype ns order pool proxy remote scope search server servers set support sync type yes \
-    3 6 15 43 44 46 47 119";
+    @ 0 3 6 15 43 44 46 47 119";
 
 /// Returns the keywords and addresses of a line up to its comment, with `...` in place of all other
 /// words. Returns an empty string if the line neither starts with an address nor has a word of
