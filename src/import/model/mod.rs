@@ -7,6 +7,7 @@ mod host_files;
 mod machines;
 mod network;
 mod partners;
+mod pools;
 mod records;
 mod samba;
 mod servers;
@@ -32,6 +33,7 @@ impl ImportedNetwork {
         network.add_machines(exports);
         network.add_host_files(exports);
         network.add_known_subnets(exports);
+        network.add_separate_pools(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
         network.apply_observed_queries(exports);
