@@ -67,7 +67,7 @@ impl_anonymize! {
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
     PartnerFact { at partner; pull push }
-    DhcpServerFact { at server options scopes reservations; software }
+    DhcpServerFact { at server options scopes reservations stand_ins; software }
     ScopeFact { at subnet name ranges excluded options; active }
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }

@@ -155,6 +155,10 @@ pub struct DhcpServerFact {
     pub scopes: Vec<ScopeFact>,
     /// The reservations, which may lie outside all scopes.
     pub reservations: Vec<ReservationFact>,
+    /// The hosts that the file refers to without an address. Each has a stand-in address in
+    /// 0.0.0.0/8, which the options and reservations use, and a DNS name, or `None` for the DHCP
+    /// server itself.
+    pub stand_ins: Vec<(Ipv4Addr, Option<String>)>,
 }
 
 /// A scope of a DHCP server.
@@ -184,7 +188,8 @@ pub struct ReservationFact {
     pub address: Ipv4Addr,
     /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
-    /// The reservation's options, which override the scope's.
+    /// The reservation's options, which override the scope's. An empty `domain` means that the host
+    /// receives none.
     pub options: OptionFacts,
 }
 

@@ -243,7 +243,8 @@ fn four_dhcp_formats_give_the_same_facts() {
             lease: Some(secs(90_000)),
             ..Default::default()
         };
-        assert_eq!(scopes[0].options.or(&server.options), wanted, "{name}");
+        let options = scopes[0].options.or(&server.options);
+        assert_eq!(OptionFacts { alternatives: Vec::new(), ..options }, wanted, "{name}");
         assert_eq!(scopes[1].options.netbios, Some(false), "{name}");
         assert_eq!(scopes[1].options.wins, Some(vec![ip(9, 2)]), "{name}");
         let reserved = &server.reservations[0];
@@ -464,6 +465,7 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "browse.dat" | "ipconfig.txt" | "lmhosts" | "netsh-show.txt" | "winsdmp.txt" => "kiln4",
             "console.csv" | "wins.dat" | "wins.ldif" => "10.7.4.45",
             "dhcp.xml" | "dhcpd.conf" | "dnsmasq.conf" | "netsh-dhcp.txt" => "wheel7",
+            "dhclient.leases" | "kea-dhcp4.conf" | "udhcpd.conf" => "wheel7",
             "netsh-options.txt" => "netbios = false",
             "netsh-wins.txt" => "migrate_on = true",
             "smb.conf" => "vault",

@@ -57,6 +57,7 @@ const STEPS: &[Step] = &[
     step("windows", Always, Foreground(release::windows::check)),
     step("test", Always, Foreground(|sh| Ok(cmd!(sh, "cargo test --no-fail-fast").run()?))),
     step("dhcp-clients", Always, Background(&["tests/dhcp/clients.sh"])),
+    step("dhcp-precedence", Always, Background(&["tests/dhcp/precedence.py"])),
     step("faults", Always, Background(&["tests/faults/run.sh"])),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("pages", Always, Foreground(pages)),

@@ -74,7 +74,8 @@ impl Renumbering {
     /// If there was no free address space left for the address's /16 block, the block is mapped to
     /// a shared fallback block, so that the real address is still hidden.
     pub(super) fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
-        if !is_host_address(address) || address.is_loopback() || address.is_link_local() {
+        let is_special = address.is_loopback() || address.is_link_local();
+        if !is_host_address(address) || is_special || address.octets()[0] == 0 {
             return address;
         }
         let moved = self.moved.get(&block(address)).unwrap_or(&PUBLIC.start);

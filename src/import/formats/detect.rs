@@ -73,11 +73,13 @@ type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export)
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
 /// a tie, the format listed later wins.
-const FORMATS: [TextFormat; 13] = [
+const FORMATS: [TextFormat; 15] = [
     ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", Writer::Hand, zone::is_typical, zone::read),
     ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
     ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
+    ("Kea configuration", Writer::Hand, super::kea::is_typical, super::kea::read),
+    ("udhcpd.conf", Writer::Hand, super::udhcpd::is_typical, super::udhcpd::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
     ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),

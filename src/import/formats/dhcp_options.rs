@@ -20,10 +20,11 @@ pub(super) const WINS_SERVERS: u16 = 44;
 pub(super) const NODE_TYPE: u16 = 46;
 pub(super) const NETBIOS_SCOPE: u16 = 47;
 pub(super) const LEASE: u16 = 51;
+pub(super) const REQUEST_LIST: u16 = 55;
 pub(super) const SEARCH_LIST: u16 = 119;
 /// The code of Microsoft's NetBIOS vendor option. The value `NETBIOS_OFF` disables NetBIOS
 /// (KB313314).
-const NETBIOS: u16 = 1;
+pub(super) const NETBIOS: u16 = 1;
 const NETBIOS_OFF: u32 = 2;
 /// The maximum number of scopes per DHCP server. The limit keeps parsing fast, because the scopes
 /// are searched linearly for each line.
@@ -35,6 +36,42 @@ pub(super) const CLASS_OPTION_IGNORED: LineIssue =
 /// The warning for a superscope or a shared network.
 pub(super) const SHARED_NETWORK_SPLIT: LineIssue =
     LineIssue::warning("subnets that share a physical network are simulated as separate networks");
+
+/// Returns the code of a relevant option from its name in dhcpd, dhclient and Kea.
+pub(super) fn by_name(name: &str) -> Option<u16> {
+    Some(match name {
+        "routers" => ROUTERS,
+        "domain-name-servers" => DNS_SERVERS,
+        "domain-name" => DOMAIN,
+        "vendor-encapsulated-options" => VENDOR_OPTIONS,
+        "netbios-name-servers" => WINS_SERVERS,
+        "netbios-node-type" => NODE_TYPE,
+        "netbios-scope" => NETBIOS_SCOPE,
+        "dhcp-parameter-request-list" => REQUEST_LIST,
+        "domain-search" => SEARCH_LIST,
+        _ => return None,
+    })
+}
+
+/// Converts the bytes of an option, written in hexadecimal, to the values that
+/// [`OptionFacts::set`] parses. The bytes may be separated by colons or spaces.
+pub(super) fn values_of_hex(code: u16, text: &str) -> LineResult<Vec<String>> {
+    let groups = text.trim().trim_start_matches("0x").split([':', ' ']);
+    let even = groups.map(|it| format!("{}{it}", "0".repeat(it.len() % 2)));
+    let digits = String::from_iter(even);
+    let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(digits.as_bytes());
+    let bytes = bytes.map_err(|_| "expected hexadecimal bytes")?;
+    Ok(match (code, bytes.as_chunks::<4>()) {
+        (ROUTERS | DNS_SERVERS | WINS_SERVERS, (all, [])) => {
+            all.iter().map(|&it| Ipv4Addr::from(it).to_string()).collect()
+        }
+        (DOMAIN | NETBIOS_SCOPE, _) => {
+            vec![String::from_utf8_lossy(&bytes).trim_end_matches('\0').into()]
+        }
+        (VENDOR_OPTIONS, _) => vec![digits],
+        _ => vec![format!("0x{digits}")],
+    })
+}
 
 impl OptionFacts {
     /// Sets the DHCP option `code` from its textual `values`. `vendor` is the option's vendor
@@ -88,20 +125,33 @@ impl OptionFacts {
 }
 
 impl Export {
-    /// Returns the DHCP server on `machine`, adding it if necessary.
+    /// Returns the Windows DHCP server on `machine`, adding it if necessary.
     pub(super) fn dhcp_server(
         &mut self,
         line: ExportLine,
         machine: Option<&MachineRef>,
     ) -> LineResult<&mut DhcpServerFact> {
         let at = self.cite(line);
-        let new = || DhcpServerFact { at, server: machine.cloned(), ..Default::default() };
+        let (server, software) = (machine.cloned(), Some("windows"));
+        let new = || DhcpServerFact { at, server: server.clone(), software, ..Default::default() };
         let place = find_or_insert(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
         Ok(&mut self.dhcp[place])
     }
 }
 
 impl DhcpServerFact {
+    /// Creates the server that a whole configuration file describes.
+    pub(super) fn of_file(export: &Export, software: &'static str) -> DhcpServerFact {
+        DhcpServerFact { at: export.cite_file(), software: Some(software), ..Default::default() }
+    }
+
+    /// Returns a new stand-in address for the host `name`, or for the server itself.
+    pub(super) fn stand_in(&mut self, name: Option<String>) -> Ipv4Addr {
+        let address = Ipv4Addr::from_bits(self.stand_ins.len() as u32 + 1);
+        self.stand_ins.push((address, name));
+        address
+    }
+
     /// Adds a scope, even if one with the same addresses exists. Duplicates are reported when the
     /// facts are merged.
     pub(super) fn add_scope(&mut self, at: Citation, subnet: Prefix) -> LineResult<&mut ScopeFact> {
@@ -115,8 +165,14 @@ impl DhcpServerFact {
 
     /// Returns the most recently added scope that contains `address`.
     pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> LineResult<&mut ScopeFact> {
-        let scope = self.scopes.iter_mut().rfind(|scope| scope.subnet.contains(address));
-        scope.ok_or("no scope in the file contains this address".into())
+        let index = self.scope_index(address)?;
+        Ok(&mut self.scopes[index])
+    }
+
+    /// Returns the index of the scope that [`DhcpServerFact::scope_of`] returns.
+    pub(super) fn scope_index(&self, address: Ipv4Addr) -> LineResult<usize> {
+        let index = self.scopes.iter().rposition(|scope| scope.subnet.contains(address));
+        index.ok_or("no scope in the file contains this address".into())
     }
 
     /// Adds a reservation, and returns its options.

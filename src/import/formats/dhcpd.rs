@@ -1,61 +1,84 @@
 //! Parses the `dhcpd.conf` of ISC's DHCP server (dhcpd.conf(5), dhcp-options(5)).
 //!
-//! Statements end in `;` and blocks are enclosed in braces. A block's options apply to everything
-//! in it, regardless of their position.
+//! Statements end in `;` and blocks are enclosed in braces. The order of precedence is host, class,
+//! pool, subnet. Each of these brings along the blocks that enclose it, except those that also
+//! enclose the client's subnet. Within a block the later statement wins, and of two classes the
+//! earlier one.
 
-use super::dhcp_options::CLASS_OPTION_IGNORED;
+use super::dhcp_expression::{Classes, is_of_vendor};
+use super::dhcp_policy::{ALWAYS, Condition, ConditionId, Policy, Pool, Rule, Setting};
 use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
-use super::{dhcp_options as code, fields};
-use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use super::{dhcp_leases, dhcp_options as code, fields};
+use crate::facts::{DhcpServerFact, Export, MachineRef};
+use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;
-const OPTIONS: [(&str, u16); 8] = [
-    ("routers", code::ROUTERS),
-    ("domain-name-servers", code::DNS_SERVERS),
-    ("domain-name", code::DOMAIN),
-    ("vendor-encapsulated-options", code::VENDOR_OPTIONS),
-    ("netbios-name-servers", code::WINS_SERVERS),
-    ("netbios-node-type", code::NODE_TYPE),
-    ("netbios-scope", code::NETBIOS_SCOPE),
-    ("domain-search", code::SEARCH_LIST),
-];
 /// The keywords of `dhcpd.conf` statements that are recognized but do not affect name resolution. A
 /// statement is matched by its first word, up to the first hyphen.
 const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next \
                       server update use get ping one always boot lease local omapi failover \
-                      subclass spawn set do db dynamic pid site stash adaptive dhcp infinite \
-                      interface match vendor";
+                      set do db dynamic pid site stash adaptive dhcp infinite interface";
 
-/// A statement in `dhcpd.conf`: the words up to the next semicolon, brace or the end of the file.
-struct Statement<'a> {
-    line: ExportLine<'a>,
-    words: Vec<String>,
-    end: Option<char>,
+/// A statement: the text up to the next semicolon, brace or the end of the file. Commas outside
+/// quotes are replaced by spaces.
+pub(super) struct Statement<'a> {
+    pub line: ExportLine<'a>,
+    pub text: String,
+    pub end: Option<char>,
 }
 
-/// The settings collected from a block.
+/// The file as a whole, or a declaration in it. An `if` block is part of the block around it.
 #[derive(Default)]
 struct Block {
-    options: OptionFacts,
-    /// The name of a `host` block.
-    host: String,
-    /// Whether the block matches the Windows vendor class.
-    is_for_windows: bool,
+    /// The block from which this block inherits.
+    parent: Option<usize>,
+    kind: String,
+    name: String,
+    rules: Vec<Rule>,
+    /// The condition of a class's `match if` statement.
+    test: Option<ConditionId>,
+    /// The data expression that selects the subclasses of a class.
+    selector: Option<String>,
+    /// The subclasses of a class, each with its condition and the block that holds its options.
+    subclasses: SortedSet<(ConditionId, usize)>,
+    /// The `allow` (`true`) and `deny` statements of a pool, without their first word.
+    permits: Vec<(bool, Vec<String>)>,
+    has_fixed_address: bool,
 }
 
-struct DhcpdConf<'a> {
+/// The position of a statement.
+#[derive(Copy, Clone)]
+struct Context {
+    block: usize,
+    /// The conjunction of the enclosing `if` conditions.
+    when: ConditionId,
+    depth: usize,
+}
+
+struct DhcpdConf<'a, 'e> {
     ahead: std::vec::IntoIter<Statement<'a>>,
-    /// The names of the option spaces that a `vendor-option-space` statement selects. Only options
-    /// in these spaces are sent to clients.
-    sent: SortedSet<String>,
+    policy: Policy<'a>,
+    blocks: Vec<Block>,
+    /// The block of each class, by name.
+    classes: SortedMap<String, usize>,
+    /// The number of each vendor option space.
+    spaces: SortedMap<String, usize>,
+    /// The codes of the options that the file defines.
     codes: SortedMap<String, u16>,
-    /// The address ranges, resolved at the end because a pool may precede its subnet.
-    ranges: Vec<(ExportLine<'a>, String, String)>,
+    /// The stand-in address of each host name.
+    names: SortedMap<String, Ipv4Addr>,
+    /// The address ranges with their blocks, resolved at the end because a pool may precede its
+    /// subnet.
+    ranges: Vec<(ExportLine<'a>, String, String, usize)>,
+    /// The block of each of the server's scopes.
+    subnets: Vec<usize>,
+    /// The block of each of the server's reservations.
+    hosts: Vec<usize>,
     server: DhcpServerFact,
-    export: &'a mut Export,
+    export: &'e mut Export,
 }
 
 pub(super) fn is_typical(line: &str) -> bool {
@@ -63,35 +86,38 @@ pub(super) fn is_typical(line: &str) -> bool {
         ["option ", "range ", "default-lease-time", "fixed-address", "host ", "shared-network"];
     starts_with_any(line, &first) && line.contains([';', '{'])
         || line.starts_with("subnet ") && line.contains("netmask")
+        || line.starts_with("lease ") && line.ends_with('{')
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
     let all = statements(text);
-    let sending =
-        all.iter().filter(|s| s.words.first().is_some_and(|w| w == "vendor-option-space"));
+    if all.iter().any(dhcp_leases::begins_lease) {
+        return dhcp_leases::read(&all, export);
+    }
     let mut conf = DhcpdConf {
-        sent: sending.filter_map(|statement| statement.words.get(1).cloned()).collect(),
         ahead: all.into_iter(),
-        codes: OPTIONS.iter().map(|&(name, code)| (name.to_string(), code)).collect(),
+        policy: Policy::default(),
+        blocks: vec![Block::default()],
+        classes: SortedMap::new(),
+        spaces: SortedMap::new(),
+        codes: SortedMap::new(),
+        names: SortedMap::new(),
         ranges: Vec::new(),
-        server: DhcpServerFact { at: export.cite_file(), ..Default::default() },
+        subnets: Vec::new(),
+        hosts: Vec::new(),
+        server: DhcpServerFact::of_file(export, "dhcpd"),
         export,
     };
-    let mut whole = Block::default();
-    while let Some(line) = conf.fill(&mut whole, 0) {
+    while let Some(line) = conf.fill(Context { block: 0, when: ALWAYS, depth: 0 }) {
         conf.export.warn(line, "unmatched closing brace".into());
     }
-    for (line, first, last) in conf.ranges {
-        let outcome = address(&first).and_then(|within| {
-            let scope = conf.server.scope_of(within)?;
-            scope.range(&first, &last).map(|range| scope.ranges.push(range))
-        });
-        conf.export.ok_or_warn(line, outcome);
-    }
-    conf.export.dhcp.push(DhcpServerFact { options: whole.options, ..conf.server });
+    conf.evaluate();
+    conf.policy.report(conf.export);
+    conf.export.dhcp.push(conf.server);
 }
 
-fn statements(text: &str) -> Vec<Statement<'_>> {
+/// Splits a file in the syntax of ISC DHCP into statements.
+pub(super) fn statements(text: &str) -> Vec<Statement<'_>> {
     let (mut all, mut open, mut first) = (Vec::new(), String::new(), None);
     // The type in the definition of an option may stand in braces.
     let mut is_definition = false;
@@ -102,9 +128,9 @@ fn statements(text: &str) -> Vec<Statement<'_>> {
             escaped = letter == '\\' && !escaped;
             is_definition |= letter == '=' && open.starts_with("option");
             if !quoted && (letter == ';' || matches!(letter, '{' | '}') && !is_definition) {
-                let (line, words) = (first.take().unwrap_or(line), fields::words(&open));
-                all.push(Statement { line, words, end: Some(letter) });
-                (open, is_definition) = (String::new(), false);
+                let (line, text) = (first.take().unwrap_or(line), std::mem::take(&mut open));
+                all.push(Statement { line, text, end: Some(letter) });
+                is_definition = false;
             } else if first.is_some() || !letter.is_whitespace() {
                 first.get_or_insert(line);
                 open.push(if letter == ',' && !quoted { ' ' } else { letter });
@@ -112,21 +138,24 @@ fn statements(text: &str) -> Vec<Statement<'_>> {
         }
         open.extend(first.map(|_| ' '));
     }
-    all.extend(first.map(|line| Statement { line, words: fields::words(&open), end: None }));
+    all.extend(first.map(|line| Statement { line, text: open, end: None }));
     all
 }
 
-impl<'a> DhcpdConf<'a> {
+impl<'a> DhcpdConf<'a, '_> {
     /// Parses statements up to a closing brace and returns its line, or `None` at the end of the
     /// file.
-    fn fill(&mut self, block: &mut Block, depth: usize) -> Option<ExportLine<'a>> {
+    fn fill(&mut self, context: Context) -> Option<ExportLine<'a>> {
+        // The conditions of the preceding `if` and `elsif` branches.
+        let mut branches = None;
         loop {
-            let Statement { line, words, end } = self.ahead.next()?;
+            let Statement { line, text, end } = self.ahead.next()?;
+            let words = fields::words(&text);
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let outcome = match end {
-                Some('{') => self.block(line, &words, block, depth + 1),
+                Some('{') => self.block(line, &text, &words, context, &mut branches),
                 _ if words.is_empty() => Ok(()),
-                Some(';') => self.statement(line, &words, block),
+                Some(';') => self.statement(line, &text, &words, context),
                 _ => Err("missing semicolon".into()),
             };
             self.export.ok_or_warn(line, outcome);
@@ -149,121 +178,304 @@ impl<'a> DhcpdConf<'a> {
 
     fn block(
         &mut self,
-        line: ExportLine,
+        line: ExportLine<'a>,
+        text: &str,
         head: &[&str],
-        outer: &mut Block,
-        depth: usize,
+        outer: Context,
+        branches: &mut Option<ConditionId>,
     ) -> LineResult {
-        let (scopes, reservations) = (self.server.scopes.len(), self.server.reservations.len());
-        let kind = head.first().unwrap_or(&"").to_lowercase();
-        let mut block = Block { is_for_windows: names_windows(head), ..Default::default() };
-        match (kind.as_str(), head) {
-            _ if depth > NESTING_MAX => return self.skip("blocks are nested too deeply".into()),
+        let kind = text.split(|it: char| !it.is_alphanumeric() && it != '-').next();
+        let kind = kind.unwrap_or_default().to_lowercase();
+        let mut inner = Context { block: self.blocks.len(), depth: outer.depth + 1, ..outer };
+        let (mut parent, scopes) = (outer.block, self.server.scopes.len());
+        let name = head.get(1).unwrap_or(&"").to_string();
+        let declared = match (kind.as_str(), head) {
+            _ if inner.depth > NESTING_MAX => Err("blocks are nested too deeply".into()),
+            ("if" | "elsif" | "else", _) => {
+                inner.block = outer.block;
+                inner.when = self.branch(&kind, text, outer.when, branches);
+                Ok(())
+            }
             ("subnet", [_, network, _, mask]) => {
                 let subnet = address(network).and_then(|network| fields::subnet(network, mask));
                 let at = self.export.cite(line);
-                if let Err(why) = subnet.and_then(|it| self.server.add_scope(at, it).map(drop)) {
-                    return self.skip(why);
-                }
+                let added = subnet.and_then(|it| self.server.add_scope(at, it).map(drop));
+                added.map(|()| self.subnets.push(inner.block))
             }
-            ("host", [_, name]) => block.host = name.to_string(),
-            _ if is_among(&kind, "shared-network group pool class subclass if elsif else") => {}
-            _ if is_among(&kind, "key zone failover on subnet6") => {
-                return self.skip(LineIssue::IRRELEVANT);
+            ("class", [_, _]) => {
+                inner.block = *self.classes.entry(name.clone()).or_insert(inner.block);
+                Ok(())
             }
-            _ => return self.skip("unknown dhcpd.conf block; its contents were skipped".into()),
-        }
-        if self.fill(&mut block, depth).is_none() {
-            self.export.warn(
-                line,
-                LineIssue::warning("the block is not closed; the file may be truncated"),
-            );
-        }
-        if is_among(&kind, "subnet host shared-network group") {
-            return self.inherit_options(head, &block.options, scopes, reservations);
-        } else if block.options == OptionFacts::default() {
-            return Ok(());
-        } else if kind != "pool" && !block.is_for_windows {
-            return Err(CLASS_OPTION_IGNORED);
-        }
-        outer.options = block.options.or(&outer.options);
-        Err(LineIssue::guessed(
-            "the options of this block are assumed to apply to all clients of the enclosing block",
-        ))
-    }
-
-    /// Applies a block's options to the scopes and reservations declared inside the block. `scopes`
-    /// and `reservations` are the indices of the first such scope and reservation.
-    fn inherit_options(
-        &mut self,
-        head: &[&str],
-        options: &OptionFacts,
-        scopes: usize,
-        reservations: usize,
-    ) -> LineResult {
-        let scopes = &mut self.server.scopes[scopes..];
-        let reservations = &mut self.server.reservations[reservations..];
-        for scope in scopes.iter_mut() {
-            scope.options = scope.options.or(options);
-        }
-        match (head, scopes) {
-            (["shared-network", name], [only]) => only.name = Some(name.to_string()),
-            (["shared-network", ..], [_, _, ..]) => return Err(code::SHARED_NETWORK_SPLIT),
-            (_, []) if reservations.is_empty() && *options != OptionFacts::default() => {
-                return Err(CLASS_OPTION_IGNORED);
+            ("subclass", [_, _, value]) => {
+                self.subclass(&name, value, Some(inner.block)).map(|class| parent = class)
             }
-            // Only without a scope; otherwise the reservations inherit the options through it.
-            (_, []) => reservations.iter_mut().for_each(|it| it.options = it.options.or(options)),
+            ("host" | "shared-network" | "group" | "pool", _) => Ok(()),
+            _ if is_among(&kind, "key zone failover on subnet6") => Err(LineIssue::IRRELEVANT),
+            _ => Err("unknown dhcpd.conf block; its contents were skipped".into()),
+        };
+        if let Err(why) = declared {
+            return self.skip(why);
+        }
+        if inner.block == self.blocks.len() {
+            let (parent, kind, name) = (Some(parent), kind.clone(), name.clone());
+            self.blocks.push(Block { parent, kind, name, ..Block::default() });
+        }
+        if self.fill(inner).is_none() {
+            let why = "the block is not closed; the file may be truncated";
+            self.export.warn(line, LineIssue::warning(why));
+        }
+        match (kind.as_str(), &mut self.server.scopes[scopes..]) {
+            ("shared-network", [only]) => only.name = Some(name),
+            ("shared-network", [_, _, ..]) => return Err(code::SHARED_NETWORK_SPLIT),
             _ => {}
         }
         Ok(())
     }
 
-    fn statement(&mut self, line: ExportLine<'a>, words: &[&str], block: &mut Block) -> LineResult {
-        let first = words[0].to_lowercase();
+    /// Returns the condition under which a branch of an `if` statement runs, and adds the branch's
+    /// own test to `earlier`.
+    fn branch(
+        &mut self,
+        kind: &str,
+        text: &str,
+        outer: ConditionId,
+        earlier: &mut Option<ConditionId>,
+    ) -> ConditionId {
+        let rest = text.get(kind.len()..).unwrap_or_default().trim();
+        let rest = rest.strip_prefix("if").filter(|_| kind == "else").unwrap_or(rest);
+        let own = match rest {
+            "" => ALWAYS,
+            test => self.policy.expression(test, &Classes::new()),
+        };
+        let before = earlier.filter(|_| kind != "if");
+        *earlier = Some(self.policy.add(Condition::Any(before.into_iter().chain([own]).collect())));
+        let not_before = before.map_or(ALWAYS, |it| self.policy.add(Condition::Not(it)));
+        self.policy.add(Condition::All(vec![outer, not_before, own]))
+    }
+
+    /// Adds a subclass, which may have its own `block`. Returns the block of its class.
+    fn subclass(&mut self, class: &str, value: &str, block: Option<usize>) -> LineResult<usize> {
+        let index = *self.classes.get(class).ok_or("the class is not declared in this file")?;
+        let condition = match self.blocks[index].selector.as_ref().filter(|it| is_of_vendor(it)) {
+            Some(data) => self.policy.expression(&format!("{data} = \"{value}\""), &Classes::new()),
+            // Subclasses without options of their own are equivalent, and there may be thousands.
+            None => self.policy.unknown(&format!("subclass {class} {block:?}")),
+        };
+        self.blocks[index].subclasses.insert((condition, block.unwrap_or(index)));
+        Ok(index)
+    }
+
+    fn statement(
+        &mut self,
+        line: ExportLine<'a>,
+        text: &str,
+        words: &[&str],
+        context: Context,
+    ) -> LineResult {
+        let (first, block) = (words[0].to_lowercase(), &mut self.blocks[context.block]);
+        let after = |word: &str| text.split_once(word).map_or("", |it| it.1);
+        let mut setting = None;
         match (first.as_str(), &words[1..]) {
             ("option", [name, "code", code, ..]) => {
                 self.codes.insert(name.to_lowercase(), fields::number(code.trim_end_matches('='))?);
             }
-            ("option", [name, values @ ..]) => {
-                let code = match self.codes.get(&name.to_lowercase()) {
-                    None if name.starts_with("netbios-n") => return Err("unknown option".into()),
-                    code => *code.ok_or(LineIssue::IRRELEVANT)?,
-                };
-                let vendor = match name.split_once('.') {
-                    None => "",
-                    Some((space, _)) if self.sent.contains(space) && values == ["2"] => "MSFT",
-                    Some(_) => return Err(LineIssue::IRRELEVANT),
-                };
-                block.options.set(vendor, code, values)?;
+            ("option" | "supersede", [name, values @ ..]) => {
+                setting = Some(self.option(&name.to_lowercase(), values)?);
             }
-            ("default-lease-time", time) => block.options.set("", code::LEASE, time)?,
+            ("vendor-option-space", [name]) => setting = Some(Setting::Space(self.space(name))),
+            ("default-lease-time", time) => setting = Some(Setting::option(code::LEASE, time)?),
             ("range", ["dynamic-bootp", ends @ ..] | ends) => match ends {
                 [first, last] | [first @ last] => {
-                    self.ranges.push((line, first.to_string(), last.to_string()));
+                    self.ranges.push((line, first.to_string(), last.to_string(), context.block));
                 }
                 _ => return Err("a range must have one or two addresses".into()),
             },
             ("fixed-address", reserved) => {
-                for reserved in fields::addresses(reserved)? {
-                    self.server.reserve(self.export.cite(line), reserved, &block.host);
+                block.has_fixed_address = true;
+                for reserved in self.addresses(reserved)? {
+                    let name = &self.blocks[context.block].name;
+                    self.server.reserve(self.export.cite(line), reserved, name);
+                    self.hosts.push(context.block);
                 }
             }
             ("server-identifier" | "local-address", [own]) => {
                 self.server.server = MachineRef::of(own)
             }
-            ("match", condition) if names_windows(condition) => block.is_for_windows = true,
+            ("match", [word, ..]) if *word == "if" || word.starts_with("if(") => {
+                block.test = Some(self.policy.expression(after("if"), &Classes::new()));
+            }
+            ("match", _) => block.selector = Some(after(words[0]).to_string()),
+            ("spawn", _) => {
+                block.selector = Some(after("with").to_string());
+                block.subclasses.insert((self.policy.unknown(text), context.block));
+            }
+            ("subclass", [class, value]) => _ = self.subclass(class, value, None)?,
+            ("allow" | "deny", whom) if block.kind == "pool" => {
+                block
+                    .permits
+                    .push((first == "allow", whom.iter().map(|it| it.to_string()).collect()));
+            }
             ("include", _) => return Err(LineIssue::INCLUDE),
             _ if first.split('-').take(1).any(|part| is_among(part, OTHERS)) => {
                 return Err(LineIssue::IRRELEVANT);
             }
             _ => return Err("unknown dhcpd.conf statement".into()),
         }
+        let rule = setting.map(|it| self.policy.rule(line, context.when, it));
+        self.blocks[context.block].rules.extend(rule);
         Ok(())
+    }
+
+    fn option(&mut self, name: &str, values: &[&str]) -> LineResult<Setting> {
+        let code = match self.codes.get(name).copied().or(code::by_name(name)) {
+            None if name.starts_with("netbios-n") => return Err("unknown option".into()),
+            code => code.ok_or(LineIssue::IRRELEVANT)?,
+        };
+        match (name.split_once('.'), code) {
+            (Some((space, _)), code::NETBIOS) => Setting::in_space(self.space(space), values),
+            (Some(_), _) => Err(LineIssue::IRRELEVANT),
+            // An expression that contains the client's own list can only add to that list.
+            (_, code::REQUEST_LIST) if values.iter().any(|it| it.contains(name)) => {
+                Err(LineIssue::IRRELEVANT)
+            }
+            (_, code::REQUEST_LIST) => {
+                let codes = values.iter().map(|it| fields::number(it));
+                Ok(Setting::Requested(codes.collect::<LineResult<_>>()?))
+            }
+            (_, code::ROUTERS | code::DNS_SERVERS | code::WINS_SERVERS) => {
+                let all = Vec::from_iter(self.addresses(values)?.iter().map(Ipv4Addr::to_string));
+                Setting::option(code, &Vec::from_iter(all.iter().map(String::as_str)))
+            }
+            _ => Setting::option(code, values),
+        }
+    }
+
+    fn space(&mut self, name: &str) -> usize {
+        let next = self.spaces.len();
+        *self.spaces.entry(name.to_lowercase()).or_insert(next)
+    }
+
+    /// Parses a list of addresses and host names. Each name is replaced by a stand-in address.
+    fn addresses(&mut self, words: &[&str]) -> LineResult<Vec<Ipv4Addr>> {
+        let parse = |word: &&str| match fields::dns_name(word) {
+            Ok(name) if name.contains(char::is_alphabetic) => {
+                let known = self.names.entry(name.clone());
+                Ok(*known.or_insert_with(|| self.server.stand_in(Some(name))))
+            }
+            _ => address(word),
+        };
+        words.iter().map(parse).collect()
+    }
+
+    /// Returns the blocks of all classes and subclasses with their conditions, strongest first, and
+    /// the membership condition of each class.
+    fn class_conditions(&mut self) -> (Vec<(ConditionId, usize)>, Classes) {
+        let (mut blocks, mut classes) = (Vec::new(), Classes::new());
+        for (index, class) in self.blocks.iter().enumerate().filter(|it| it.1.kind == "class") {
+            let first = blocks.len();
+            match class.selector {
+                None => blocks.extend(class.test.map(|test| (test, index))),
+                Some(_) => blocks.extend(class.subclasses.iter().map(|&(own, block)| {
+                    let parts = vec![class.test.unwrap_or(ALWAYS), own];
+                    (self.policy.add(Condition::All(parts)), block)
+                })),
+            }
+            let any = Condition::Any(blocks[first..].iter().map(|it| it.0).collect());
+            classes.insert(class.name.clone(), self.policy.add(any));
+        }
+        (blocks, classes)
+    }
+
+    /// Returns the condition under which the `allow` and `deny` statements of a pool admit a client.
+    fn admission(&mut self, pool: usize, classes: &Classes) -> ConditionId {
+        let (mut allowed, mut denied) = (Vec::new(), Vec::new());
+        for (allows, whom) in &self.blocks[pool].permits {
+            let condition = match &Vec::from_iter(whom.iter().map(String::as_str))[..] {
+                ["members", "of", class] => self.policy.member(class, classes),
+                ["known-clients"] | ["known", "clients"] => self.policy.known(),
+                ["unknown-clients"] | ["unknown", "clients"] => {
+                    self.policy.member("UNKNOWN", classes)
+                }
+                ["all" | "unauthenticated", "clients"] => ALWAYS,
+                ["dynamic" | "authenticated", ..] => self.policy.add(Condition::Not(ALWAYS)),
+                other => self.policy.unknown(&other.join(" ")),
+            };
+            if *allows { &mut allowed } else { &mut denied }.push(condition);
+        }
+        if !allowed.is_empty() {
+            let any = self.policy.add(Condition::Any(allowed));
+            denied.push(self.policy.add(Condition::Not(any)));
+        }
+        let refused = self.policy.add(Condition::Any(denied));
+        self.policy.add(Condition::Not(refused))
+    }
+
+    /// Sets the ranges and options of all scopes and reservations. Returns `None` if the
+    /// configuration is too complex to finish.
+    fn evaluate(&mut self) -> Option<()> {
+        let (mut conditional, classes) = self.class_conditions();
+        conditional.reverse();
+        // A host without a fixed address may be in any subnet. Hosts that inherit all their options
+        // from the same block are equivalent.
+        let dynamic = self.blocks.iter().enumerate();
+        let dynamic = dynamic.filter(|(_, it)| it.kind == "host" && !it.has_fixed_address);
+        let sources = dynamic.filter_map(|(host, _)| {
+            ancestors(&self.blocks, host).find(|&it| !self.blocks[it].rules.is_empty())
+        });
+        for block in SortedSet::from_iter(sources).into_iter().filter(|&it| it > 0) {
+            conditional.push((self.policy.unknown_if_dynamic(&format!("host {block}")), block));
+        }
+        let (mut pools, mut admissions) = (vec![Vec::new(); self.subnets.len()], SortedMap::new());
+        for (line, first, last, block) in std::mem::take(&mut self.ranges) {
+            let admits =
+                *admissions.entry(block).or_insert_with(|| self.admission(block, &classes));
+            let outcome = address(&first).and_then(|within| {
+                let index = self.server.scope_index(within)?;
+                let scope = &mut self.server.scopes[index];
+                scope.ranges.push(scope.range(&first, &last)?);
+                pools[index].push((admits, block));
+                Ok(())
+            });
+            self.export.ok_or_warn(line, outcome);
+        }
+        let blocks = &self.blocks;
+        let pool = |subnet: usize, (admits, pool): (ConditionId, usize), host: usize| {
+            let base = Vec::from_iter(ancestors(blocks, subnet));
+            let mut layers =
+                Vec::from_iter(base.iter().rev().map(|&it| (ALWAYS, &*blocks[it].rules)));
+            let all = [(ALWAYS, pool)].into_iter().chain(conditional.iter().copied());
+            for (when, block) in all.chain([(ALWAYS, host)]) {
+                let first = layers.len();
+                let own = ancestors(blocks, block).take_while(|it| !base.contains(it));
+                layers.extend(own.map(|it| (when, &*blocks[it].rules)));
+                layers[first..].reverse();
+            }
+            Pool { admits, tags: Vec::new(), layers }
+        };
+        for ((scope, &subnet), mut own) in
+            self.server.scopes.iter_mut().zip(&self.subnets).zip(pools)
+        {
+            own.dedup();
+            own.extend(own.is_empty().then_some((ALWAYS, subnet)));
+            let own = own.into_iter().map(|it| pool(subnet, it, subnet));
+            scope.options = self.policy.options(own, self.export)?;
+        }
+        for (index, &host) in self.hosts.iter().enumerate() {
+            let scope = self.server.scope_index(self.server.reservations[index].address).ok();
+            let subnet = scope.map_or(0, |it| self.subnets[it]);
+            let mut own = pool(subnet, (ALWAYS, subnet), host);
+            // The subnet's options, which override the global ones, are in another file or belong
+            // to an address that is not resolved yet.
+            own.layers.drain(..usize::from(scope.is_none()));
+            let scope = scope.map(|it| &self.server.scopes[it].options);
+            self.server.reservations[index].options =
+                self.policy.reserved_options(own, scope, self.export)?;
+        }
+        Some(())
     }
 }
 
-fn names_windows(condition: &[&str]) -> bool {
-    let is_denied = condition.iter().any(|word| is_among(word, "not !="));
-    !is_denied && condition.iter().any(|word| word.contains("MSFT"))
+/// Returns `block` and the blocks from which it inherits, innermost first.
+fn ancestors(blocks: &[Block], block: usize) -> impl Iterator<Item = usize> {
+    std::iter::successors(Some(block), |&it| blocks[it].parent)
 }

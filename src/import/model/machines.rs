@@ -2,7 +2,7 @@
 
 use super::network::{ImportedNetwork, ScopedName, comma_list, is_usable};
 use super::records::can_be_written;
-use crate::facts::{Citation, ClientFact, MachineRef, RecordFact, ReservationFact};
+use crate::facts::{Citation, ClientFact, MachineRef, RecordFact};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedSet, sorted_by_key};
@@ -351,14 +351,6 @@ impl ImportedNetwork {
                 (&known.describe_answer(), &known.at),
                 (&answer.describe_answer(), &answer.at),
             ),
-        }
-    }
-
-    pub(super) fn add_reservation(&mut self, fact: &ReservationFact) {
-        let ReservationFact { at, address, name, options } = fact.clone();
-        if is_usable(address) {
-            let by_dhcp = Some(true);
-            self.add_client(&ClientFact { name, options, by_dhcp, ..ClientFact::new(at, address) });
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod clients;
 mod demand;
+mod dhcp;
 mod evidence;
 mod machines;
 mod network;
@@ -60,8 +61,7 @@ impl ImportedNetwork {
         clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
         exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
         self.choose_computer_names();
-        let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);
-        reservations.for_each(|it| self.add_reservation(it));
+        self.add_dhcp_servers(exports);
         // Clients without an address are matched by name.
         clients().filter(|it| it.addresses.is_empty()).for_each(|it| self.add_client(it));
         if !self.has_database && exports.iter().all(|it| it.format != Export::CAPTURE) {

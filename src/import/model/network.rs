@@ -35,6 +35,11 @@ pub(crate) struct ImportedNetwork {
     pub servers: SortedMap<Ipv4Addr, ImportedServer>,
     /// Subnets by network address. Subnets never overlap.
     pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,
+    /// The DHCP servers of all sources, with their stand-in addresses resolved. Empty once their
+    /// scopes have been added to `subnets`.
+    pub dhcp_facts: Vec<DhcpServerFact>,
+    /// The program that each DHCP server runs, if known.
+    pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,
     /// The DNS servers. The first hosts the zones, and the others forward to it.
     pub dns_servers: Vec<Ipv4Addr>,
     pub zones: SortedMap<String, ImportedZone>,

@@ -16,7 +16,7 @@ const OVERLAPPING_SITES_HINT: &str = "if two subnets use the same addresses, imp
 impl ImportedNetwork {
     pub(super) fn add_known_subnets(&mut self, exports: &[Export]) {
         let mut known = Vec::new();
-        for fact in exports.iter().flat_map(|it| &it.dhcp) {
+        for fact in &std::mem::take(&mut self.dhcp_facts) {
             let mut server = None;
             for scope in fact.scopes.iter().filter(|it| it.active) {
                 if !self.add_subnet(scope.subnet, &scope.at) {
@@ -37,6 +37,7 @@ impl ImportedNetwork {
                 if !self.merge_scope(&scope) {
                     let server =
                         *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
+                    self.dhcp_software.extend(fact.software.map(|it| (server, it)));
                     let subnet = self.subnets.get_mut(&scope.subnet.network());
                     subnet.expect("the subnet was just added").dhcp = Some((server, scope));
                 }

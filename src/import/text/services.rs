@@ -65,9 +65,14 @@ impl ImportedNetwork {
     }
 
     pub(super) fn write_scopes(&self, page: &mut TomlWriter) {
-        for (n, (subnet, server, scope)) in self.scopes().enumerate() {
-            if n == 0 {
-                page.heading("DHCP (`reserve` keeps each computer at its current address)");
+        if self.scopes().next().is_some() {
+            page.heading("DHCP (`reserve` keeps each computer at its current address)");
+        }
+        let mut software = self.dhcp_software.clone();
+        for (subnet, server, scope) in self.scopes() {
+            if let Some(software) = software.remove(&server) {
+                page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
+                page.string("software", software);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
             self.write_scope(subnet, scope, page);

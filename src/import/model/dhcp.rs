@@ -1,0 +1,132 @@
+//! Resolves the host names in DHCP configurations, and adds the hosts that have reservations.
+
+use super::network::{ImportedNetwork, is_usable};
+use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact};
+use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
+
+/// The maximum number of DNS aliases that are followed to resolve one name.
+const ALIASES_MAX: usize = 8;
+
+impl ImportedNetwork {
+    pub(super) fn add_dhcp_servers(&mut self, exports: &[Export]) {
+        let facts = || exports.iter().flat_map(|it| &it.dhcp);
+        let reserved = facts().flat_map(|it| &it.reservations).filter(|it| is_usable(it.address));
+        let reserved =
+            SortedMap::from_iter(reserved.filter_map(|it| Some((it.name.clone()?, it.address))));
+        for mut fact in facts().cloned() {
+            self.resolve_stand_ins(&mut fact, &reserved);
+            fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
+            self.dhcp_facts.push(fact);
+        }
+    }
+
+    /// Replaces the stand-in addresses in `fact`. A WINS or DNS server whose name no source resolves
+    /// becomes a host of unknown address. `reserved` maps host names to their reserved addresses.
+    fn resolve_stand_ins(
+        &mut self,
+        fact: &mut DhcpServerFact,
+        reserved: &SortedMap<String, Ipv4Addr>,
+    ) {
+        let names = SortedMap::from_iter(std::mem::take(&mut fact.stand_ins));
+        let mut resolved = SortedMap::new();
+        for (stand_in, name) in &names {
+            let found = name.iter().flat_map(|it| self.resolve_host_name(it, reserved));
+            resolved.insert(*stand_in, Vec::from_iter(found));
+        }
+        for host in &mut fact.reservations {
+            match resolved.get(&host.address).map(|it| it.first()) {
+                Some(Some(address)) => host.address = *address,
+                Some(None) => self.findings.guesses.push(format!(
+                    "{}: the reservation is ignored, because no source resolves its fixed address. \
+                     Add a zone file",
+                    host.at
+                )),
+                None => {}
+            }
+        }
+        fact.reservations.retain(|it| !names.contains_key(&it.address));
+        let mut replace = |options: &mut OptionFacts| {
+            let router = options.router.and_then(|it| resolved.get(&it));
+            options.router = router.map_or(options.router, |it| it.first().copied());
+            for (list, purpose) in [(&mut options.wins, "wins"), (&mut options.dns, "dns")] {
+                let Some(list) = list else { continue };
+                for address in std::mem::take(list) {
+                    let Some(found) = resolved.get_mut(&address) else {
+                        list.push(address);
+                        continue;
+                    };
+                    match &names[&address] {
+                        _ if !found.is_empty() => {}
+                        Some(name) => {
+                            found.push(self.locate(MachineRef::of(name).as_ref(), purpose))
+                        }
+                        None => {
+                            found.push(self.locate(fact.server.as_ref(), "dhcp"));
+                            fact.server = Some(MachineRef::Address(found[0]));
+                        }
+                    }
+                    list.extend(&*found);
+                }
+            }
+        };
+        let scopes = fact.scopes.iter_mut().filter(|it| it.active).map(|it| &mut it.options);
+        for options in scopes.chain(fact.reservations.iter_mut().map(|it| &mut it.options)) {
+            replace(options);
+            options.alternatives.iter_mut().for_each(|it| replace(&mut it.options));
+        }
+    }
+
+    /// Returns the addresses of a host name: those in its DNS zone, or else the address of the
+    /// computer that has its first label as name.
+    fn resolve_host_name(
+        &self,
+        name: &str,
+        reserved: &SortedMap<String, Ipv4Addr>,
+    ) -> Vec<Ipv4Addr> {
+        let mut name = name;
+        for _ in 0..ALIASES_MAX {
+            let mut splits = name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
+            let record = splits.find_map(|(own, zone)| self.zones.get(zone)?.records.get(own));
+            let Some((_, data)) = record else { break };
+            match data.first().filter(|it| it.parse::<Ipv4Addr>().is_err()) {
+                Some(target) => name = target,
+                None => return data.iter().filter_map(|it| it.parse().ok()).collect(),
+            }
+        }
+        let computer = MachineRef::of(name).and_then(MachineRef::name);
+        Vec::from_iter(computer.and_then(|it| reserved.get(&it).copied().or(self.address_of(&it))))
+    }
+
+    /// Adds a reserved host. Its own options become manual settings on top of its lease.
+    ///
+    /// Manual settings cannot take anything away from a lease. A host that receives less than the
+    /// rest of its scope is therefore configured entirely by hand.
+    fn add_reservation(&mut self, fact: &ReservationFact, server: &DhcpServerFact) {
+        let ReservationFact { at, address, name, mut options } = fact.clone();
+        if !is_usable(address) {
+            return;
+        }
+        let scope = server.scopes.iter().rfind(|it| it.active && it.subnet.contains(address));
+        let lease = scope.map(|it| it.options.or(&server.options)).unwrap_or_default();
+        let is_reduced = |own: &Option<Vec<Ipv4Addr>>, lease: &Option<Vec<Ipv4Addr>>| {
+            let both = own.as_ref().zip(lease.as_ref());
+            both.is_some_and(|(own, all)| own != all && own.iter().all(|it| all.contains(it)))
+        };
+        let is_manual = is_reduced(&options.wins, &lease.wins)
+            || is_reduced(&options.dns, &lease.dns)
+            || options.domain.as_deref() == Some("")
+            || (options.netbios, lease.netbios) == (Some(true), Some(false));
+        if is_manual {
+            options = options.or(&OptionFacts { alternatives: Vec::new(), ..lease });
+            options.domain.take_if(|it| it.is_empty());
+            options.dns.take_if(|it| it.is_empty());
+            self.findings.guesses.push(format!(
+                "{at}: {address} receives fewer options than its scope, so the scenario configures \
+                 it statically"
+            ));
+        }
+        let by_dhcp = Some(!is_manual);
+        self.add_client(&ClientFact { name, options, by_dhcp, ..ClientFact::new(at, address) });
+    }
+}
