@@ -50,7 +50,7 @@ def dhcpd(rng):
         simple += ["exists vendor-class-identifier", "exists user-class"]
         if depth or rng.random() < 0.6:
             return rng.choice(simple)
-        return rng.choice([f"not ({test(1)})", f"({test(1)}) and ({test(1)})", f"({test(1)}) or ({test(1)})"])
+        return rng.choice([f"not ({test(1)})", f"(({test(1)}) and ({test(1)}))", f"(({test(1)}) or ({test(1)}))"])
 
     def settings(depth=0):
         lines = []
@@ -195,3 +195,6 @@ def kea(rng):
     lines = json.dumps({"Dhcp4": level(server)}, indent=1).splitlines()
     comments = [""] * 20 + [" // a comment", ' # a "comment', " /* a {\n comment */"]
     return "".join(f"{line}{rng.choice(comments)}\n" for line in lines), HOSTS
+
+
+GENERATORS = {"dhcpd": dhcpd, "dnsmasq": dnsmasq, "kea": kea}

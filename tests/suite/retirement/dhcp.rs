@@ -6,7 +6,8 @@ use crate::support::files::read_file;
 use crate::support::runs::{run_default, try_load};
 use std::net::Ipv4Addr;
 use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
-use winstorm_import::{ImportedScenario, anonymize, formats};
+use winstorm_import::anonymous::anonymize;
+use winstorm_import::{ImportedScenario, formats};
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NodeType;
 
