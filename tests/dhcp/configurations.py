@@ -118,10 +118,11 @@ def dnsmasq(rng):
         lines.append(f"dhcp-range={first}10.{n}.0.100,10.{n}.0.149,255.255.255.0")
         second = f"dhcp-range=tag:{rng.choice(['v0', '!v1', 'lab'])},set:x{n},10.{n}.0.150,10.{n}.0.199,255.255.255.0"
         lines += maybe(rng, 0.3, second)
+        lines += maybe(rng, 0.2, f"dhcp-range=set:x{n},10.{n}.0.0,static,255.255.255.0")
         tags.append(f"x{n}")
     for name, subnet, mac in HOSTS:
         sets = rng.choice(["", "set:h1,", "set:h2,", "set:h1,set:h2,"])
-        lines.append(f"dhcp-host={mac},{sets}{name},10.{subnet}.0.{rng.choice([50, 110])}")
+        lines.append(f"dhcp-host={mac},{sets}{name},{reserved_address(rng, subnet)}")
     for n in range(rng.randint(0, 2)):
         lines.append(f"tag-if=set:t{n},{needs(rng.randint(1, 2))}".rstrip(","))
         tags += [f"t{n}"] * 2

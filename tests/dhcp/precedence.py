@@ -88,7 +88,8 @@ def host_label(address):
 
 def imported(text, address, name):
     """Returns the settings that the scenario `text` gives to the reserved host `name`, or else to
-    the clients of the subnet of `address`, and the keys whose values it marks as guessed."""
+    the clients of the subnet of `address`, and whether the scenario may complete or drop its DNS
+    settings."""
     scenario = tomllib.loads(text)
     hosts = scenario["host"]
 
@@ -110,7 +111,7 @@ def imported(text, address, name):
         labels(dns.get("servers", lease.get("dns", []))),
         dns.get("domain", lease.get("domain")),
     )
-    return settings, ["dns", "domain"] if is_guessed else []
+    return settings, is_guessed or not host.get("dhcp")
 
 
 def differences(software, seed, links):
@@ -132,12 +133,16 @@ def differences(software, seed, links):
                 return
             real = offered(offer[1])
             try:
-                ours, guessed = imported(scenario, offer[0], name)
+                ours, is_adjusted = imported(scenario, offer[0], name)
             except KeyError as error:
                 yield f"the scenario lacks {error}"
                 return
-            # A host that receives no DNS settings gets guessed ones, which are marked as such.
-            if any(real[key] != ours[key] and not (key in guessed and not real[key]) for key in real):
+            # DNS resolves short names only with both a server and a domain. If a host lacks either,
+            # the scenario guesses the missing one and says so, or omits both.
+            if is_adjusted and not (real["dns"] and real["domain"]):
+                is_omitted = not ours["dns"] and not ours["domain"]
+                ours |= {key: real[key] for key in ("dns", "domain") if is_omitted or not real[key]}
+            if real != ours:
                 yield f"{name or 'a client'} at {offer[0]}:\n  real     {real}\n  imported {ours}"
     finally:
         server.kill()

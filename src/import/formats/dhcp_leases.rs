@@ -17,8 +17,8 @@ const OTHERS: &str = "renew rebind expire filename server-name medium bootp defa
 /// A `lease` block.
 #[derive(Default)]
 struct Lease {
-    /// What a later lease must share to replace this one: the client's interface, or the address
-    /// in a server's file.
+    /// The client's interface, or the address in a server's file. A later lease with the same key
+    /// replaces this one.
     key: String,
     client: ClientFact,
     mask: Option<String>,

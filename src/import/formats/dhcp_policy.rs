@@ -27,7 +27,7 @@ const STEPS_MAX: u64 = 100_000_000;
 /// NetBIOS option of each space.
 const SPACE_KEY: usize = 1 << 16;
 /// The tag of a client that has a reserved address.
-pub(super) const RESERVED: &str = " reserved";
+const RESERVED: &str = " reserved";
 
 /// The index of a condition in a [`Policy`].
 pub(super) type ConditionId = usize;
@@ -95,12 +95,12 @@ pub(super) struct Policy<'a> {
 /// The clients to which a setting was found to apply.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
-    Nobody,
+    Unused,
     Others,
     Typical,
 }
 
-/// One plausible client of a pool, and the result of evaluating the rules for it.
+/// A plausible client of a pool, and the result of evaluating the rules for it.
 #[derive(Default)]
 struct Case {
     pool: usize,
@@ -178,7 +178,7 @@ impl<'a> Policy<'a> {
     }
 
     pub(super) fn rule(&mut self, line: ExportLine<'a>, when: ConditionId, what: Setting) -> Rule {
-        self.settings.push((line, what, Reach::Nobody));
+        self.settings.push((line, what, Reach::Unused));
         Rule { when, setting: self.settings.len() - 1 }
     }
 
@@ -236,15 +236,22 @@ impl<'a> Policy<'a> {
         Some(options)
     }
 
-    /// Returns the options in which a reserved host differs from the `scope` that contains it.
+    /// Returns the options in which a reserved host differs from the `scope` that contains it. The
+    /// host uses only the first of `pools` that admits it.
     pub(super) fn reserved_options(
         &mut self,
-        mut pool: Pool,
+        mut pools: Vec<Pool>,
         scope: Option<&OptionFacts>,
         export: &Export,
     ) -> Option<OptionFacts> {
-        pool.tags.push(RESERVED);
-        let own = self.options([pool], export)?;
+        let mut is_open = ALWAYS;
+        for pool in &mut pools {
+            let is_refused = self.add(Condition::Not(pool.admits));
+            pool.admits = self.add(Condition::All(vec![is_open, pool.admits]));
+            is_open = self.add(Condition::All(vec![is_open, is_refused]));
+            pool.tags.push(RESERVED);
+        }
+        let own = self.options(pools, export)?;
         let Some(scope) = scope else { return Some(own) };
         let changed = difference(&own, scope);
         let lease = own.lease.filter(|_| own.lease != scope.lease);
@@ -267,7 +274,7 @@ impl<'a> Policy<'a> {
                     "the setting applies only to a client class or pool whose members are unknown; \
                      it is treated as an alternative"
                 }
-                Reach::Nobody => "the setting applies to no computer in the subnets of this file",
+                Reach::Unused => "the setting applies to no computer in the subnets of this file",
             };
             export.warn(line, LineIssue::warning(why));
         }

@@ -469,7 +469,7 @@ impl<'a> DhcpdConf<'a, '_> {
             own.layers.drain(..usize::from(scope.is_none()));
             let scope = scope.map(|it| &self.server.scopes[it].options);
             self.server.reservations[index].options =
-                self.policy.reserved_options(own, scope, self.export)?;
+                self.policy.reserved_options(vec![own], scope, self.export)?;
         }
         Some(())
     }

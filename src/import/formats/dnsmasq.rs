@@ -493,13 +493,19 @@ impl<'a> DnsmasqConf<'a> {
         for (fact, host) in self.server.reservations.iter().zip(&self.hosts) {
             let scope = self.server.scope_index(fact.address).ok();
             let ranges = scope.into_iter().flat_map(|it| &of_scope[it]);
-            let range = ranges.min_by_key(|it| {
+            // The host uses the range that contains its address, or a static one, or any other.
+            let order = |it: &(ConditionId, usize)| {
                 leased(it).map_or(1, |it| 2 * u8::from(!it.contains(&fact.address)))
+            };
+            let ranges = winstorm_base::sorted_by_key(ranges.copied(), order);
+            let no_range = ranges.is_empty().then_some(None);
+            let own = ranges.into_iter().map(Some).chain(no_range).map(|range| {
+                let mut own = pool(range, fact.address);
+                own.tags.extend(&host.tags);
+                own.layers.push((ALWAYS, host.lease.as_slice()));
+                own
             });
-            let mut own = pool(range.copied(), fact.address);
-            own.tags.extend(&host.tags);
-            own.layers.push((ALWAYS, host.lease.as_slice()));
-            all.push(policy.reserved_options(own, scope.map(|it| &all[it]), export)?);
+            all.push(policy.reserved_options(own.collect(), scope.map(|it| &all[it]), export)?);
         }
         Some(all)
     }

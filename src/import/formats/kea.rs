@@ -388,7 +388,7 @@ impl<'j> KeaConf<'j> {
             let own = Pool { admits: ALWAYS, ..pool(&mut self.policy, scope, within, Some(host)) };
             let scope = scope.map(|it| &self.server.scopes[it].options);
             self.server.reservations[host].options =
-                self.policy.reserved_options(own, scope, export)?;
+                self.policy.reserved_options(vec![own], scope, export)?;
         }
         Some(())
     }

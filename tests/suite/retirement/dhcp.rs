@@ -5,8 +5,8 @@ use crate::support::assert_contains;
 use crate::support::files::read_file;
 use crate::support::runs::{run_default, try_load};
 use std::net::Ipv4Addr;
-use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
 use winstorm_import::anonymous::anonymize;
+use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};
 use winstorm_import::{ImportedScenario, formats};
 use winstorm_wire::CodePage;
 use winstorm_wire::name_service::NodeType;
@@ -151,6 +151,15 @@ fn a_dhcpd_host_keeps_the_options_of_the_blocks_around_it() {
         subnet 10.2.0.0 netmask 255.255.255.0 {{ range 10.2.0.100 10.2.0.199; }}"
     ));
     assert_eq!(wins(&export.dhcp[0].reservations[0].options), "10.9.0.1");
+}
+
+#[test]
+fn a_dnsmasq_host_uses_the_first_range_that_admits_it() {
+    let export = read(&format!(
+        "dhcp-range=tag:lab,set:x,10.1.0.200,10.1.0.209,255.255.255.0\n{RANGE}\
+        dhcp-option=tag:x,44,10.9.0.1\ndhcp-host=press,10.1.0.50"
+    ));
+    assert_eq!(export.dhcp[0].reservations[0].options.wins, None);
 }
 
 #[test]
