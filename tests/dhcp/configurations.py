@@ -144,8 +144,12 @@ def kea(rng):
         key = rng.choice([{"code": code}, {"name": ISC_NAMES[code]}])
         return key | data | dict(maybe(rng, 0.1, ("always-send", True)))
 
+    # Classes are weak, so they decide only where the other levels have few options.
+    most = rng.choice([0, 1, 2])
+
     def level(keys):
-        keys["option-data"] = [option(*it) for it in options(rng, 2)]
+        is_class = "name" in keys and "subnet4" not in keys
+        keys["option-data"] = [option(*it) for it in options(rng, 3 if is_class else most)]
         return dict(shuffled(rng, list(keys.items())))
 
     def test(names, depth=0):

@@ -37,6 +37,20 @@ struct Subnet<'j> {
     pools: Vec<((Ipv4Addr, Ipv4Addr), Level<'j>)>,
 }
 
+/// The stages at which a client joins classes, in order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    BuiltIn,
+    /// A reservation outside shared networks assigns the class.
+    Assigned,
+    Tested,
+    /// The test of the class depends on whether the client has a reservation.
+    TestedLate,
+    /// A reservation in a shared network assigns the class.
+    AssignedLate,
+    Required,
+}
+
 struct Class {
     /// The condition under which the class's test or name matches a client.
     test: ConditionId,
@@ -49,9 +63,8 @@ struct KeaConf<'j> {
     policy: Policy<'static>,
     members: Classes,
     classes: SortedMap<&'j str, Class>,
-    /// The classes that need not be required, in the order in which a client joins them. The flag
-    /// is `true` for a class that depends on whether the client has a reservation.
-    automatic: Vec<(bool, &'j str)>,
+    /// The classes that need not be required, in the order of their definition.
+    automatic: Vec<(Stage, &'j str)>,
     /// The names that `option-def` gives to option 1 in [`VENDOR_SPACE`].
     netbios_names: SortedSet<&'j str>,
     /// The shared networks. The first stands for none.
@@ -239,8 +252,8 @@ impl<'j> KeaConf<'j> {
                 late.insert(name);
             }
             if class["only-if-required"] != true && class["only-in-additional-list"] != true {
-                let place = if is_built_in { 0 } else { self.automatic.len() };
-                self.automatic.insert(place, (late.contains(name), name));
+                let tested = if late.contains(name) { Stage::TestedLate } else { Stage::Tested };
+                self.automatic.push((if is_built_in { Stage::BuiltIn } else { tested }, name));
             }
             let rules = self.rules(class, export);
             self.classes.insert(name, Class { test, rules });
@@ -357,13 +370,16 @@ impl<'j> KeaConf<'j> {
             let levels = [network, subnet.map_or(&none, |it| &it.own), own.unwrap_or(&none)];
             let host = host.map(|it| &self.hosts[it]);
             let tags = host.map(|it| it.1.clone()).unwrap_or_default();
-            let stage = |late| self.automatic.iter().filter(move |it| it.0 == late).map(|it| &it.1);
-            let required = levels.iter().flat_map(|it| &it.required);
-            let joined = stage(false).map(|it| (it, false)).chain(tags.iter().map(|it| (it, true)));
-            let joined = joined.chain(stage(true).chain(required).map(|it| (it, false)));
-            let mut layers = Vec::from_iter(joined.filter_map(|(name, is_assigned)| {
+            let is_shared = subnet.is_some_and(|it| it.network > 0);
+            let assigned = if is_shared { Stage::AssignedLate } else { Stage::Assigned };
+            let required =
+                levels.iter().flat_map(|it| &it.required).map(|&it| (Stage::Required, it));
+            let joined = self.automatic.iter().copied().chain(required);
+            let joined = joined.chain(tags.iter().map(|&it| (assigned, it)));
+            let joined = winstorm_base::sorted_by_key(joined, |it| it.0).into_iter();
+            let mut layers = Vec::from_iter(joined.filter_map(|(stage, name)| {
                 let class = self.classes.get(name)?;
-                Some((if is_assigned { ALWAYS } else { class.test }, &*class.rules))
+                Some((if stage == assigned { ALWAYS } else { class.test }, &*class.rules))
             }));
             layers.push((ALWAYS, global));
             layers.reverse();
