@@ -37,9 +37,9 @@ struct Subnet<'j> {
     pools: Vec<((Ipv4Addr, Ipv4Addr), Level<'j>)>,
 }
 
-/// The stages at which a client joins classes, in order.
+/// The phases in which a client joins classes, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum Phase {
     BuiltIn,
     /// A reservation outside shared networks assigns the class.
     Assigned,
@@ -64,7 +64,7 @@ struct KeaConf<'j> {
     members: Classes,
     classes: SortedMap<&'j str, Class>,
     /// The classes that need not be required, in the order of their definition.
-    automatic: Vec<(Stage, &'j str)>,
+    automatic: Vec<(Phase, &'j str)>,
     /// The names that `option-def` gives to option 1 in [`VENDOR_SPACE`].
     netbios_names: SortedSet<&'j str>,
     /// The shared networks. The first stands for none.
@@ -252,8 +252,8 @@ impl<'j> KeaConf<'j> {
                 late.insert(name);
             }
             if class["only-if-required"] != true && class["only-in-additional-list"] != true {
-                let tested = if late.contains(name) { Stage::TestedLate } else { Stage::Tested };
-                self.automatic.push((if is_built_in { Stage::BuiltIn } else { tested }, name));
+                let tested = if late.contains(name) { Phase::TestedLate } else { Phase::Tested };
+                self.automatic.push((if is_built_in { Phase::BuiltIn } else { tested }, name));
             }
             let rules = self.rules(class, export);
             self.classes.insert(name, Class { test, rules });
@@ -371,15 +371,15 @@ impl<'j> KeaConf<'j> {
             let host = host.map(|it| &self.hosts[it]);
             let tags = host.map(|it| it.1.clone()).unwrap_or_default();
             let is_shared = subnet.is_some_and(|it| it.network > 0);
-            let assigned = if is_shared { Stage::AssignedLate } else { Stage::Assigned };
+            let assigned = if is_shared { Phase::AssignedLate } else { Phase::Assigned };
             let required =
-                levels.iter().flat_map(|it| &it.required).map(|&it| (Stage::Required, it));
+                levels.iter().flat_map(|it| &it.required).map(|&it| (Phase::Required, it));
             let joined = self.automatic.iter().copied().chain(required);
             let joined = joined.chain(tags.iter().map(|&it| (assigned, it)));
             let joined = winstorm_base::sorted_by_key(joined, |it| it.0).into_iter();
-            let mut layers = Vec::from_iter(joined.filter_map(|(stage, name)| {
+            let mut layers = Vec::from_iter(joined.filter_map(|(phase, name)| {
                 let class = self.classes.get(name)?;
-                Some((if stage == assigned { ALWAYS } else { class.test }, &*class.rules))
+                Some((if phase == assigned { ALWAYS } else { class.test }, &*class.rules))
             }));
             layers.push((ALWAYS, global));
             layers.reverse();
