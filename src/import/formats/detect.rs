@@ -4,7 +4,7 @@ use super::evidence::Sample;
 use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::{
-    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, ldb, lmhosts, named_conf, netsh, samba_dns, smb_conf, tdb, wins_dat, winsdmp, zone,
+    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, udhcpd, ldb, lmhosts, named_conf, netsh, samba_dns, smb_conf, tdb, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;
@@ -128,6 +128,8 @@ const FORMATS: &[TextFormat] = &[
     ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
     ("named.conf", Writer::Hand, named_conf::is_typical, named_conf::read),
     ("samba-tool DNS listing", Writer::Command, samba_dns::is_typical, samba_dns::read),
+    ("Kea configuration", Writer::Hand, kea::is_typical, kea::read),
+    ("udhcpd.conf", Writer::Hand, udhcpd::is_typical, udhcpd::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
     ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),

@@ -36,6 +36,11 @@ pub(crate) struct ImportedNetwork {
     pub servers: SortedMap<Ipv4Addr, ImportedServer>,
     /// Subnets by network address. Subnets never overlap.
     pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,
+    /// The DHCP servers of all sources, with their stand-in addresses resolved. Empty once their
+    /// scopes have been added to `subnets`.
+    pub dhcp_facts: Vec<DhcpServerFact>,
+    /// The program that each DHCP server runs, if known.
+    pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,
     /// The DNS servers. The first hosts the zones, and the others forward to it.
     pub dns_servers: Vec<Ipv4Addr>,
     /// The program on the first DNS server, if a source shows it, as a value of a scenario's
