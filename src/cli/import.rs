@@ -24,8 +24,6 @@ use winstorm_wire::CodePage;
 
 /// The length in bytes above which the path to the imported folders is omitted from file names.
 const SHOWN_PATH_LEN_MAX: usize = 12;
-/// Number of leading bytes needed to recognize a capture.
-const MAGIC_LEN: u64 = traffic::MAGIC_LEN;
 
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  winstorm import --server 10.0.0.2 monday.pcapng dhcp.txt \
@@ -195,7 +193,7 @@ fn read_sources(
 /// Parses the file at `path` as an export called `name`, or returns `None` if it is a capture.
 fn read_export(path: &Path, name: &str, page: CodePage) -> io::Result<Option<Export>> {
     let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-    file.by_ref().take(MAGIC_LEN).read_to_end(&mut bytes)?;
+    file.by_ref().take(traffic::MAGIC_LEN).read_to_end(&mut bytes)?;
     if traffic::is_traffic_file(&bytes) {
         return Ok(None);
     }

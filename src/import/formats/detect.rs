@@ -4,7 +4,8 @@ use super::evidence::Sample;
 use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::{
-    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, udhcpd, ldb, lmhosts, named_conf, netsh, samba_dns, smb_conf, tdb, wins_dat, winsdmp, zone,
+    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, ldb, lmhosts,
+    named_conf, netsh, samba_dns, smb_conf, tdb, udhcpd, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;

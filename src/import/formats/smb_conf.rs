@@ -5,9 +5,7 @@ use super::fields;
 use super::fields::{address, is_among, starts_with_any};
 use super::lines::{LineIssue, LineResult, lines};
 use super::smb_server::{SmbServer, flag};
-use crate::facts::{
-    Citation, ClientFact, Export, HostFileKind, HostSettings,
-};
+use crate::facts::{Citation, ClientFact, Export, HostFileKind, HostSettings};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, unique_in_order};
 use winstorm_wire::{CodePage, Suffix};
