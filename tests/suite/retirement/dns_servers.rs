@@ -181,7 +181,7 @@ fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
     let dhcp = "subnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.10 10.0.0.99;
                 option domain-name-servers 10.1.0.53; option domain-name \"corp.example\"; }";
     let all = [exports(&[dhcp, ZONE]), Export::from_traffic(&seen, CodePage::DEFAULT)].concat();
-    assert_contains(&scenario(&all), &["dns = { servers = [] }"]);
+    assert_contains(&scenario(&all), &["dns.servers = []"]);
     let text = "title = 'lease'\nduration = '20min'\nsubnet.lan = '10.1.0.0/24'
         host.pc = { on = 'lan', profile = 'w10', dhcp = true, dns.servers = [] }
         step = [{ at = '10min', lookup = { host = 'pc', name = 'ERP#20', by = 'sockets' } }]

@@ -217,7 +217,7 @@ fn resolv_conf_decides_the_servers_and_suffixes() {
     let files = |text| outcomes(&with(text), "bench")[0];
     assert_eq!(files("nameserver 10.0.0.2\nsearch lab.example corp.example"), Fine);
     assert_eq!(files("nameserver 10.0.0.2\nsearch corp.example\ndomain lab.example"), NotFound);
-    assert_eq!(files("nameserver 192.0.2.53\nnameserver 10.0.0.2\nsearch corp.example"), NotFound);
+    assert_eq!(files("nameserver 8.8.8.8\nnameserver 10.0.0.2\nsearch corp.example"), NotFound);
     let stub = with("nameserver 127.0.0.53\nsearch .");
     assert_contains(&stub, &["a local resolver hides the real DNS servers"]);
     assert_contains(entry(&stub, "bench"), &["dns.domain = \"corp.example\"  # guessed"]);

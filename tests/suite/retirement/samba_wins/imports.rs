@@ -101,7 +101,7 @@ fn only_a_static_record_with_a_version_is_sent() {
 fn a_substituted_operating_system_is_a_caveat_and_keeps_its_wins_server() {
     let mut export = file(CONTROLLER);
     let zone = "$ORIGIN globalnames.\n@ IN SOA dc1.corp.example. a.corp.example. 1 1 1 1 1\n\
-                @ IN NS dc1.corp.example.\nfiles IN CNAME nas.corp.example.\n";
+                @ IN NS dc1.corp.example.\nfiles [AGE:3636304] 1200 CNAME nas.corp.example.\n";
     export.clients[0].options.dns = Some(vec![[10, 7, 9, 1].into()]);
     let text = scenario(&[export, file(zone)]);
     assert_contains(&text, &["software = \"samba-ad\""]);
@@ -121,7 +121,7 @@ fn a_name_that_the_server_took_from_dns_is_no_host_and_is_lost_with_wins() {
     let text = scenario(&exports);
     assert_contains(&text, &["software = \"nmbd\"", "name = \"ARCHIVE#20\", addresses"]);
     assert!(!text.contains("[host.archive]"), "{text}");
-    let plan =
-        try_load(&text, &["vary.plan=switch-off"]).unwrap_or_else(|errors| panic!("{errors}"));
+    let without_dns = ["vary.plan=switch-off", "host.host-1.dns.smb_order=['netbios']"];
+    let plan = try_load(&text, &without_dns).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(run_default(&plan).impact.expect("an impact").cut_off, 1, "{text}");
 }
