@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
-    run_keeping_world, threads,
+    run_keeping_world, threads, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
@@ -132,6 +132,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
 
     let stopped = || signals.received().is_some();
     explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
+    weigh_guesses(&plan, &mut result, &stopped).map_err(report_fatal)?;
     let failure = result.first_failure();
     let diagnosis = failure.and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
     // If the user interrupts the diagnosis, the result is still printed.

@@ -6,18 +6,20 @@ use winstorm_scenario::metrics::impact::ImpactKind::{
     Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower,
 };
 use winstorm_scenario::metrics::impact::{
-    AdverseEffect, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed, PairOutcome,
+    AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
+    PairOutcome,
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
 use winstorm_scenario::{
     CompletedLookup, GroupRef, HostRef, NamesWanted, PerformsLookups, Plan, PropagationDelay,
+    WorkloadPlan,
 };
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
 
 /// The maximum number of affected hosts that an impact report lists by name. If more hosts are
 /// affected, the report names only their scenario entry.
-const NAMED_MAX: usize = 3;
+pub(super) const NAMED_MAX: usize = 3;
 
 /// The time for which cached answers can hide the effect of a change. This is the typical lifetime
 /// of an entry in a server's cache plus its lifetime in a client's cache.
@@ -30,6 +32,8 @@ pub(super) struct ImpactCollector {
     /// The time by which the last step has taken effect on every host.
     settled: SimTime,
     needs: SortedMap<(GroupRef, NetbiosName), TrackedNeed>,
+    /// The hosts that had no address when they last took part in a lookup before the change.
+    without_address: SortedSet<HostRef>,
 }
 
 #[derive(Default)]
@@ -37,6 +41,8 @@ struct TrackedNeed {
     before: LookupPeriod,
     after: LookupPeriod,
     is_evaluated: bool,
+    /// The strongest evidence among the workloads that look up the name.
+    evidence: Option<Evidence>,
     baselines: SortedMap<HostRef, HostBaseline>,
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
@@ -52,6 +58,8 @@ struct TrackedNeed {
 struct HostBaseline {
     asked: u64,
     has_found: bool,
+    /// Whether the latest lookup found no address.
+    is_failing: bool,
     took_ns: Option<u64>,
 }
 
@@ -66,10 +74,15 @@ struct HostHarm {
 
 impl ImpactCollector {
     pub(crate) fn new(plan: &Plan) -> Option<ImpactCollector> {
-        let (since, mut needs) = (plan.impact_since?, SortedMap::new());
+        let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedNeed>::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
-        for workload in plan.workloads.iter().map(|it| &it.workload) {
+        for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
+            let evidence = match observed_in {
+                Some(source) => Evidence::Observed(source.clone()),
+                None if *is_estimated => Evidence::Guessed,
+                None => Evidence::Configuration,
+            };
             let host = |host: &HostRef| &plan.hosts[host.index()];
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
                 let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
@@ -77,7 +90,10 @@ impl ImpactCollector {
                     hosts.iter().any(|it| host(it).computer != name.text_in(plan.code_page))
                 });
                 let group = host(&hosts[0]).group;
-                needs.extend(others.map(|&name| ((group, name), TrackedNeed::default())));
+                for &name in others {
+                    let known = &mut needs.entry((group, name)).or_default().evidence;
+                    *known = known.take().into_iter().chain([evidence.clone()]).min();
+                }
             }
         }
         let steps = plan.steps.iter();
@@ -85,7 +101,23 @@ impl ImpactCollector {
             steps.filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
         let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
-        Some(ImpactCollector { since, settled, needs })
+        Some(ImpactCollector { since, settled, needs, without_address: SortedSet::new() })
+    }
+
+    /// Records whether the client and the target of a lookup before the change have an address.
+    pub(crate) fn check_addresses(
+        &mut self,
+        ended: &CompletedLookup<'_>,
+        lacks_address: impl Fn(HostRef) -> bool,
+    ) {
+        if ended.lookup.ended < self.since {
+            for host in [ended.lookup.client, ended.lookup.target].map(HostRef) {
+                match lacks_address(host) {
+                    true => self.without_address.insert(host),
+                    false => self.without_address.remove(&host),
+                };
+            }
+        }
     }
 
     pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
@@ -117,7 +149,16 @@ impl ImpactCollector {
             SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
         let (since_ns, caveats) = (self.since.0, plan.impact_caveats.clone());
         let is_estimated = super::caveats::has_estimated_workload(plan);
-        let mut impact = Impact { since_ns, caveats, is_estimated, ..Impact::default() };
+        let hosts_without_address = self.without_address.len() as u64;
+        let mut impact = Impact {
+            since_ns,
+            caveats,
+            is_estimated,
+            unread: plan.impact_unread.clone(),
+            has_unweighed_guesses: !plan.impact_guesses.is_empty(),
+            health: Health { hosts_without_address, ..Health::default() },
+            ..Impact::default()
+        };
         let visible = self.settled + CACHE_MASKING_TIME;
         if end < visible {
             let caveat = "the run is too short: caches or leases may hide failures until";
@@ -135,7 +176,12 @@ impl ImpactCollector {
                 after: tracked.after,
                 is_judged: tracked.is_evaluated,
                 worst,
+                evidence: tracked.evidence.unwrap_or_default(),
+                uncertain: Vec::new(),
             };
+            impact.health.pairs += tracked.baselines.len() as u64;
+            impact.health.failing_pairs +=
+                tracked.baselines.values().filter(|it| it.is_failing).count() as u64;
             for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
                 touched.insert(host);
                 cut_off.extend((own.harm <= Elsewhere).then_some(host));
@@ -172,6 +218,7 @@ impl TrackedNeed {
         let past = self.baselines.entry(HostRef(ended.lookup.client)).or_default();
         past.asked += 1;
         past.has_found |= is_right;
+        past.is_failing = ended.lookup.answer == LookupResult::Failed;
         past.took_ns = took.or(past.took_ns);
         self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
     }

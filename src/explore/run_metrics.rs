@@ -101,6 +101,11 @@ impl RunMetrics {
         }
         if let Some(impact) = &mut self.impact {
             impact.looked_up(&self.plan, ended);
+            impact.check_addresses(ended, |host| {
+                let address = || run.world.host(host.id()).address();
+                self.on.get(host.index()) == Some(&Some(true))
+                    && (address().is_unspecified() || address().is_link_local())
+            });
         }
         self.losses.record_lookup(lookup, SLOW_AFTER);
         let outage = self.lookups.record(lookup);

@@ -3,6 +3,7 @@
 
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
 use super::fingerprint::role_of;
+use super::guesses::weigh_guesses;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
 use std::fmt;
@@ -292,6 +293,10 @@ fn run_one(
     if on && seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED {
         explain_impact(&plan, &mut result, &options.stopped)
             .map_err(|error| SweepError::Build(error.to_string()))?;
+        if seed == *options.seeds.start() {
+            weigh_guesses(&plan, &mut result, &options.stopped)
+                .map_err(|error| SweepError::Build(error.to_string()))?;
+        }
         on = result.impact.is_none() || !(options.stopped)();
     }
     if !on {

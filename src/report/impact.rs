@@ -1,6 +1,7 @@
 //! The impact table, which shows the hosts that cannot reach a name after a change. The same table
 //! is written to the terminal, the page, CSV and JSON.
 
+use super::certainty::{self, basis, gaps, settled_by};
 use super::format::{clock, duration, escape, grouped, pluralize, sorted_by_key, unique_in_order};
 use super::html::{Html, Markup, td};
 use super::limits::Limits;
@@ -8,7 +9,7 @@ use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
-use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, NameNeed};
+use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, NameNeed, Unread};
 
 /// The maximum number of rows per setting on the page. `impact.csv` has all rows.
 const PAGE_ROWS_MAX: usize = 300;
@@ -49,6 +50,20 @@ pub(super) struct ImpactLine {
     lookup_after_s: Option<f64>,
     lookup_before_s: Option<f64>,
     cause: String,
+    /// `observed`, `configuration` or `guessed`.
+    basis: &'static str,
+    /// The source in which the lookup was observed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    observed_in: Option<String>,
+    uncertain: bool,
+    /// The worst other effect that the change has if a guess is wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_effect: Option<ImpactKind>,
+    /// The alternative that gives `other_effect`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    other_if: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settled_by: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_estimated: bool,
     /// The investigated cause, as data.
@@ -79,6 +94,12 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
                 lookup_after_s: need.after.took_ns.map(seconds),
                 lookup_before_s: need.before.took_ns.map(seconds),
                 cause: explanation(effect, &[need]) + &root_cause(&[need]),
+                basis: basis(need),
+                observed_in: certainty::observed_in(need).map(String::from),
+                uncertain: !need.uncertain.is_empty(),
+                other_effect: need.uncertain.first().map(|it| it.other),
+                other_if: need.uncertain.first().map(|it| it.condition.clone()),
+                settled_by: settled_by(need),
                 root_cause: need.cause().cloned(),
             }));
         }
@@ -86,8 +107,32 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     lines
 }
 
+/// The result of one setting as a whole, for JSON output.
+#[derive(Serialize)]
+pub(super) struct ImpactSummary {
+    plan: String,
+    summary: String,
+    conclusive: bool,
+    healthy_before: bool,
+    unread: Vec<Unread>,
+    caveats: Vec<String>,
+}
+
+/// Returns the result of each setting as a whole.
+pub(super) fn summaries(all: &Impacts) -> Vec<ImpactSummary> {
+    let summary = |(plan, impact): &(String, Impact)| ImpactSummary {
+        plan: plan.clone(),
+        summary: outcome(impact, true),
+        conclusive: impact.is_conclusive(),
+        healthy_before: impact.health.is_good(),
+        unread: impact.unread.clone(),
+        caveats: impact.caveats.clone(),
+    };
+    all.iter().map(summary).collect()
+}
+
 /// Returns the header and all rows as text cells.
-pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
+pub(super) fn cells(all: &Impacts) -> Vec<[String; 16]> {
     let head = [
         "plan",
         "effect",
@@ -99,11 +144,18 @@ pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
         "lookup_after_s",
         "lookup_before_s",
         "cause",
+        "basis",
+        "observed_in",
+        "uncertain",
+        "other_effect",
+        "other_if",
+        "settled_by",
     ];
     let rows = lines(all).into_iter().map(|line| {
         let line = serde_json::json!(line);
         head.map(|column| match &line[column] {
             serde_json::Value::Number(number) => number.to_string(),
+            serde_json::Value::Bool(flag) => flag.to_string(),
             other => other.as_str().unwrap_or_default().into(),
         })
     });
@@ -132,6 +184,7 @@ fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
         ImpactKind::NotAsked => {
             "only caches were asked since the last change, or the name owner is down".into()
         }
+        ImpactKind::Unaffected => "most likely resolves as before".into(),
         ImpactKind::FailedBefore => format!("no answer or a wrong answer ({now})"),
         ImpactKind::Slower if needs[0].before.always_failed() => {
             "never resolved, and now takes longer to fail".into()
@@ -175,7 +228,14 @@ fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     for (kind, needs) in impact.findings() {
         let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));
         let code = needs[0].cause().map(|it| &it.code);
-        let key = (kind, needs[0].is_of_domain, hosts, explanation(kind, &needs), code);
+        let key = (
+            kind,
+            needs[0].is_of_domain,
+            hosts,
+            explanation(kind, &needs),
+            code,
+            certainty::note(needs[0]),
+        );
         match *places.entry(key).or_insert(joined.len()) {
             place if place < joined.len() => joined[place].1.push(needs),
             _ => joined.push((kind, vec![needs])),
@@ -187,13 +247,10 @@ fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
 
 fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
     let (needs, all) = (&names[0], || names.iter().flatten());
-    let what = match kind {
-        ImpactKind::NotFound => "not found",
-        ImpactKind::Elsewhere => "misdirected",
-        ImpactKind::Interrupted => "interrupted",
-        ImpactKind::Slower => "slower",
-        ImpactKind::FailedBefore => "already failing",
-        ImpactKind::NotAsked => "untested",
+    let what = match (certainty::effect(kind), needs[0].uncertain.is_empty()) {
+        (effect, true) => effect.into(),
+        _ if kind == ImpactKind::Unaffected => "uncertain".into(),
+        (effect, false) => format!("uncertain (likely {effect})"),
     };
     let after = |at: u64| match seconds(at.saturating_sub(since_ns)) {
         ..60.0 => "immediately".into(),
@@ -210,17 +267,26 @@ fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
     let hosts = listed(needs.iter().map(|it| affected_hosts(it)).collect(), most);
     let count: u64 = needs.iter().map(|it| it.hosts()).sum();
     [
-        what.into(),
+        what,
         listed(names.iter().map(|needs| needs[0].name.clone()).collect(), most),
         if needs.len() > 1 { format!("{} ({hosts})", pluralize(count, "host")) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
-        explanation(kind, needs) + &root_cause(&names.concat()),
+        format!(
+            "{}{} [{}]",
+            explanation(kind, needs),
+            root_cause(&names.concat()),
+            certainty::note(needs[0])
+        ),
     ]
 }
 
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
-    let figure = |n: u64| if impact.lookups == 0 { "inconclusive".into() } else { grouped(n) };
+    let figure = |n: u64| match n {
+        _ if impact.lookups == 0 => "inconclusive".into(),
+        0 if !impact.is_conclusive() => "0 (inconclusive)".into(),
+        _ => grouped(n),
+    };
     let names = impact.names_lost() as u64;
     [
         plan.clone() + estimate_mark(impact),
@@ -228,20 +294,6 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
         figure(names),
         figure(impact.slowed),
     ]
-}
-
-/// Returns one line of text for each distinct caveat. If a caveat applies to only some of the
-/// settings, its line names those settings.
-fn caveats(all: &Impacts) -> Vec<String> {
-    let line = |caveat: &String| {
-        let affected = all.iter().filter(|(_, it)| it.caveats.contains(caveat));
-        match Vec::from_iter(affected.map(|(plan, _)| &**plan)) {
-            plans if plans.len() < all.len() => format!("Warning ({}): {caveat}", plans.join(", ")),
-            _ => format!("Warning: {caveat}"),
-        }
-    };
-    let distinct = unique_in_order(all.iter().flat_map(|(_, impact)| &impact.caveats));
-    distinct.into_iter().map(line).collect()
 }
 
 /// Summarizes an impact in a sentence. If `has_names` is set, the sentence lists the first few
@@ -276,7 +328,12 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
     let slowed = &[ImpactKind::Interrupted, ImpactKind::Slower][..];
     let mut text = match (impact.lookups, impact.cut_off, impact.slowed) {
         (0, ..) => return "INCONCLUSIVE: no lookup tested the change".into(),
-        (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "lookup")),
+        (lookups, 0, 0) if impact.is_conclusive() => {
+            format!("nothing breaks in {}", pluralize(lookups, "lookup"))
+        }
+        (lookups, 0, 0) => {
+            format!("inconclusive: no new failure in {}", pluralize(lookups, "lookup"))
+        }
         (_, 0, n) => format!("{} slowed or interrupted", count_hosts(n, slowed)),
         (_, n, others) => {
             let verb = if n == 1 { "loses" } else { "lose" };
@@ -294,7 +351,7 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
         let n = names(kind).len() as u64;
         text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n, "name"))));
     }
-    text + estimate_mark(impact)
+    text + &gaps(impact) + estimate_mark(impact)
 }
 
 fn estimate_mark(impact: &Impact) -> &'static str {
@@ -304,7 +361,7 @@ fn estimate_mark(impact: &Impact) -> &'static str {
 /// Returns the settings in the order in which the terminal and the page list them.
 fn worst_first(all: &Impacts) -> Vec<(String, Impact)> {
     sorted_by_key(all.iter().cloned(), |(_, it)| {
-        Reverse((it.cut_off, it.names_lost(), it.slowed, it.lookups == 0))
+        Reverse((it.cut_off, it.names_lost(), it.names_uncertain(), it.slowed, it.lookups == 0))
     })
 }
 
@@ -314,6 +371,15 @@ fn title((plan, impact): &(String, Impact)) -> String {
     format!("{plan}after {}: {}", clock(seconds(impact.since_ns)), outcome(impact, false))
 }
 
+/// Appends a warning if the network is unhealthy before the change. It belongs at the top of a
+/// summary, because it puts everything else in doubt.
+pub(super) fn health(out: &mut String, all: &Impacts, style: Style) {
+    if let Some(warning) = certainty::ill_health(all) {
+        *out +=
+            &format!("      {}\n", style.paint(Paint::Open, &hanging(&warning, 6, style.width)));
+    }
+}
+
 /// Appends the impact of each setting, and the caveats, to the text summary of a run or sweep.
 pub(super) fn text(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
     let all = &worst_first(all);
@@ -321,7 +387,7 @@ pub(super) fn text(out: &mut String, all: &Impacts, limits: Limits, style: Style
         true => tables(out, all, limits, style),
         false => sentences(out, all, limits, style),
     }
-    for (index, caveat) in caveats(all).iter().enumerate() {
+    for (index, caveat) in certainty::warnings(all).iter().enumerate() {
         let gap = if index == 0 { "\n" } else { "" };
         *out += &format!("{gap}{}\n", style.paint(Paint::Open, &hanging(caveat, 2, style.width)));
     }
@@ -427,7 +493,8 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
     }
     let all = &worst_first(all);
     page.heading("What breaks");
-    caveats(all).iter().for_each(|caveat| page.paragraph("inconclusive", caveat));
+    let warnings = certainty::ill_health(all).into_iter().chain(certainty::warnings(all));
+    warnings.for_each(|caveat| page.paragraph("inconclusive", &caveat));
     if all.len() > 1 {
         let class =
             |one: &(String, Impact), n| if n == 1 && one.1.cut_off > 0 { "t fail" } else { "t" };
@@ -442,9 +509,10 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
             let [what, names, who, since, takes, why] = row;
             let class = match kind {
                 ImpactKind::NotFound | ImpactKind::Elsewhere => "t fail",
-                ImpactKind::Interrupted | ImpactKind::Slower | ImpactKind::NotAsked => {
-                    "t inconclusive"
-                }
+                ImpactKind::Interrupted
+                | ImpactKind::Slower
+                | ImpactKind::NotAsked
+                | ImpactKind::Unaffected => "t inconclusive",
                 ImpactKind::FailedBefore => "t soft",
             };
             let names = Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names)));

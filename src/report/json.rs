@@ -6,7 +6,7 @@
 //! that was never measured is `null`. `faults`, `timeline`, `notes`, `warnings`, `why` and `swarm`
 //! are omitted if empty.
 
-use super::impact::{self, ImpactLine};
+use super::impact::{self, ImpactLine, ImpactSummary};
 use super::timeline::{TimelineEntry, entries};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
@@ -52,6 +52,9 @@ struct RunSummary<'a> {
     /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
+    /// The result of the impact analysis as a whole, for each setting.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    impact_summary: Vec<ImpactSummary>,
 }
 
 /// The JSON form of one occurrence of a fault. `hit` describes the affected hosts.
@@ -121,6 +124,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
             .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
+        impact_summary: impact::summaries(&result.impacts()),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
         warnings: &result.warnings,

@@ -9,6 +9,7 @@
 
 mod canvas;
 mod causes;
+mod certainty;
 mod chart;
 mod command;
 mod diagnosis;

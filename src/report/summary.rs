@@ -53,7 +53,8 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
 }
 
 fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Style) -> String {
-    let mut out = headline(result, extras, style);
+    let (mut out, impacts) = (headline(result, extras, style), result.impacts());
+    super::impact::health(&mut out, &impacts, style);
     if let Some(missing) = missing(result) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
     }
@@ -78,7 +79,7 @@ fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Sty
         (false, true) => all_metrics(&mut out, result, limits, style),
         (false, false) => key_metrics(&mut out, result, limits, style),
     }
-    super::impact::text(&mut out, &result.impacts(), limits, style);
+    super::impact::text(&mut out, &impacts, limits, style);
     out.push('\n');
     files(&mut out, &extras.files, limits, style);
     if !limits.verbose {

@@ -13,7 +13,7 @@ use super::required_plugins::check_required_plugins;
 use super::source::ScenarioSource;
 use super::source_paths::is_replaced;
 use super::variants::VariantChecker;
-use super::vary::{Axis, axes, base, combinations, combined};
+use super::vary::{Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses};
 use crate::plugins::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -84,6 +84,10 @@ fn load_checked(
     (plan.notes, plan.text) = (diagnostics.notes(), text + &String::from_iter(included));
     let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
+    // An alternative may conflict with an override. That is reported when it is simulated.
+    if overrides.is_empty() {
+        variants.check_guesses(&root, &mut diagnostics);
+    }
     variants.check_small(&root, &mut diagnostics);
     variants.check_kb(&root, &mut diagnostics);
     let (texts, files) = (variants.no_errors.clone(), files.take());
@@ -102,6 +106,35 @@ impl Plan {
         self.reload(|old| !is_replaced(old, overrides), overrides)
     }
 
+    /// Builds the plan in which some guesses are replaced by alternatives. Each item of `chosen`
+    /// holds an index into [`Plan::impact_guesses`] and the index of one of that guess's
+    /// alternatives. The new plan has no guesses and no source.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors that the alternatives cause together with this plan's overrides.
+    ///
+    /// # Panics
+    ///
+    /// Panics if an index is out of range.
+    pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
+        let ScenarioSource { root, texts, files, .. } = &*self.source;
+        let (plugins, mut errors) = (self.plugins(), texts.clone());
+        let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
+        let changed = chosen.iter().try_fold(without_guesses(root), |root, &(guess, index)| {
+            apply(plugins.vocabulary(), &root, &axes[guess].variants[index])
+        });
+        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
+        let plan = changed
+            .and_then(|root| check_expansion(plugins, &root).map(|()| root))
+            .map_err(|error| errors.add(error))
+            .map(|root| {
+                check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
+                plan_of(plugins, &root, Vec::new(), &mut errors, &read_file)
+            });
+        plan.ok().filter(|_| errors.is_empty()).ok_or(errors)
+    }
+
     /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the
     /// previous value. Returns `None` if the scenario is invalid without `old`.
     pub fn inverse_of(&self, old: &str) -> Option<String> {
@@ -118,10 +151,10 @@ impl Plan {
     ) -> Result<Plan, Diagnostics> {
         let ScenarioSource { texts, picks, files, .. } = &*self.source;
         let texts = &texts.sources;
-        let unknown = || "the scenario did not read this file".to_string();
-        let read_file = |file: &str| files.get(file).cloned().ok_or_else(unknown);
+        let read_file = |file: &str| files.get(file).cloned().ok_or_else(not_read);
         let read_included = |file: &str| {
-            let found = texts.included.iter().find(|(path, _)| path == file).ok_or_else(unknown)?;
+            let found =
+                texts.included.iter().find(|(path, _)| path == file).ok_or_else(not_read)?;
             Ok((file.into(), found.1.text.clone()))
         };
         let kept = texts.overrides.iter().chain(picks).filter(|old| keeps(old));
@@ -130,6 +163,10 @@ impl Plan {
         load_checked(self.plugins(), path, text, &overrides, &[], &read_file, &read_included)
             .map(|(plan, ..)| plan)
     }
+}
+
+fn not_read() -> String {
+    "the scenario did not read this file".into()
 }
 
 /// Checks a document in which a syntax error or an unreadable included file has left gaps.

@@ -88,6 +88,16 @@ impl Normalizer<'_> {
             match (entry.key.as_str(), &mut entry.node.value) {
                 ("vary", Toml::Table(axes)) => self.paths(axes, true),
                 ("small", Toml::Table(changes)) => self.paths(changes, false),
+                ("impact", Toml::Table(impact)) => {
+                    let guesses = impact.entries.iter_mut().filter(|it| it.key == "guess");
+                    for guess in guesses.flat_map(|it| it.node.items_mut()) {
+                        if let Toml::Table(guess) = &mut guess.value
+                            && let Some(alternatives) = guess.inner_mut("alternatives")
+                        {
+                            self.alternatives(alternatives);
+                        }
+                    }
+                }
                 ("kb", Toml::Table(kb)) => {
                     let lists =
                         kb.entries.iter_mut().filter(|it| it.key == "cure" || it.key == "harm");
@@ -135,16 +145,21 @@ impl Normalizer<'_> {
             } else if !are_axes {
                 self.value(&mut entry.node, &position);
             } else if let Toml::Table(alternatives) = &mut entry.node.value {
-                for alternative in &mut alternatives.entries {
-                    if let Toml::Table(changes) = &mut alternative.node.value {
-                        self.paths(changes, false);
-                    }
-                }
+                self.alternatives(alternatives);
             } else {
                 expand_ranges(&mut entry.node, &position.kinds, &mut expanded, self.out);
                 if let Toml::List(values) = &mut entry.node.value {
                     values.iter_mut().for_each(|value| self.value(value, &position));
                 }
+            }
+        }
+    }
+
+    /// Normalizes a table of named alternatives.
+    fn alternatives(&mut self, alternatives: &mut Table) {
+        for alternative in &mut alternatives.entries {
+            if let Toml::Table(changes) = &mut alternative.node.value {
+                self.paths(changes, false);
             }
         }
     }

@@ -15,6 +15,7 @@ use super::types::{BundlePlan, ImpactGuess, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
 use crate::metrics::Note;
+use crate::metrics::impact::Unread;
 use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -64,6 +65,8 @@ pub struct Plan {
     pub impact_caveats: Vec<String>,
     /// The guesses on which the impact analysis rests.
     pub impact_guesses: Vec<ImpactGuess>,
+    /// The input that was not read or not checked, which the impact analysis therefore ignores.
+    pub impact_unread: Vec<Unread>,
     /// The settings that a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

@@ -3,8 +3,9 @@
 //! This module depends on no other part of the scenario language, so that every part can use it.
 
 pub use winstorm_base::DurationRange;
-use winstorm_base::index_type;
+use winstorm_base::{SortedSet, index_type};
 use winstorm_sim::HostId;
+use winstorm_wire::{NetbiosName, Suffix};
 
 index_type!(
     /// An index into [`super::WorldPlan::hosts`].
@@ -139,6 +140,21 @@ pub struct ImpactGuess {
     pub unknown: String,
     /// The file or command that would settle the guess.
     pub settled_by: String,
-    /// The other possibilities. Each is a list of `path=value` overrides.
-    pub alternatives: Vec<Vec<String>>,
+    /// The hosts whose lookups the guess concerns, in ascending order.
+    pub hosts: Vec<HostRef>,
+    /// The names whose lookups the guess concerns, with the suffix `<00>`.
+    pub names: SortedSet<NetbiosName>,
+    /// The other possibilities, which [`Plan::with_alternatives`](super::Plan::with_alternatives)
+    /// applies. Each name completes the phrase "the result differs if".
+    pub alternatives: Vec<VaryValue>,
+}
+
+impl ImpactGuess {
+    /// Returns whether the guess concerns the lookups of `name` by `host`. A guess that lists
+    /// neither hosts nor names concerns all lookups.
+    pub fn concerns(&self, host: HostRef, name: NetbiosName) -> bool {
+        self.hosts.is_empty() && self.names.is_empty()
+            || host.index_in(&self.hosts).is_some()
+            || self.names.contains(&name.with_suffix(Suffix::WORKSTATION))
+    }
 }

@@ -9,7 +9,9 @@ use super::document::{Item, Span, Table, override_value};
 use super::expansion_limits::check_expansion;
 use super::lower::ReadFile;
 use super::paths::{put, split_assignment};
-use super::vary::{Variant, apply, axes, base, combinations, combined, small};
+use super::vary::{
+    Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
+};
 use super::vary_ranges::VALUES_MAX;
 use crate::plugins::Plugins;
 use std::cell::LazyCell;
@@ -17,6 +19,9 @@ use std::cell::LazyCell;
 /// The maximum number of combinations of varied values. Each combination is checked as a whole
 /// scenario.
 const COMBINATIONS_MAX: usize = 1000;
+/// The maximum number of alternatives of all guesses together. Each is checked as a whole scenario,
+/// and costs one more run.
+const GUESS_ALTERNATIVES_MAX: usize = 64;
 /// The number of hosts above which loading a scenario takes seconds.
 ///
 /// To save time, the variants of a larger scenario are validated against its scaled-down version,
@@ -82,6 +87,18 @@ impl VariantChecker<'_> {
                 Ok(changed) => new_errors(&changed).into_iter().for_each(|e| out.add(relocate(e))),
                 Err(error) => out.add(error.note(&with)),
             }
+        }
+    }
+
+    /// Checks each alternative of each guess.
+    pub(crate) fn check_guesses(&self, root: &Table, out: &mut Diagnostics) {
+        let axes = guess_axes(self.plugins.vocabulary(), root, &mut out.emptied());
+        let all = Vec::from_iter(axes.iter().flat_map(|axis| &axis.variants));
+        if let Some(beyond) = all.get(GUESS_ALTERNATIVES_MAX) {
+            let message = format!("guesses can have at most {GUESS_ALTERNATIVES_MAX} alternatives");
+            out.refuse(beyond.span, message, "let one alternative change several hosts");
+        } else if !all.is_empty() {
+            self.check_each(&without_guesses(root), all.into_iter(), out);
         }
     }
 

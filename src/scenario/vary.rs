@@ -144,6 +144,37 @@ pub(crate) fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics)
     axes
 }
 
+/// Reads the alternatives of each `[[impact.guess]]` entry as one axis, and reports structural
+/// errors to `out`.
+pub(crate) fn guess_axes(
+    vocabulary: &Vocabulary,
+    root: &Table,
+    out: &mut Diagnostics,
+) -> Vec<Axis> {
+    let mut axes = Vec::new();
+    for guess in root.inner("impact").items("guess").iter().map(Item::keys) {
+        if let Some(node) = guess.get("alternatives").filter(|it| it.keys().entries.is_empty()) {
+            let hint = "write alternatives.\"it is old\" = { \"host.press.profile\" = \"nt40\" }";
+            out.refuse(node.span, "expected a table with at least one alternative", hint);
+        }
+        let name = guess.text("unknown").unwrap_or_default();
+        let all = guess.inner("alternatives").entries.iter();
+        let variants = all.filter_map(|entry| alternative(vocabulary, name, entry, out)).collect();
+        axes.push(Axis { name: name.into(), variants });
+    }
+    axes
+}
+
+/// Returns a copy of the document to which the alternatives of guesses can be applied. The copy has
+/// neither variations nor guesses.
+pub(crate) fn without_guesses(root: &Table) -> Table {
+    let mut base = base(root);
+    if let Some(impact) = base.inner_mut("impact") {
+        impact.remove("guess");
+    }
+    base
+}
+
 fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant {
     let value = bare_value(node);
     Variant {

@@ -22,6 +22,8 @@ pub struct WorkloadPlan {
     pub background: Option<String>,
     /// Whether the workload is a guess rather than an observation.
     pub is_estimated: bool,
+    /// The source in which the workload was observed, such as the name of a capture file.
+    pub observed_in: Option<String>,
 }
 
 /// A recurring activity of client hosts.

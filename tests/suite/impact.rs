@@ -197,7 +197,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
     );
     for text in [output, read("out/office/report.html")] {
         for part in [
-            "as-it-is, after 00:20:00: nothing breaks",
+            "as-it-is, after 00:20:00: inconclusive: no new failure",
             "up to 6 hosts per run lose some of 4 names",
             "client-{1..5}",
             "6.75 s",

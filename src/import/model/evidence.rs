@@ -104,7 +104,7 @@ impl ImportedNetwork {
     /// Records a contradiction for each name that has a different address in DNS than in NetBIOS.
     /// Such a DNS record may be out of date, which causes harm once DNS is the only name service.
     pub(super) fn find_stale_records(&mut self) {
-        let mut stale = Vec::new();
+        let (mut stale, asked, mut simulated) = (Vec::new(), self.looked_up_labels(), 0);
         for (label, (address, at)) in self.host_names() {
             let holder = self.primary_address(address);
             let is_other =
@@ -112,6 +112,7 @@ impl ImportedNetwork {
             let records = self.dns_records_for_label(&label);
             for (by, data) in records.filter(|it| it.1.iter().all(is_other)) {
                 let (name, data) = (label.to_uppercase(), comma_list(data));
+                simulated += usize::from(asked.contains(&label));
                 stale.push(format!(
                     "{name} is {address} in NetBIOS ({at}), but {data} in DNS ({by}); both are \
                      kept"
@@ -119,6 +120,11 @@ impl ImportedNetwork {
             }
         }
         self.findings.conflicts.extend(stale);
+        self.findings.simulated_conflicts = simulated;
+    }
+
+    fn looked_up_labels(&self) -> SortedSet<String> {
+        self.demands.iter().flat_map(|it| &it.names).map(|it| self.dns_label(it)).collect()
     }
 
     /// Returns the names that only WINS knows and that no workload looks up.
@@ -126,9 +132,7 @@ impl ImportedNetwork {
     /// Static mappings are listed first, because an administrator who entered one must have needed
     /// the name at some point.
     fn unevaluated_names(&self) -> Vec<String> {
-        let asked = self.demands.iter().flat_map(|it| &it.names);
-        let asked = SortedSet::from_iter(asked.map(|it| self.dns_label(it)));
-        let mut all = self.host_names();
+        let (asked, mut all) = (self.looked_up_labels(), self.host_names());
         all.retain(|label, _| {
             !asked.contains(label) && self.dns_records_for_label(label).next().is_none()
         });
@@ -140,43 +144,43 @@ impl ImportedNetwork {
     }
 
     /// Returns the reason why `lookup` may behave the same in the simulation with and without WINS,
-    /// although only WINS answered it in the capture. For example, DNS may also have the name.
-    /// Returns `None` if there is no such reason.
+    /// although only WINS answered it in the capture. Returns `None` if there is no such reason, or
+    /// if a guess covers it.
     fn hidden_dependency_reason(&self, lookup: &LookupFact) -> Option<&'static str> {
         let client = self.primary_address(lookup.client);
-        let subnet = |address| self.subnet_of(address).map(|it| it.prefix);
         match self.holder_of(lookup.name) {
             _ if !self.machines.contains_key(&client)
                 || self.server_of(client).is_none() && lookup.asks_wins =>
             {
                 Some("the client has no WINS server")
             }
-            _ if !lookup.skips_dns && !lookup.dns_denied && self.dns_answer(lookup).is_some() => {
-                Some("DNS also has the name")
-            }
             Some(holder) if self.servers.contains_key(&holder) => {
                 Some("the WINS server may respond for its own name")
-            }
-            Some(holder) if subnet(holder) == subnet(client) => {
-                Some("a broadcast may resolve the name")
             }
             None if is_host_name(&lookup.name) => Some("no host owns the name"),
             _ => None,
         }
     }
 
-    /// Adds caveats that list the assumptions behind the result.
+    /// Adds the caveats that list the assumptions behind the result, and what it leaves unchecked.
     pub(super) fn add_caveats(&mut self, exports: &[Export]) {
         let mut hidden: SortedMap<_, SortedSet<NetbiosName>> = SortedMap::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.needs_wins) {
             if let Some(why) = self.hidden_dependency_reason(lookup) {
                 hidden.entry(why).or_default().insert(lookup.name);
             }
+            // Windows asks DNS first, so a query that DNS could have answered needs another reason.
+            if !lookup.dns_denied && self.dns_answer(lookup).is_some() {
+                let client = self.machine(lookup.client);
+                if client.profile != Some("samba") && !client.is_before_2000() {
+                    client.guessed.entry("lookups.by").or_insert("only WINS was seen to answer");
+                }
+            }
         }
         let counted = |n: usize, what| (n > 0).then(|| pluralize(n as u64, what));
-        let versions =
-            self.machines.values().filter(|it| it.guessed.contains_key("profile")).count();
-        let masks = self.subnets.values().filter(|it| it.at.is_none()).count();
+        let clients = SortedSet::from_iter(self.demands.iter().flat_map(|it| &it.hosts));
+        let without_files =
+            clients.iter().filter(|it| self.machines[**it].lmhosts.is_empty()).count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
         let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
         let guessed = SortedSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
@@ -190,11 +194,6 @@ impl ImportedNetwork {
                 true => format!("lookups are guessed for {it} not seen in any capture"),
                 false => "lookups are guessed; import a capture taken on a WINS server".into(),
             }),
-            unevaluated.map(|it| {
-                format!(
-                    "not in DNS, but not checked because no simulated client looks them up: {it}"
-                )
-            }),
             is_doubted
                 .then(|| "a WINS server that never responded is assumed to be running".into()),
             self.address_of(PLACEHOLDER_SERVER)
@@ -205,17 +204,29 @@ impl ImportedNetwork {
             (!self.dns_servers.is_empty() && !has_zone_file).then(|| {
                 "DNS contains only the names that it was seen to resolve; import a zone file".into()
             }),
-            counted(versions, "computer")
-                .map(|it| format!("the operating system version is guessed for {it}")),
-            counted(masks, "subnet").map(|it| format!("the subnet mask is guessed for {it}")),
-            counted(self.findings.conflicts.len(), "contradiction")
-                .map(|it| format!("{it} between sources; see the end of the scenario file")),
+            counted(without_files, "client").map(|it| {
+                format!(
+                    "hosts and LMHOSTS files that were not imported may change the results of {it}"
+                )
+            }),
         ];
+        self.findings.caveats.extend(all.into_iter().flatten());
         let hidden = hidden.into_iter().map(|(why, names)| {
             let names = abbreviate_list(names.iter().map(|it| it.to_string_in(self.code_page)));
-            format!("only WINS was seen to resolve {names}, but in the simulation {why}")
+            let what =
+                format!("only WINS was seen to resolve {names}, but in the simulation {why}");
+            (what, "test these lookups by hand")
         });
-        self.findings.caveats.extend(hidden.chain(all.into_iter().flatten()));
+        let unevaluated = unevaluated.map(|it| {
+            let what =
+                format!("names that are not in DNS and that no simulated client looks up: {it}");
+            (what, "add those that are needed to DNS or to a workload")
+        });
+        let conflicts =
+            self.findings.conflicts.len().saturating_sub(self.findings.simulated_conflicts);
+        let conflicts = counted(conflicts, "contradiction")
+            .map(|it| (format!("{it} between sources"), "see the end of the scenario file"));
+        self.findings.unchecked.extend(hidden.chain(unevaluated).chain(conflicts));
     }
 }
 

@@ -43,6 +43,9 @@ impl ImportedNetwork {
         network.name_hosts_from_dns();
         network.assign_ids();
         network.add_demands(exports);
+        let files = exports.iter().flat_map(|it| &it.lookups).map(|it| &it.at.file);
+        network.captures =
+            files.filter_map(|it| it.rsplit(['/', '\\']).next()).map(String::from).collect();
         network.find_stale_records();
         network.add_caveats(exports);
         network

@@ -41,6 +41,8 @@ pub(crate) struct ImportedNetwork {
     pub global_names: SortedMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,
     pub findings: Findings,
+    /// The names of the files in which lookups were observed, without their folders.
+    pub captures: SortedSet<String>,
     placeholder_count: u32,
 }
 
@@ -139,6 +141,10 @@ pub(crate) struct Findings {
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
+    /// What the scenario does not check although it could change the result, with the remedy.
+    pub unchecked: Vec<(String, &'static str)>,
+    /// The number of `conflicts` whose effect the scenario simulates, because it keeps both values.
+    pub simulated_conflicts: usize,
     /// The names of the imported records that will be different or missing on the simulated WINS
     /// servers, grouped by the reason for the difference.
     pub differences: SortedMap<&'static str, Vec<String>>,

@@ -100,8 +100,10 @@ impl ImportedNetwork {
     /// duplicates.
     fn referenced_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
-        let configured =
-            scopes.chain(self.machines.values().map(|it| &it.options)).flat_map(|it| &it.wins);
+        let options = scopes.chain(self.machines.values().map(|it| &it.options));
+        let possible = options
+            .flat_map(|it| [it].into_iter().chain(it.alternatives.iter().map(|it| &it.options)));
+        let configured = possible.flat_map(|it| &it.wins);
         let zones = self.zones.values().flat_map(|it| &it.wins).map(|it| &it.servers);
         let owners = self.records.values().filter(|it| it.is_active()).flat_map(|it| &it.owner);
         let answering = self.machines.values().flat_map(|it| &it.owner);

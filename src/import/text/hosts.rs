@@ -130,6 +130,12 @@ impl ImportedNetwork {
             page.set("nbt", false);
         }
         self.write_resolver(machine, &mut page);
+        // The comments also keep hosts with different alternatives in different entries.
+        for other in &machine.options.alternatives {
+            for (key, value) in self.host_changes(machine, &other.options) {
+                page.comment(&format!("possibly {key} = {value}, depending on {}", other.unknown));
+            }
+        }
         page.text
     }
 

@@ -1,12 +1,14 @@
 //! Writes an imported network as a readable scenario file.
 
 mod findings;
+mod guesses;
 mod hosts;
 mod overview;
 mod page;
 mod plans;
 mod services;
 mod templates;
+mod unread;
 
 use super::facts::Export;
 use super::model::{ImportedNetwork, comma_list};
@@ -63,11 +65,14 @@ impl ImportedScenario {
              {titles}."
         ));
         let summary = summary(&page, &lists);
-        network.write_preamble(times, &domains, &mut page);
-        network.write_hosts(&entries, &mut page);
+        network.write_preamble(times, &mut page);
+        network.write_unread(exports, notes, &mut page);
+        network.write_topology(&domains, &mut page);
+        network.write_hosts(&entries, times, &mut page);
         network.write_scopes(&mut page);
         network.write_zones(&mut page);
         network.write_demands(times, &mut page);
+        network.write_guesses(exports, &entries, times, &mut page);
         network.write_plans(times, &mut page);
         let sections = lists.iter().map(|it| (it.title, &it.items));
         for (title, items) in sections.chain([("Sources", &sources)]) {
@@ -95,11 +100,14 @@ fn summary(overview: &TomlWriter, lists: &[FindingList]) -> String {
 }
 
 impl ImportedNetwork {
-    fn write_preamble(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlWriter) {
+    fn write_preamble(&self, times: PlanTimes, page: &mut TomlWriter) {
         page.string("\ntitle", "impact of retiring WINS");
         page.duration("duration", times.end);
         page.duration("impact.since", times.change);
         page.list("impact.caveats", self.findings.caveats.iter().map(toml_string));
+    }
+
+    fn write_topology(&self, domains: &DomainIds, page: &mut TomlWriter) {
         if self.code_page != CodePage::DEFAULT {
             page.set("code_page", self.code_page.number());
         }
@@ -124,7 +132,7 @@ impl ImportedNetwork {
         }
     }
 
-    fn write_hosts(&self, entries: &[HostEntry], page: &mut TomlWriter) {
+    fn write_hosts(&self, entries: &[HostEntry], times: PlanTimes, page: &mut TomlWriter) {
         for section in entries.chunk_by(|a, b| a.section == b.section) {
             page.heading(match section[0].section {
                 HostSection::Servers => "Servers",
@@ -133,6 +141,12 @@ impl ImportedNetwork {
             });
             for entry in section {
                 self.write_entry(entry, page);
+                if entry.section != HostSection::Servers && !times.boot_window.is_zero() {
+                    page.string(
+                        "boot",
+                        format_args!("0s..{}", times.boot_window.to_exact_string()),
+                    );
+                }
                 self.write_wins(entry.template.hosts[0], page);
             }
         }

@@ -6,9 +6,10 @@
 use super::page::{TomlWriter, name_text, toml_string};
 use super::templates::templates;
 use crate::audit::fits_dns;
-use crate::model::{ImportedNetwork, ImportedSubnet};
+use crate::model::{ImportedDemand, ImportedNetwork, ImportedSubnet};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap};
 
 const HOUR: SimDuration = SimDuration::from_hours(1);
@@ -22,9 +23,16 @@ const TIME_AFTER_LAST_STEP: SimDuration = SimDuration::from_mins(100);
 /// The maximum number of generated plans that each stop a single WINS server.
 const SINGLE_SERVER_PLANS_MAX: usize = 4;
 
+/// The number of computers that a site's servers can serve when all boot at once.
+const SIMULTANEOUS_BOOTS_MAX: u64 = 500;
+/// The number of computers that boot per minute in a larger site.
+const BOOTS_PER_MINUTE: u64 = 100;
+
 /// The milestones of a plan, measured from the start of the run.
 #[derive(Copy, Clone)]
 pub(super) struct PlanTimes {
+    /// The time by which all computers are powered on. Servers are powered on at the start.
+    pub boot_window: SimDuration,
     pub workload_start: SimDuration,
     pub change: SimDuration,
     pub end: SimDuration,
@@ -32,9 +40,15 @@ pub(super) struct PlanTimes {
 
 impl PlanTimes {
     pub(super) fn of(network: &ImportedNetwork) -> PlanTimes {
-        let workload_start = network.convergence_time();
+        let minutes = match network.machines.len() as u64 {
+            ..=SIMULTANEOUS_BOOTS_MAX => 0,
+            computers => computers.div_ceil(BOOTS_PER_MINUTE),
+        };
+        let boot_window = SimDuration::from_mins(minutes);
+        let workload_start =
+            network.convergence_time() + SimDuration::from_hours(minutes.div_ceil(60));
         let change = workload_start + HOUR;
-        PlanTimes { workload_start, change, end: change + HOUR + TIME_AFTER_LAST_STEP }
+        PlanTimes { boot_window, workload_start, change, end: change + HOUR + TIME_AFTER_LAST_STEP }
     }
 }
 
@@ -42,6 +56,11 @@ impl PlanTimes {
 /// (KB909264).
 pub(crate) fn fits_microsoft_dns(name: &[u8]) -> bool {
     fits_dns(&Vec::from_iter(name.iter().map(|&byte| if byte == b'_' { b'-' } else { byte })))
+}
+
+/// Returns the name of the workload for `demand`, which is the `n`-th, counted from 1.
+pub(super) fn workload_name(n: u32, demand: &ImportedDemand) -> String {
+    format!("{}-{n}", if demand.observed_intervals.is_some() { "seen" } else { "guessed" })
 }
 
 fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
@@ -77,12 +96,13 @@ impl ImportedNetwork {
                         .into(),
                 },
             );
-            let origin = if observed.is_some() { "seen" } else { "guessed" };
-            if observed.is_none() {
-                page.line(format_args!("[workload.{origin}-{n}]"));
-                page.set("estimated", true);
+            let name = workload_name(n, demand);
+            page.line(format_args!("[workload.{name}]"));
+            match observed {
+                Some(_) => page.string("observed_in", abbreviate_list(&self.captures)),
+                None => page.set("estimated", true),
             }
-            page.line(format_args!("[workload.{origin}-{n}.lookups]"));
+            page.line(format_args!("[workload.{name}.lookups]"));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
             page.list("names", demand.names.iter().map(|it| name_text(it, self.code_page)));
             let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
@@ -102,7 +122,10 @@ impl ImportedNetwork {
         }
     }
 
-    fn host_texts(&self, hosts: impl Iterator<Item = Ipv4Addr>) -> impl Iterator<Item = String> {
+    pub(super) fn host_texts(
+        &self,
+        hosts: impl Iterator<Item = Ipv4Addr>,
+    ) -> impl Iterator<Item = String> {
         templates(self, hosts).into_iter().map(|it| toml_string(it.text))
     }
 

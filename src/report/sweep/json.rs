@@ -12,7 +12,7 @@ use super::stats::{
     ComparedMetric, Difference, Spread, Statistic, caveat_of, compared_metrics, failure_rate,
     failure_rate_difference, has_identical_runs, rate, tally,
 };
-use crate::impact::{self, ImpactLine};
+use crate::impact::{self, ImpactLine, ImpactSummary};
 use crate::json::{OrderedObject, compact, indented};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
@@ -41,6 +41,9 @@ struct SweepSummary<'a> {
     /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
+    /// The result of the impact analysis as a whole, for each setting.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    impact_summary: Vec<ImpactSummary>,
     /// The statistics of each metric by name, as a list with one item per combination.
     metrics: OrderedObject<MetricJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -297,6 +300,7 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         always_inconclusive: open.collect(),
         coverage: reached(sweep),
         metrics: OrderedObject(metrics.collect()),
+        impact_summary: impact::summaries(&sweep.impacts()),
         impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
         wall_s,
     }

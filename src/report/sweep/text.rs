@@ -56,6 +56,8 @@ fn render(
     out.push_str(&format!("{word}  {title}\n"));
     let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
     out.push_str(&format!("      {}\n", hanging(&(facts(sweep) + &wall), 6, style.width)));
+    let impacts = sweep.impacts();
+    crate::impact::health(&mut out, &impacts, style);
     for line in missing(sweep).iter().flat_map(|text| wrap(text.split(' '), " ", style.width - 6)) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &line)));
     }
@@ -66,7 +68,6 @@ fn render(
     for note in notes {
         out += &format!("      {}\n", style.paint(Paint::Open, &hanging(note, 6, style.width)));
     }
-    let impacts = sweep.impacts();
     let ranks = setting_ranks(sweep, key.first().filter(|_| !limits.verbose));
     let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
     if !sweep.is_impact_only() {

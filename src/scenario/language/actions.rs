@@ -22,10 +22,18 @@ const ESTIMATED: Key = key(
      Default: false.",
 );
 
+/// The `observed_in` key of workloads.
+const OBSERVED_IN: Key = key(
+    "observed_in",
+    Text,
+    "The source in which the workload was observed, such as a capture file. The impact table cites \
+     it. Default: the workload was not observed.",
+);
+
 /// The keys of a `[workload.…]` entry.
 pub static WORKLOAD: Spec = Spec {
     choices: &[Choice::among("what the clients do", KeywordKind::Workload)],
-    ..spec("a workload", &[BACKGROUND, ESTIMATED])
+    ..spec("a workload", &[BACKGROUND, ESTIMATED, OBSERVED_IN])
 };
 
 /// The key of an entry that expands to several faults or steps.

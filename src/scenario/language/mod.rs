@@ -137,6 +137,53 @@ static IMPACT: Spec = spec(
             "Limitations to print with the table, such as which inputs are estimates. Default: \
              none.",
         ),
+        key(
+            "guess",
+            List(&Table(&GUESS)),
+            "The values that no source confirms. A row is uncertain if an alternative of a guess \
+             changes it. Default: none.",
+        ),
+        key(
+            "unread",
+            List(&Table(&UNREAD)),
+            "The input that was not read or not checked. While there is any, the report does not \
+             say that nothing breaks. Default: none.",
+        ),
+    ],
+);
+
+static GUESS: Spec = spec(
+    "a guess",
+    &[
+        required_key("unknown", Text, "The value that is not known, such as `the subnet mask`."),
+        required_key("settled_by", Text, "The file or command that would settle the guess."),
+        key(
+            "hosts",
+            Hosts,
+            "The hosts whose lookups the guess concerns. Default: none, or all if `names` is not \
+             set either.",
+        ),
+        key(
+            "names",
+            List(&Name),
+            "The names whose lookups the guess concerns, with any suffix and by any host. Default: \
+             none.",
+        ),
+        required_key(
+            "alternatives",
+            Any,
+            "The other possibilities, written like the alternatives of `vary`. Each name completes \
+             the phrase \"the result differs if\". The first alternatives of all guesses are also \
+             simulated together.",
+        ),
+    ],
+);
+
+static UNREAD: Spec = spec(
+    "unread input",
+    &[
+        required_key("what", Text, "A statement of what was not read or not checked."),
+        required_key("remedy", Text, "The action that would close the gap."),
     ],
 );
 

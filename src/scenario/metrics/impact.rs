@@ -10,7 +10,7 @@ use super::definition::metrics;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key, unique_in_order};
 use winstorm_wire::NetbiosName;
 
 metrics! {
@@ -35,6 +35,15 @@ pub struct Impact {
     /// Whether the lookups come from a workload that is marked as `estimated`.
     #[serde(default)]
     pub is_estimated: bool,
+    /// The input that was not read or not checked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unread: Vec<Unread>,
+    /// Whether the scenario has guesses whose alternatives were not simulated.
+    #[serde(default)]
+    pub has_unweighed_guesses: bool,
+    /// The state of the network before the change.
+    #[serde(default)]
+    pub health: Health,
     /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
     /// Whether this is the worst case of several runs. The host counts are then upper bounds for
@@ -54,6 +63,58 @@ pub struct Impact {
     pub pairs: SortedMap<(String, NetbiosName), PairOutcome>,
 }
 
+/// Input that was not read or not checked, and that could change the result.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Unread {
+    /// A statement of what was not read or not checked.
+    pub what: String,
+    /// The action that would close the gap.
+    pub remedy: String,
+}
+
+/// The state of a network before the change.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct Health {
+    /// The number of running hosts that had no address when they last took part in a lookup.
+    pub hosts_without_address: u64,
+    /// The number of pairs of a host and an existing name that the host looked up.
+    pub pairs: u64,
+    /// The number of those pairs whose last lookup found no address.
+    pub failing_pairs: u64,
+}
+
+impl Health {
+    /// Returns `true` unless a host has no address or at least a quarter of the pairs fail.
+    pub fn is_good(&self) -> bool {
+        self.hosts_without_address == 0 && self.failing_pairs < self.pairs.div_ceil(4).max(1)
+    }
+}
+
+/// The kind of evidence for a row of the impact table, from the strongest to the weakest.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Evidence {
+    /// The lookup was observed in the given source.
+    Observed(String),
+    /// The lookup and its outcome follow from the scenario's configuration.
+    #[default]
+    Configuration,
+    /// The lookup comes from an estimated workload.
+    Guessed,
+}
+
+/// An outcome that a lookup has if a guess is wrong.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Uncertainty {
+    /// The other outcome: [`ImpactKind::NotFound`], [`ImpactKind::Elsewhere`] or
+    /// [`ImpactKind::Unaffected`].
+    pub other: ImpactKind,
+    /// The alternative that gives the other outcome, as a phrase to follow "if".
+    pub condition: String,
+    /// The file or command that would settle the guess.
+    pub settled_by: String,
+}
+
 /// The results of one host's last lookups of one name before and after the change.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct PairOutcome {
@@ -64,6 +125,24 @@ pub struct PairOutcome {
     pub after: Option<Vec<Ipv4Addr>>,
     /// The worst effect of the change, if it had one.
     pub harm: Option<ImpactKind>,
+    /// The outcomes under the alternatives that change the outcome. Empty if the pair is certain.
+    pub uncertain: Vec<Uncertainty>,
+}
+
+impl PairOutcome {
+    /// Returns the state at the end of the run, in which a slow or interrupted lookup counts as
+    /// [`ImpactKind::Unaffected`]. Returns `None` if there was no lookup after the change.
+    pub fn final_state(&self) -> Option<ImpactKind> {
+        self.after.as_ref().map(|_| match self.harm {
+            Some(
+                harm @ (ImpactKind::NotFound | ImpactKind::Elsewhere | ImpactKind::FailedBefore),
+            ) => harm,
+            _ if self.before.is_empty() && self.after == Some(Vec::new()) => {
+                ImpactKind::FailedBefore
+            }
+            _ => ImpactKind::Unaffected,
+        })
+    }
 }
 
 /// The lookup results for one name, requested by the hosts of one scenario entry.
@@ -88,6 +167,12 @@ pub struct NameNeed {
     pub is_judged: bool,
     /// The worst effect of the change on any of the hosts, if there was one.
     pub worst: Option<AdverseEffect>,
+    /// The evidence that the hosts look up the name.
+    #[serde(default)]
+    pub evidence: Evidence,
+    /// The other outcomes that some of the hosts have if a guess is wrong, the worst first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub uncertain: Vec<Uncertainty>,
 }
 
 /// Lookup statistics for one period of time.
@@ -156,6 +241,8 @@ pub enum ImpactKind {
     FailedBefore,
     /// The result is inconclusive. See [`NameNeed::is_judged`].
     NotAsked,
+    /// The name resolves as before. Such a row is listed only if it is uncertain.
+    Unaffected,
 }
 
 impl LookupPeriod {
@@ -170,7 +257,8 @@ impl NameNeed {
     /// Returns the effect to report, or `None` if the name is known to be unaffected.
     pub fn harm(&self) -> Option<ImpactKind> {
         let worst = self.worst.as_ref().map(|worst| worst.harm);
-        worst.or((!self.is_judged).then_some(ImpactKind::NotAsked))
+        let uncertain = (!self.uncertain.is_empty()).then_some(ImpactKind::Unaffected);
+        worst.or((!self.is_judged).then_some(ImpactKind::NotAsked)).or(uncertain)
     }
 
     /// Returns whether the worst lookup failed without a query to DNS.
@@ -190,6 +278,12 @@ impl NameNeed {
         self.worst.as_ref().map_or(self.of, |worst| worst.hosts)
     }
 
+    /// Adds to [`NameNeed::uncertain`], keeping it sorted and free of duplicates.
+    pub fn add_uncertainties(&mut self, more: impl IntoIterator<Item = Uncertainty>) {
+        self.uncertain =
+            SortedSet::from_iter(self.uncertain.drain(..).chain(more)).into_iter().collect();
+    }
+
     fn add(&mut self, other: &NameNeed) {
         for (own, other) in [(&mut self.before, &other.before), (&mut self.after, &other.after)] {
             own.asked = own.asked.saturating_add(other.asked);
@@ -198,6 +292,8 @@ impl NameNeed {
                 (own.took_ns, own.way) = (other.took_ns, other.way.clone());
             }
         }
+        self.is_judged |= other.is_judged && other.worst.is_none();
+        self.add_uncertainties(other.uncertain.iter().cloned());
         let both = || self.worst.iter().chain(&other.worst);
         self.worst =
             both().min_by_key(|it| (it.harm, Reverse(it.hosts))).cloned().map(|mut worst| {
@@ -222,6 +318,9 @@ impl Impact {
         let mut needs: SortedMap<(&str, &str), (usize, NameNeed)> = SortedMap::new();
         for run in runs.clone() {
             all.is_estimated |= run.is_estimated;
+            all.unread = unique_in_order(all.unread.iter().chain(&run.unread).cloned());
+            let badness = |it: &Health| (!it.is_good(), it.hosts_without_address, it.failing_pairs);
+            all.health = std::cmp::max_by_key(all.health, run.health, badness);
             all.lookups = all.lookups.saturating_add(run.lookups);
             (all.cut_off, all.slowed) = (all.cut_off.max(run.cut_off), all.slowed.max(run.slowed));
             for need in &run.needs {
@@ -230,11 +329,13 @@ impl Impact {
                 known.or_insert_with(|| (0, need.clone())).0 += 1;
             }
         }
+        all.has_unweighed_guesses = runs.clone().all(|run| run.has_unweighed_guesses);
         // A pair that a run does not list was unaffected in that run.
         let count = runs.count();
         all.is_combined = count > 1;
-        let open =
-            needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
+        let open = needs.into_values().filter(|(listed, need)| {
+            need.worst.is_some() || !need.uncertain.is_empty() || *listed == count
+        });
         all.needs = open.map(|(_, need)| need).collect();
         // Keep the total consistent with the rows, because each run may have affected different
         // entries.
@@ -250,14 +351,21 @@ impl Impact {
     /// Returns the affected lookups, grouped by name, effect and cause, with the most urgent group
     /// first.
     ///
-    /// Groups are ordered by effect. Among groups with the same effect, domain names come first,
+    /// Groups are ordered by effect, except that uncertain groups follow the lost names. Among groups with the same effect, domain names come first,
     /// then the groups with the most hosts, then those with the most missed lookups.
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: SortedMap<_, Vec<&NameNeed>> = SortedMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
             let way = need.worst.as_ref().map(|it| &it.way);
             alike
-                .entry((harm, &need.name, way, need.cause().map(|it| &it.code)))
+                .entry((
+                    harm,
+                    &need.name,
+                    way,
+                    need.cause().map(|it| &it.code),
+                    &need.evidence,
+                    &need.uncertain,
+                ))
                 .or_default()
                 .push(need);
         }
@@ -268,7 +376,14 @@ impl Impact {
             let sum = |of: fn(&NameNeed) -> u64| {
                 Reverse(needs.iter().map(|need| u128::from(of(need))).sum::<u128>())
             };
-            (*harm, !needs[0].is_of_domain, sum(NameNeed::hosts), sum(|need| need.after.missed))
+            let is_urgent = *harm <= ImpactKind::Elsewhere || !needs[0].uncertain.is_empty();
+            (
+                !is_urgent,
+                *harm,
+                !needs[0].is_of_domain,
+                sum(NameNeed::hosts),
+                sum(|need| need.after.missed),
+            )
         });
         all
     }
@@ -276,6 +391,24 @@ impl Impact {
     /// Returns the number of names from which at least one host is cut off.
     pub fn names_lost(&self) -> usize {
         SortedSet::from_iter(self.lost().map(|need| &need.name)).len()
+    }
+
+    /// Returns the number of names whose outcome for at least one host depends on a guess.
+    pub fn names_uncertain(&self) -> usize {
+        let uncertain = self.needs.iter().filter(|need| !need.uncertain.is_empty());
+        SortedSet::from_iter(uncertain.map(|need| &need.name)).len()
+    }
+
+    /// Returns `true` if the result is complete: the network was healthy before the change, and
+    /// nothing is uncertain, unread, untested or based on guessed lookups.
+    pub fn is_conclusive(&self) -> bool {
+        let is_open = |need: &NameNeed| {
+            !need.uncertain.is_empty() || need.harm() == Some(ImpactKind::NotAsked)
+        };
+        self.lookups > 0
+            && self.health.is_good()
+            && self.unread.is_empty()
+            && !(self.is_estimated || self.has_unweighed_guesses || self.needs.iter().any(is_open))
     }
 
     fn lost(&self) -> impl Iterator<Item = &NameNeed> {

@@ -53,12 +53,7 @@ fn an_unanswered_query_overrides_the_dhcp_node_type() {
 #[test]
 fn the_scenario_states_its_assumptions() {
     let near = captured(&SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap());
-    assert_contains_all(
-        &scenario(&near),
-        &[
-            "only WINS was seen to resolve ERP<20>, but in the simulation a broadcast may resolve the name",
-        ],
-    );
+    assert_contains_all(&scenario(&near), &["unknown = \"whether devices answer broadcasts\""]);
     let without_wins =
         captured(&SyntheticCapture::default().dns(20, "www.corp.example", &[30]).pcap());
     assert_contains_all(
@@ -92,7 +87,7 @@ fn unevaluated_names_are_listed() {
     });
     let records = of_factory("records.txt") + &String::from_iter(statics);
     let text = scenario(&[factory("records.txt"), vec![file("r.txt", &records)]].concat());
-    assert_contains_all(&text, &["not checked because no simulated client looks them up: SCADA"]);
+    assert_contains_all(&text, &["that no simulated client looks up: SCADA"]);
 }
 
 #[test]

@@ -1,0 +1,165 @@
+//! Simulates the alternatives of a scenario's guesses, and marks the rows of the impact table whose
+//! outcome depends on a guess.
+//!
+//! Each alternative takes one run. One more run combines the first alternatives of all guesses, to
+//! find lookups that fail only if several guesses are wrong. Other combinations are not tried.
+
+use crate::impact::NAMED_MAX;
+use crate::run::{RunOptions, run};
+use crate::world_builder::BuildError;
+use std::sync::Arc;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, FailedBefore, Unaffected};
+use winstorm_scenario::metrics::impact::{
+    CUT_OFF, Impact, ImpactKind, NameNeed, PairOutcome, Uncertainty, Unread,
+};
+use winstorm_scenario::{HostRef, Plan};
+
+/// The caveat of the number of hosts that lose a name, if guesses or unread input may change it.
+const INCONCLUSIVE: &str = "inconclusive";
+
+/// Simulates the alternatives of the guesses of `plan` with the seed of `result`, and marks the
+/// pairs and rows of the impact analysis whose outcome differs under an alternative.
+///
+/// An alternative that is invalid in this plan is listed in [`Impact::unread`]. `stopped` is polled
+/// to decide whether to give up, in which case [`Impact::has_unweighed_guesses`] remains set.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`run`].
+pub fn weigh_guesses(
+    plan: &Arc<Plan>,
+    result: &mut RunResult,
+    stopped: &dyn Fn() -> bool,
+) -> Result<(), BuildError> {
+    let Some(impact) = &mut result.impact else { return Ok(()) };
+    let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
+    // The pairs that one guess changes by itself, for which the combination adds nothing.
+    let mut changed = SortedSet::new();
+    for chosen in trials(plan) {
+        let other = match plan.with_alternatives(&chosen) {
+            Ok(other) => Arc::new(other),
+            Err(errors) => {
+                let why = errors.sorted().first().map(|it| it.message.clone()).unwrap_or_default();
+                let (condition, remedy) = describe(plan, &chosen);
+                let what = format!("this plan cannot be simulated if {condition} ({why})");
+                impact.unread.push(Unread { what, remedy });
+                continue;
+            }
+        };
+        let options = RunOptions {
+            seed: Some(result.seed),
+            until: Some(SimTime::ZERO + result.sim_time),
+            progress: Some(&mut |_| !stopped()),
+            ..RunOptions::default()
+        };
+        let others = run(&result.scenario, &other, options)?.impact.unwrap_or_default().pairs;
+        if stopped() {
+            return Ok(());
+        }
+        for (pair, outcome) in &mut impact.pairs {
+            let Some(other) = others.get(pair).and_then(|it| difference(outcome, it)) else {
+                continue;
+            };
+            let is_new = changed.insert(pair.clone());
+            let mut concerned = chosen.clone();
+            concerned.retain(|it| plan.impact_guesses[it.0].concerns(hosts[&*pair.0], pair.1));
+            if !concerned.is_empty() && (is_new || chosen.len() == 1) {
+                let (condition, settled_by) = describe(plan, &concerned);
+                outcome.uncertain.push(Uncertainty { other, condition, settled_by });
+            }
+        }
+    }
+    impact.has_unweighed_guesses = false;
+    mark_rows(plan, impact, &hosts);
+    if impact.names_uncertain() > 0 || !impact.unread.is_empty() || !impact.health.is_good() {
+        mark_metric(plan, result);
+    }
+    Ok(())
+}
+
+/// Returns the alternatives of each run, in the form that [`Plan::with_alternatives`] takes.
+fn trials(plan: &Plan) -> Vec<Vec<(usize, usize)>> {
+    let guesses = || plan.impact_guesses.iter().enumerate();
+    let alone = guesses().flat_map(|(n, it)| (0..it.alternatives.len()).map(move |i| vec![(n, i)]));
+    let together = Vec::from_iter(guesses().map(|(n, _)| (n, 0)));
+    alone.chain((together.len() > 1).then_some(together)).collect()
+}
+
+/// Returns the condition that the alternatives `chosen` stand for, and what would settle it.
+fn describe(plan: &Plan, chosen: &[(usize, usize)]) -> (String, String) {
+    let guesses = || chosen.iter().map(|&(guess, index)| (&plan.impact_guesses[guess], index));
+    let conditions = Vec::from_iter(guesses().map(|(it, index)| &*it.alternatives[index].name));
+    let sources = winstorm_base::unique_in_order(guesses().map(|(it, _)| &*it.settled_by));
+    (conditions.join(" and "), sources.join(" and "))
+}
+
+/// Returns the outcome of a pair under an alternative, if it is evidence against the likely one.
+///
+/// An alternative under which the lookup did not work before the change says nothing about the
+/// change, and contradicts the lookup if that was observed.
+fn difference(likely: &PairOutcome, other: &PairOutcome) -> Option<ImpactKind> {
+    let state = other.final_state().filter(|it| *it != FailedBefore && !other.before.is_empty())?;
+    let likely = likely.final_state().map(|it| if it == FailedBefore { Unaffected } else { it });
+    (likely? != state).then_some(state)
+}
+
+/// Copies the uncertainties of the pairs to their rows. Pairs that most likely keep their name get a
+/// new row, unless an existing row describes the same hosts.
+fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostRef>) {
+    let is_lost = |harm: Option<ImpactKind>| harm.is_some_and(|it| it <= Elsewhere);
+    let mut alike: SortedMap<_, (Vec<&str>, SortedSet<Uncertainty>)> = SortedMap::new();
+    for ((host, name), outcome) in impact.pairs.iter().filter(|it| !it.1.uncertain.is_empty()) {
+        let group = plan.hosts[hosts[&**host].index()].group;
+        let (members, uncertain) = alike.entry((group, *name, is_lost(outcome.harm))).or_default();
+        members.push(host);
+        uncertain.extend(outcome.uncertain.iter().cloned());
+    }
+    let rows = impact.needs.iter().enumerate();
+    let rows = SortedMap::from_iter(rows.map(|(n, it)| ((it.who.clone(), it.name.clone()), n)));
+    let sizes = SortedMap::from_iter(plan.by_group().map(|(_, all)| (all[0].group, all.len())));
+    for ((group, asked, loses_name), (members, uncertain)) in alike {
+        let (entry, mut name) = (&plan.groups[group.index()].name, asked.to_string());
+        plan.code_page.decode_escapes(&mut name);
+        let (count, is_whole) = (members.len() as u64, members.len() == sizes[&group]);
+        let who = match members.len() {
+            _ if is_whole => entry.clone(),
+            ..=NAMED_MAX => members.join(", "),
+            _ => format!("{count} of {entry}"),
+        };
+        let row = rows.get(&(entry.clone(), name.clone())).map(|&n| &mut impact.needs[n]);
+        match row
+            .filter(|row| loses_name || is_whole || !is_lost(row.harm()) && row.hosts() == count)
+        {
+            Some(row) if row.hosts() > count => {
+                row.add_uncertainties(uncertain.into_iter().map(|it| Uncertainty {
+                    condition: format!("{} (only for {who})", it.condition),
+                    ..it
+                }));
+            }
+            Some(row) => row.add_uncertainties(uncertain),
+            None => impact.needs.push(NameNeed {
+                who,
+                of: count,
+                name,
+                is_of_domain: asked.suffix().is_domain_suffix(),
+                is_judged: true,
+                uncertain: uncertain.into_iter().collect(),
+                ..NameNeed::default()
+            }),
+        }
+    }
+}
+
+/// Adds a caveat to the number of hosts that lose a name, and to the expectations about it.
+fn mark_metric(plan: &Plan, result: &mut RunResult) {
+    if result.metrics.iter().any(|it| it.name == CUT_OFF.name) {
+        result.metric_caveats.entry(CUT_OFF.name.into()).or_insert(INCONCLUSIVE.into());
+    }
+    for (expect, outcome) in plan.expects.iter().zip(&mut result.expectations) {
+        if expect.metric_name().is_some_and(|it| it == CUT_OFF.name) {
+            outcome.add_caveat("the impact analysis is inconclusive");
+        }
+    }
+}

@@ -1,0 +1,511 @@
+//! Writes the guesses that could change a result, each with the alternatives to simulate.
+//!
+//! Every alternative costs one run of each plan, so one guess covers all hosts of its kind. An
+//! alternative changes all of them in the same direction, so that the change of one host cannot hide
+//! the effect of another. The first alternative of a guess is the pessimistic one, if there is one.
+
+use super::hosts::HostEntry;
+use super::page::{TomlWriter, name_text, toml_array, toml_string};
+use super::plans::{PlanTimes, workload_name};
+use crate::facts::{AlternativeOptions, Export, OptionFacts};
+use crate::model::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
+use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_dns::DnsName;
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The ports of the NetBIOS name service, mDNS and LLMNR.
+const LOCAL_LOOKUP_PORTS: &str = "[137, 5353, 5355]";
+/// A DNS suffix that no zone has (RFC 2606).
+const UNKNOWN_SUFFIX: &str = "unknown.invalid";
+/// The maximum number of guessed subnets that are joined to simulate a wider mask. Each broadcast
+/// reaches all of them.
+const JOINED_SUBNETS_MAX: usize = 16;
+/// The maximum number of alternatives that are simulated for one kind of unsettled option.
+pub(super) const OPTION_ALTERNATIVES_MAX: usize = 3;
+const CLIENT_SETTINGS: &str = "`ipconfig /all` on the client";
+
+/// The paths that an alternative sets, each with its value as TOML text.
+type Changes = Vec<(String, String)>;
+
+/// An `[[impact.guess]]` entry.
+struct Guess {
+    unknown: String,
+    settled_by: &'static str,
+    /// The hosts whose lookups the guess concerns.
+    clients: Vec<Ipv4Addr>,
+    /// The hosts whose names the guess concerns.
+    owners: Vec<Ipv4Addr>,
+    alternatives: Vec<(String, Changes)>,
+}
+
+impl Guess {
+    fn new(unknown: impl Into<String>, settled_by: &'static str) -> Guess {
+        let (clients, owners, alternatives) = Default::default();
+        Guess { unknown: unknown.into(), settled_by, clients, owners, alternatives }
+    }
+
+    /// Adds an alternative, unless it changes nothing.
+    fn or(mut self, condition: impl Into<String>, changes: Changes) -> Guess {
+        self.alternatives.extend((!changes.is_empty()).then(|| (condition.into(), changes)));
+        self
+    }
+}
+
+/// Derives the guesses from the model.
+struct Guesser<'a> {
+    network: &'a ImportedNetwork,
+    entries: &'a [HostEntry],
+    times: PlanTimes,
+    /// The hosts that look up names.
+    clients: SortedSet<Ipv4Addr>,
+    /// The hosts whose names are looked up, with those names.
+    owners: SortedMap<Ipv4Addr, Vec<NetbiosName>>,
+    /// The WINS, DHCP and DNS servers.
+    servers: SortedSet<Ipv4Addr>,
+}
+
+impl ImportedNetwork {
+    pub(super) fn write_guesses(
+        &self,
+        exports: &[Export],
+        entries: &[HostEntry],
+        times: PlanTimes,
+        page: &mut TomlWriter,
+    ) {
+        let guesser = Guesser::new(self, entries, times);
+        let unknown_sites = Vec::from_iter(guesser.unknown_sites());
+        if !unknown_sites.is_empty() {
+            page.line("\n[[fault]]");
+            page.mark_guessed(Some("computers of unknown address do not share a subnet"));
+            page.string("label", "unknown-addresses");
+            page.string("at", "0s");
+            page.set("block", block_local_lookups(unknown_sites.iter().map(|it| &it.id)));
+        }
+        let mut all = vec![
+            guesser.old_systems(),
+            guesser.silent_devices(),
+            guesser.masks(),
+            guesser.addresses(&unknown_sites),
+            guesser.dns_settings(),
+            guesser.static_settings(),
+            guesser.wins_servers(),
+            guesser.dns_software(),
+            guesser.dynamic_updates(exports),
+            guesser.programs(),
+        ];
+        all.extend(guesser.local_files().into_iter().chain(guesser.options()));
+        all.retain(|it| !it.alternatives.is_empty() && it.clients.len() + it.owners.len() > 0);
+        if !all.is_empty() {
+            page.heading("Guesses that could change a result (delete those that you have settled)");
+        }
+        all.iter().for_each(|guess| guesser.write(guess, page));
+    }
+
+    /// Returns the keys of a host entry that would differ under `options`, with their values.
+    pub(super) fn host_changes(&self, host: &ImportedHost, options: &OptionFacts) -> Changes {
+        let keys = self.option_values(options).into_iter().filter_map(|(key, value)| {
+            let key = match key {
+                "wins" if host.has_netbios() => "nbt.servers",
+                "node_type" if host.has_netbios() => "nbt.node_type",
+                "dns" => "dns.servers",
+                "domain" => "dns.domain",
+                _ => return None,
+            };
+            Some((key.into(), value))
+        });
+        keys.collect()
+    }
+
+    /// Returns the options that are set, by their keys in a DHCP scope.
+    fn option_values(&self, options: &OptionFacts) -> Vec<(&'static str, String)> {
+        let list = |all: &Vec<Ipv4Addr>| {
+            let usable = all.iter().filter(|it| is_usable(**it));
+            toml_array(unique_in_order(usable.map(|it| self.reference(it))).into_iter().take(2))
+        };
+        let domain = options.domain.as_ref().filter(|it| it.parse::<DnsName>().is_ok());
+        let all = [
+            ("wins", options.wins.as_ref().map(list)),
+            ("node_type", options.node_type.map(|it| toml_string(format_args!("{it:?}")))),
+            ("netbios", options.netbios.map(|it| it.to_string())),
+            ("dns", options.dns.as_ref().map(list)),
+            ("domain", domain.map(toml_string)),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+    }
+}
+
+impl<'a> Guesser<'a> {
+    fn new(network: &'a ImportedNetwork, entries: &'a [HostEntry], times: PlanTimes) -> Self {
+        let clients = network.demands.iter().flat_map(|it| &it.hosts).copied().collect();
+        let wanted = network.demands.iter().flat_map(|it| &it.names);
+        let wanted =
+            SortedMap::from_iter(wanted.map(|it| (it.with_suffix(Suffix::WORKSTATION), *it)));
+        let mut owners = SortedMap::new();
+        for (&address, host) in &network.machines {
+            let own = host.names_of_kind(false).copied().chain(host.computer);
+            let own = own.chain(host.controlled_domain());
+            let asked = own.filter_map(|it| wanted.get(&it.with_suffix(Suffix::WORKSTATION)));
+            let asked = unique_in_order(asked.copied());
+            owners.extend((!asked.is_empty()).then_some((address, asked)));
+        }
+        Guesser { network, entries, times, clients, owners, servers: network.infrastructure() }
+    }
+
+    fn write(&self, guess: &Guess, page: &mut TomlWriter) {
+        page.line("\n[[impact.guess]]");
+        page.string("unknown", &guess.unknown);
+        page.string("settled_by", guess.settled_by);
+        page.list("hosts", self.network.host_texts(guess.clients.iter().copied()));
+        let names = SortedSet::from_iter(guess.owners.iter().flat_map(|it| &self.owners[it]));
+        page.list("names", names.into_iter().map(|it| name_text(it, self.network.code_page)));
+        for (condition, changes) in &guess.alternatives {
+            page.line(format_args!("[impact.guess.alternatives.{}]", toml_string(condition)));
+            for (path, value) in SortedMap::from_iter(changes.iter().cloned()) {
+                page.set(&toml_string(path), value);
+            }
+        }
+    }
+
+    /// Returns the clients that `wanted` accepts.
+    fn clients(&self, wanted: impl Fn(Ipv4Addr, &ImportedHost) -> bool) -> Vec<Ipv4Addr> {
+        self.clients.iter().copied().filter(|it| wanted(*it, &self.network.machines[it])).collect()
+    }
+
+    /// Returns the owners of looked-up names that `wanted` accepts.
+    fn owners(&self, wanted: impl Fn(Ipv4Addr, &ImportedHost) -> bool) -> Vec<Ipv4Addr> {
+        self.owners.keys().copied().filter(|it| wanted(*it, &self.network.machines[it])).collect()
+    }
+
+    /// Returns the changes to every entry that contains one of the sorted `hosts`. `keys` returns
+    /// the keys and values for the first such host of an entry.
+    fn in_entries(&self, hosts: &[Ipv4Addr], keys: impl Fn(Ipv4Addr) -> Changes) -> Changes {
+        let mut all = Vec::new();
+        for HostEntry { template, .. } in self.entries {
+            let host = template.hosts.iter().find(|it| hosts.binary_search(it).is_ok());
+            let keys = host.into_iter().flat_map(|it| keys(*it));
+            all.extend(keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)));
+        }
+        all
+    }
+
+    /// Returns a guess about the clients whose scenario key `key` is guessed. Its one alternative
+    /// sets `keys` on these clients.
+    fn about_key(&self, key: &str, guess: Guess, condition: &str, keys: &[(&str, &str)]) -> Guess {
+        let clients = self.clients(|_, it| it.guess(key).is_some());
+        let keys = |_| keys.iter().map(|&(key, value)| (key.into(), value.into())).collect();
+        let changes = self.in_entries(&clients, keys);
+        Guess { clients, ..guess }.or(condition, changes)
+    }
+
+    /// Returns `true` if nothing shows the operating system of a host that is not a server.
+    fn is_unknown_system(&self, address: Ipv4Addr, host: &ImportedHost) -> bool {
+        host.guess("profile").is_some()
+            && !self.servers.contains(&address)
+            && host.controlled_domain().is_none()
+    }
+
+    /// Windows NT 4.0 does not use DNS for file sharing. It registers suffix 03, so a host whose
+    /// registrations are known and lack that suffix runs something else.
+    fn old_systems(&self) -> Guess {
+        let clients = self.clients(|address, it| {
+            self.is_unknown_system(address, it)
+                && (it.has_suffix(Suffix::MESSENGER) || it.owner.is_none())
+        });
+        let changes = self.in_entries(&clients, |_| vec![("profile".into(), toml_string("nt40"))]);
+        Guess { clients, ..Guess::new("the operating system of clients", "`ver` on the client") }
+            .or("the client is older than Windows 2000", changes)
+    }
+
+    /// A printer or a host behind a firewall may register with WINS and still ignore broadcasts.
+    fn silent_devices(&self) -> Guess {
+        let subnet = |address| self.network.subnet_of(address).map(|it| it.prefix);
+        let with_clients = SortedSet::from_iter(self.clients.iter().map(|it| subnet(*it)));
+        let owners = self.owners(|address, it| {
+            let mut adapters = it.extra_addresses.iter().copied().chain([address]);
+            self.is_unknown_system(address, it)
+                && !it.has_suffix(Suffix::MESSENGER)
+                && adapters.any(|it| with_clients.contains(&subnet(it)))
+        });
+        let changes =
+            blocking("silent-devices", owners.iter().map(|it| &self.network.machines[it].id));
+        let settled_by = "`nmblookup NAME` or a packet capture on the device's subnet";
+        Guess { owners, ..Guess::new("whether devices answer broadcasts", settled_by) }
+            .or("the device ignores broadcasts", changes)
+    }
+
+    fn is_unknown_site(&self, subnet: &ImportedSubnet) -> bool {
+        let mut hosts = self.network.machines_on(subnet.prefix);
+        subnet.at.is_none() && hosts.any(|(_, it)| it.guess("address").is_some())
+    }
+
+    /// Returns the subnets of placeholder addresses in which one host could answer the broadcast of
+    /// another. Without WINS, such hosts must share a subnet to find each other at all.
+    fn unknown_sites(&self) -> impl Iterator<Item = &'a ImportedSubnet> {
+        let has_wins = self.network.live_servers().next().is_some();
+        self.network.subnets.values().filter(move |subnet| {
+            let range = || subnet.prefix.network()..=subnet.prefix.broadcast();
+            has_wins
+                && self.is_unknown_site(subnet)
+                && self.clients.range(range()).next().is_some()
+                && self.owners.range(range()).next().is_some()
+        })
+    }
+
+    fn masks(&self) -> Guess {
+        let is_guessed = |it: &&ImportedSubnet| it.at.is_none() && !self.is_unknown_site(it);
+        let is_on_guessed =
+            |address, _: &ImportedHost| self.network.subnet_of(address).iter().any(is_guessed);
+        let (clients, owners) = (self.clients(is_on_guessed), self.owners(is_on_guessed));
+        let [of_clients, of_owners] = [&clients, &owners].map(|it| self.subnets_of(it));
+        let shared = of_clients.iter().filter(|(id, _)| of_owners.contains_key(*id));
+        let narrower = blocking("narrower-masks", shared.map(|it| it.1).map(|it| &it.id));
+        let mut neighbors: SortedMap<u32, Vec<&ImportedSubnet>> = SortedMap::new();
+        for subnet in self.subnets_of(&[&clients[..], &owners].concat()).into_values() {
+            neighbors.entry(subnet.prefix.network().to_bits() >> 16).or_default().push(subnet);
+        }
+        let groups = neighbors.values().flat_map(|it| it.chunks(JOINED_SUBNETS_MAX));
+        let groups =
+            groups.filter(|it| it.iter().any(|it| of_owners.contains_key(&it.prefix.network())));
+        let wider = (1..).zip(groups).flat_map(|(n, it)| self.joining(&format!("wider-{n}"), it));
+        let wider = wider.collect();
+        let settled_by = "the DHCP configuration or `ipconfig /all`";
+        Guess { clients, ..Guess::new("the subnet masks", settled_by) }
+            .or("the subnet is smaller", narrower)
+            .or("the subnet is larger", wider)
+    }
+
+    fn addresses(&self, isolated: &[&ImportedSubnet]) -> Guess {
+        let is_unknown = |_, it: &ImportedHost| it.guess("address").is_some();
+        let (clients, owners) = (self.clients(is_unknown), self.owners(is_unknown));
+        let mut near = [&clients[..], &owners].concat();
+        near.extend(self.owners.keys().filter(|_| !clients.is_empty()));
+        near.extend(self.clients.iter().filter(|_| !owners.is_empty()));
+        let mut changes =
+            self.joining("nearby", &Vec::from_iter(self.subnets_of(&near).into_values()));
+        if !isolated.is_empty() {
+            changes.push(("remove".into(), toml_array([toml_string("fault.unknown-addresses")])));
+        }
+        let guess = Guess::new("the subnets of computers of unknown address", "`ipconfig /all`");
+        Guess { clients, owners, ..guess }.or("both computers are on the same subnet", changes)
+    }
+
+    /// Returns the subnets of `hosts` by network address.
+    fn subnets_of(&self, hosts: &[Ipv4Addr]) -> SortedMap<Ipv4Addr, &'a ImportedSubnet> {
+        let all = hosts.iter().filter_map(|it| self.network.subnet_of(*it));
+        all.map(|it| (it.prefix.network(), it)).collect()
+    }
+
+    /// Returns the changes that let broadcasts pass between `subnets`, through a router that starts
+    /// only after all hosts have their leases.
+    fn joining(&self, purpose: &str, subnets: &[&ImportedSubnet]) -> Changes {
+        let has_room = |it: &&&ImportedSubnet| {
+            let (first, last) = (it.prefix.network(), it.prefix.broadcast());
+            let taken = self.network.machines_on(it.prefix).count()
+                + self.network.adapters.range(first..=last).count();
+            // The broadcast address, the usual router, and this router and its like need room too.
+            taken + 4 <= (last.to_bits() - first.to_bits()) as usize
+        };
+        let on = Vec::from_iter(subnets.iter().filter(has_room).map(|it| toml_string(&it.id)));
+        if on.len() < 2 {
+            return Vec::new();
+        }
+        // No identifier of a host or subnet contains two hyphens in a row.
+        let name = format!("if--{purpose}");
+        let lasts = toml_string(self.times.workload_start.to_exact_string());
+        let down = format!("{{ at = \"0s\", lasts = {lasts}, router_down = \"{name}\" }}");
+        let router = format!("{{ on = {}, forward_broadcasts = true }}", toml_array(on));
+        vec![(format!("router.{name}"), router), (format!("fault.{name}-off"), down)]
+    }
+
+    fn dns_settings(&self) -> Guess {
+        let suffix = toml_string(UNKNOWN_SUFFIX);
+        self.about_key(
+            "dns",
+            Guess::new("the DNS servers and suffixes of clients", "`ipconfig /all` or resolv.conf"),
+            "the client has other DNS settings",
+            &[("dns.domain", &suffix), ("dns.search", &toml_array([&suffix]))],
+        )
+    }
+
+    /// A host with a static address keeps its settings when a plan changes the DHCP options.
+    fn static_settings(&self) -> Guess {
+        let clients = self.clients(|_, it| it.guess("dhcp").is_some());
+        let changes = self.in_entries(&clients, |address| {
+            let options = OptionFacts { node_type: None, ..self.network.options_at(address) };
+            self.network.host_changes(&self.network.machines[&address], &options)
+        });
+        Guess { clients, ..Guess::new("which clients use DHCP", CLIENT_SETTINGS) }
+            .or("the client is configured manually", changes)
+    }
+
+    fn wins_servers(&self) -> Guess {
+        let live = Vec::from_iter(self.network.live_servers());
+        let is_guessed =
+            |_, it: &ImportedHost| it.guess("nbt.servers").is_some() && it.has_netbios();
+        let clients = self.clients(is_guessed);
+        let changes = |keeps_own: bool| {
+            self.in_entries(&clients, |address| {
+                let host = &self.network.machines[&address];
+                let own = host.options.wins.iter().flatten().next();
+                // The server that owns a host's records is certainly one of its servers.
+                let other = live.iter().find(|it| Some(*it) != own);
+                let other = other.filter(|_| keeps_own || host.owner.is_none());
+                let servers = other.map(|it| own.filter(|_| keeps_own).into_iter().chain([it]));
+                Vec::from_iter(
+                    servers.map(|it| ("nbt.servers".into(), self.network.references(it))),
+                )
+            })
+        };
+        let (other, both) = (changes(false), changes(true));
+        Guess { clients, ..Guess::new("the WINS servers of clients", CLIENT_SETTINGS) }
+            .or("the client uses another WINS server", other)
+            .or("the client has a second WINS server", both)
+    }
+
+    /// Returns a guess that concerns every lookup.
+    fn about_all(&self, unknown: &str, settled_by: &'static str) -> Guess {
+        Guess { clients: self.clients(|_, _| true), ..Guess::new(unknown, settled_by) }
+    }
+
+    fn dns_software(&self) -> Guess {
+        let home = self.network.dns_servers.first().map(|it| &self.network.machines[it]);
+        let guessed = home.filter(|it| it.guess("dns_server.software").is_some());
+        let changes =
+            guessed.map(|it| (format!("host.{}.dns_server.software", it.id), toml_string("bind")));
+        self.about_all("the software of the DNS server", "the DNS server's configuration")
+            .or("the DNS server is BIND", Vec::from_iter(changes))
+    }
+
+    fn dynamic_updates(&self, exports: &[Export]) -> Guess {
+        let files = exports.iter().flat_map(|it| &it.zones).filter(|it| it.at.line > 0);
+        let known = SortedSet::from_iter(files.map(|it| &it.name));
+        let home = self.network.dns_servers.first().map(|it| &self.network.machines[it]);
+        let mut changes = Vec::new();
+        if let Some(home) = home.filter(|it| !it.is_before_2000()) {
+            for (n, _) in (1..).zip(self.network.zones.keys()).filter(|it| !known.contains(it.1)) {
+                let path = format!("host.{}.dns_server.zones.{n}.dynamic_update", home.id);
+                changes.push((path, "true".into()));
+            }
+        }
+        Guess {
+            owners: self.owners(|_, _| true),
+            ..Guess::new("the records in DNS", "the zone file")
+        }
+        .or("the name's owner registers in DNS", changes)
+    }
+
+    fn programs(&self) -> Guess {
+        let clients = self.clients(|_, it| it.guess("lookups.by").is_some());
+        let demands = (1..).zip(&self.network.demands).filter(|(_, it)| {
+            it.application.is_none() && it.hosts.iter().any(|it| clients.binary_search(it).is_ok())
+        });
+        let path = |(n, demand)| format!("workload.{}.lookups.by", workload_name(n, demand));
+        let changes = demands.map(|it| (path(it), toml_string("netbios"))).collect();
+        let settled_by = "a packet capture of the client's DNS and NetBIOS queries";
+        Guess { clients, ..Guess::new("which programs look up the names", settled_by) }
+            .or("the program uses only NetBIOS", changes)
+    }
+
+    /// Returns the guesses about files on the clients.
+    fn local_files(&self) -> [Guess; 4] {
+        [
+            self.about_key(
+                "dns.order",
+                Guess::new("the order of name services on Linux clients", "/etc/nsswitch.conf"),
+                "the client asks WINS before DNS",
+                &[("dns.order", r#"["hosts", "wins", "dns"]"#)],
+            ),
+            self.about_key(
+                "dns.smb_order",
+                Guess::new("Samba's name resolve order", "`testparm -s` on the client"),
+                "Samba does not ask DNS",
+                &[("dns.smb_order", r#"["wins", "broadcast"]"#)],
+            ),
+            self.about_key(
+                "nbt.lmhosts",
+                Guess::new("which computers have the LMHOSTS file", "the client's LMHOSTS file"),
+                "the LMHOSTS file is from another computer",
+                &[("nbt.lmhosts", "[]")],
+            ),
+            self.about_key(
+                "dns.hosts_file",
+                Guess::new("which computers have the hosts file", "the client's hosts file"),
+                "the hosts file is from another computer",
+                &[("dns.hosts_file", "[]")],
+            ),
+        ]
+    }
+
+    /// Returns one guess for each kind of option that a parser could not settle. The n-th
+    /// alternative of the guess applies the n-th alternative of every scope and host.
+    fn options(&self) -> Vec<Guess> {
+        let mut all: SortedMap<_, (SortedSet<Ipv4Addr>, Vec<Changes>)> = SortedMap::new();
+        let mut add = |hosts: &[Ipv4Addr], options, changes: &dyn Fn(&OptionFacts) -> Changes| {
+            for (kind, alternatives) in by_kind(options) {
+                let (concerned, runs) = all.entry(kind).or_default();
+                concerned.extend(hosts);
+                runs.resize(OPTION_ALTERNATIVES_MAX, Vec::new());
+                runs.iter_mut().zip(alternatives).for_each(|(run, it)| run.extend(changes(it)));
+            }
+        };
+        let mut numbers: SortedMap<Ipv4Addr, u32> = SortedMap::new();
+        for (subnet, server, scope) in self.network.scopes() {
+            let n = *numbers.entry(server).and_modify(|n| *n += 1).or_insert(1);
+            let path = format!("host.{}.dhcp_server.scopes.{n}", self.network.machines[&server].id);
+            let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
+            add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
+                let values = self.network.option_values(options).into_iter();
+                values.map(|(key, value)| (format!("{path}.{key}"), value)).collect()
+            });
+        }
+        for HostEntry { template, .. } in self.entries {
+            let host = &self.network.machines[&template.hosts[0]];
+            add(&template.hosts, &host.options, &|options| {
+                let keys = self.network.host_changes(host, options).into_iter();
+                keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)).collect()
+            });
+        }
+        let guesses = all.into_iter().map(|((unknown, settled_by), (hosts, runs))| {
+            let is_concerned = |address, _: &ImportedHost| hosts.contains(&address);
+            let (clients, owners) = (self.clients(is_concerned), self.owners(is_concerned));
+            let guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
+            (1..).zip(runs).fold(guess, |guess, (n, changes)| match n {
+                1 => guess.or("other options apply", changes),
+                _ => guess.or(format!("other options apply (variant {n})"), changes),
+            })
+        });
+        guesses.collect()
+    }
+}
+
+/// Returns the distinct alternatives of `options`, by what is unknown and what would settle it.
+pub(super) fn by_kind(
+    options: &OptionFacts,
+) -> SortedMap<(&'static str, &'static str), Vec<&OptionFacts>> {
+    let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
+    for AlternativeOptions { unknown, settled_by, options, .. } in &options.alternatives {
+        let known = all.entry((*unknown, *settled_by)).or_default();
+        // One more than the maximum shows that some are left out.
+        if known.len() <= OPTION_ALTERNATIVES_MAX && !known.contains(&options) {
+            known.push(options);
+        }
+    }
+    all
+}
+
+/// Returns a `block` fault under which the hosts or subnets `ids` answer no broadcast or multicast
+/// lookup.
+fn block_local_lookups<'a>(ids: impl Iterator<Item = &'a String>) -> String {
+    let to = toml_array(ids.map(toml_string));
+    format!("{{ to = {to}, ports = {LOCAL_LOOKUP_PORTS}, only_broadcasts = true }}")
+}
+
+/// Returns the change that adds [`block_local_lookups`] as a fault, unless `ids` is empty.
+fn blocking<'a>(label: &str, ids: impl Iterator<Item = &'a String>) -> Changes {
+    let mut ids = ids.peekable();
+    let fault = ids.peek().is_some().then(|| block_local_lookups(ids));
+    Vec::from_iter(
+        fault.map(|it| (format!("fault.{label}"), format!("{{ at = \"0s\", block = {it} }}"))),
+    )
+}
