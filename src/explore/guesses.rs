@@ -42,9 +42,9 @@ pub fn weigh_guesses(
             Ok(other) => Arc::new(other),
             Err(errors) => {
                 let why = errors.sorted().first().map(|it| it.message.clone()).unwrap_or_default();
-                let (condition, remedy) = describe(plan, &chosen);
+                let (condition, source) = describe(plan, &chosen);
                 let what = format!("this plan cannot be simulated if {condition} ({why})");
-                impact.unread.push(Unread { what, remedy });
+                impact.unread.push(Unread { what, remedy: format!("check {source}") });
                 continue;
             }
         };
@@ -90,7 +90,7 @@ fn trials(plan: &Plan) -> Vec<Vec<(usize, usize)>> {
 /// Returns the condition that the alternatives `chosen` stand for, and what would settle it.
 fn describe(plan: &Plan, chosen: &[(usize, usize)]) -> (String, String) {
     let guesses = || chosen.iter().map(|&(guess, index)| (&plan.impact_guesses[guess], index));
-    let conditions = Vec::from_iter(guesses().map(|(it, index)| &*it.alternatives[index].name));
+    let conditions = Vec::from_iter(guesses().map(|(it, index)| &*it.conditions[index]));
     let sources = winstorm_base::unique_in_order(guesses().map(|(it, _)| &*it.settled_by));
     (conditions.join(" and "), sources.join(" and "))
 }

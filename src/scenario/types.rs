@@ -144,9 +144,11 @@ pub struct ImpactGuess {
     pub hosts: Vec<HostRef>,
     /// The names whose lookups the guess concerns, with the suffix `<00>`.
     pub names: SortedSet<NetbiosName>,
-    /// The other possibilities, which [`Plan::with_alternatives`](super::Plan::with_alternatives)
-    /// applies. Each name completes the phrase "the result differs if".
-    pub alternatives: Vec<VaryValue>,
+    /// The other possibilities. Each is a list of `path=value` overrides.
+    /// [`Plan::with_alternatives`](super::Plan::with_alternatives) applies them more quickly.
+    pub alternatives: Vec<Vec<String>>,
+    /// The name of each alternative, which completes the phrase "the result differs if".
+    pub conditions: Vec<String>,
 }
 
 impl ImpactGuess {

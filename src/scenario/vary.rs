@@ -232,6 +232,13 @@ fn alternative(
 }
 
 impl Variant {
+    /// Returns the changes of this variant as `path=value` overrides.
+    pub(crate) fn overrides(&self) -> Vec<String> {
+        let removed = self.removed.iter().map(|(path, _)| format!("{path}="));
+        let set = self.set.iter().map(|it| format!("{}={}", it.key, write_value(&it.node)));
+        removed.chain(set).collect()
+    }
+
     /// Adjusts a diagnostic so that it shows that this variant caused the problem.
     ///
     /// A diagnostic that already points at one of the variant's paths or values is returned

@@ -46,6 +46,7 @@ impl ImportedNetwork {
         let files = exports.iter().flat_map(|it| &it.lookups).map(|it| &it.at.file);
         network.captures =
             files.filter_map(|it| it.rsplit(['/', '\\']).next()).map(String::from).collect();
+        network.captures.retain(|it| !it.trim().is_empty());
         network.find_stale_records();
         network.add_caveats(exports);
         network

@@ -23,9 +23,12 @@ const UNKNOWN_SUFFIX: &str = "unknown.invalid";
 const JOINED_SUBNETS_MAX: usize = 16;
 /// The maximum number of alternatives that are simulated for one kind of unsettled option.
 pub(super) const OPTION_ALTERNATIVES_MAX: usize = 3;
+/// The label of the fault that keeps hosts of unknown address from hearing each other.
+const ISOLATION_LABEL: &str = "unknown-addresses";
 const CLIENT_SETTINGS: &str = "`ipconfig /all` on the client";
 
-/// The paths that an alternative sets, each with its value as TOML text.
+/// The paths that an alternative sets, each with its value as TOML text. An empty text removes
+/// the path.
 type Changes = Vec<(String, String)>;
 
 /// An `[[impact.guess]]` entry.
@@ -78,7 +81,7 @@ impl ImportedNetwork {
         if !unknown_sites.is_empty() {
             page.line("\n[[fault]]");
             page.mark_guessed(Some("computers of unknown address do not share a subnet"));
-            page.string("label", "unknown-addresses");
+            page.string("label", ISOLATION_LABEL);
             page.string("at", "0s");
             page.set("block", block_local_lookups(unknown_sites.iter().map(|it| &it.id)));
         }
@@ -161,9 +164,9 @@ impl<'a> Guesser<'a> {
         page.list("names", names.into_iter().map(|it| name_text(it, self.network.code_page)));
         for (condition, changes) in &guess.alternatives {
             page.line(format_args!("[impact.guess.alternatives.{}]", toml_string(condition)));
-            for (path, value) in SortedMap::from_iter(changes.iter().cloned()) {
-                page.set(&toml_string(path), value);
-            }
+            let (removed, set): (Vec<_>, Vec<_>) = changes.iter().partition(|it| it.1.is_empty());
+            page.list("remove", removed.iter().map(|it| toml_string(&it.0)));
+            set.iter().for_each(|(path, value)| page.set(&toml_string(path), value));
         }
     }
 
@@ -284,7 +287,7 @@ impl<'a> Guesser<'a> {
         let mut changes =
             self.joining("nearby", &Vec::from_iter(self.subnets_of(&near).into_values()));
         if !isolated.is_empty() {
-            changes.push(("remove".into(), toml_array([toml_string("fault.unknown-addresses")])));
+            changes.push((format!("fault.{ISOLATION_LABEL}"), String::new()));
         }
         let guess = Guess::new("the subnets of computers of unknown address", "`ipconfig /all`");
         Guess { clients, owners, ..guess }.or("both computers are on the same subnet", changes)
@@ -332,8 +335,12 @@ impl<'a> Guesser<'a> {
     fn static_settings(&self) -> Guess {
         let clients = self.clients(|_, it| it.guess("dhcp").is_some());
         let changes = self.in_entries(&clients, |address| {
-            let options = OptionFacts { node_type: None, ..self.network.options_at(address) };
-            self.network.host_changes(&self.network.machines[&address], &options)
+            let host = &self.network.machines[&address];
+            let mut options = OptionFacts { node_type: None, ..self.network.options_at(address) };
+            // Samba takes no WINS server from a lease.
+            options.wins.take_if(|it| it.is_empty() || host.profile == Some("samba"));
+            options.dns.take_if(|it| it.is_empty());
+            self.network.host_changes(host, &options)
         });
         Guess { clients, ..Guess::new("which clients use DHCP", CLIENT_SETTINGS) }
             .or("the client is configured manually", changes)
@@ -382,7 +389,9 @@ impl<'a> Guesser<'a> {
         let known = SortedSet::from_iter(files.map(|it| &it.name));
         let home = self.network.dns_servers.first().map(|it| &self.network.machines[it]);
         let mut changes = Vec::new();
-        if let Some(home) = home.filter(|it| !it.is_before_2000()) {
+        let is_dnsmasq =
+            exports.iter().flat_map(|it| &it.zones).any(|it| it.software == Some("dnsmasq"));
+        if let Some(home) = home.filter(|it| !it.is_before_2000() && !is_dnsmasq) {
             for (n, _) in (1..).zip(self.network.zones.keys()).filter(|it| !known.contains(it.1)) {
                 let path = format!("host.{}.dns_server.zones.{n}.dynamic_update", home.id);
                 changes.push((path, "true".into()));
@@ -420,7 +429,7 @@ impl<'a> Guesser<'a> {
                 "dns.smb_order",
                 Guess::new("Samba's name resolve order", "`testparm -s` on the client"),
                 "Samba does not ask DNS",
-                &[("dns.smb_order", r#"["wins", "broadcast"]"#)],
+                &[("dns.smb_order", r#"["netbios"]"#)],
             ),
             self.about_key(
                 "nbt.lmhosts",
@@ -455,7 +464,14 @@ impl<'a> Guesser<'a> {
             let path = format!("host.{}.dhcp_server.scopes.{n}", self.network.machines[&server].id);
             let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
             add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
+                // A scope cannot have an empty list, so the option is removed if the scope has it.
+                let own = self.network.option_values(&scope.options);
+                let is_set = |key| own.iter().any(|it| it.0 == key && it.1 != "[]");
                 let values = self.network.option_values(options).into_iter();
+                let values = values.filter_map(|(key, value)| match &*value {
+                    "[]" => is_set(key).then(|| (key, String::new())),
+                    _ => Some((key, value)),
+                });
                 values.map(|(key, value)| (format!("{path}.{key}"), value)).collect()
             });
         }

@@ -99,6 +99,7 @@ impl ImportedNetwork {
             let name = workload_name(n, demand);
             page.line(format_args!("[workload.{name}]"));
             match observed {
+                Some(_) if self.captures.is_empty() => page.string("observed_in", "a capture"),
                 Some(_) => page.string("observed_in", abbreviate_list(&self.captures)),
                 None => page.set("estimated", true),
             }

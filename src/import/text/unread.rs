@@ -45,7 +45,8 @@ impl ImportedNetwork {
             let more = pluralize((notes.len() - NOTES_MAX) as u64, "more warning");
             all.push((format!("{more} about the captures"), SEE_FINDINGS));
         }
-        all.extend(self.unsimulated_options());
+        let options = self.unsimulated_options();
+        all.extend(options.iter().map(|(what, remedy)| (what.clone(), &**remedy)));
         all.extend(self.findings.unchecked.iter().cloned());
         let item = |(what, remedy): (String, &str)| {
             format!("{{ what = {}, remedy = {} }}", toml_string(what), toml_string(remedy))
@@ -55,7 +56,7 @@ impl ImportedNetwork {
 
     /// Returns the unsettled options that no guess covers: those with too many alternatives, and
     /// those that would enable NetBIOS on a host for which the scenario has no lookups.
-    fn unsimulated_options(&self) -> SortedSet<(String, &'static str)> {
+    fn unsimulated_options(&self) -> SortedSet<(String, String)> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
         let mut all = SortedSet::new();
         for options in scopes.chain(self.machines.values().map(|it| &it.options)) {
@@ -63,7 +64,10 @@ impl ImportedNetwork {
                 let enables_netbios = options.netbios == Some(false)
                     && alternatives.iter().any(|it| it.netbios == Some(true));
                 if enables_netbios || alternatives.len() > OPTION_ALTERNATIVES_MAX {
-                    all.insert((unknown.into(), settled_by));
+                    all.insert((
+                        format!("not all cases of {unknown} were simulated"),
+                        format!("check {settled_by}"),
+                    ));
                 }
             }
         }

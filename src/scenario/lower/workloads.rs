@@ -5,7 +5,7 @@ use crate::document::{Item, Table};
 use crate::metrics::impact::Unread;
 use crate::types::ImpactGuess;
 use crate::values;
-use crate::vary::guess_axes;
+use crate::vary::{Variant, guess_axes};
 use crate::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::SimDuration;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -37,7 +37,8 @@ impl PlanBuilder<'_> {
                 settled_by: text(guess, "settled_by"),
                 hosts,
                 names,
-                alternatives: axis.plan().values,
+                alternatives: axis.variants.iter().map(Variant::overrides).collect(),
+                conditions: axis.variants.into_iter().map(|it| it.name).collect(),
             });
         }
     }

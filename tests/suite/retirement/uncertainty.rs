@@ -4,8 +4,10 @@ use crate::support::assert_contains;
 use crate::support::files::{read_file, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
 use crate::support::runs::{errors_of, run_default, summary_of, try_load};
+use crate::synthetic::SyntheticCapture;
 use winstorm_explore::weigh_guesses;
 use winstorm_import::facts::{AlternativeOptions, Export, OptionFacts};
+use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::impact::ImpactKind::{self, NotFound, Unaffected};
@@ -98,11 +100,22 @@ fn a_pair_that_an_alternative_breaks_gets_an_uncertain_row() {
     assert_contains(
         &words(&result),
         &[
-            "FILES<20> uncertain for pc-{1..2}",
+            "uncertain FILES<20> pc-{1..2}",
             "not found if it is old; check `ver`",
             "1 name uncertain",
         ],
     );
+}
+
+#[test]
+fn an_alternative_is_also_available_as_overrides() {
+    let plan = try_load(&[OFFICE, OLD, SILENT].concat(), &[]).unwrap();
+    for (index, guess) in plan.impact_guesses.iter().enumerate() {
+        let both =
+            [plan.with_overrides(&guess.alternatives[0]), plan.with_alternatives(&[(index, 0)])];
+        let [slow, fast] = both.map(|it| run_default(&it.unwrap().into()).digest);
+        assert_eq!(slow, fast);
+    }
 }
 
 #[test]
@@ -121,7 +134,7 @@ fn an_alternative_under_which_a_lookup_never_worked_is_no_evidence() {
 #[test]
 fn only_the_hosts_that_a_guess_concerns_are_uncertain() {
     let result = predict(&[OFFICE, OLD, "hosts = 'pc-2'"].concat(), &[]);
-    assert_contains(&words(&result), &["FILES<20> uncertain for pc-2:"]);
+    assert_contains(&words(&result), &["uncertain FILES<20> pc-2 "]);
 }
 
 #[test]
@@ -254,6 +267,16 @@ fn unsettled_options_and_unknown_zones_are_simulated() {
         &words(&switch_off(&[records, dhcp, zone])),
         &["not found if other options apply; check the lease file"],
     );
+}
+
+#[test]
+fn a_lookup_that_skipped_dns_may_come_from_a_netbios_program() {
+    let capture = SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap();
+    let mut digest = TrafficDigest::default();
+    digest.capture("c.pcap", &mut &capture[..]).unwrap();
+    let mut exports = Export::from_traffic(&digest.finish(), CodePage::DEFAULT);
+    exports.insert(0, file("corp.zone", &format!("{ZONE}erp IN A 10.0.0.30\n")));
+    assert_contains(&words(&switch_off(&exports)), &["the program uses only NetBIOS"]);
 }
 
 #[test]
