@@ -141,7 +141,7 @@ pub(crate) struct Findings {
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
-    /// What the scenario does not check although it could change the result, with the remedy.
+    /// The gaps in the scenario that could change the result, each with its remedy.
     pub unchecked: Vec<(String, &'static str)>,
     /// The number of `conflicts` whose effect the scenario simulates, because it keeps both values.
     pub simulated_conflicts: usize,

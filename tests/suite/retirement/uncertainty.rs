@@ -157,7 +157,7 @@ fn nothing_breaks_only_if_nothing_is_open() {
 #[test]
 fn an_invalid_alternative_is_an_error_at_its_line() {
     let line = OFFICE.lines().count() + 4;
-    for (good, bad) in [("'nt40'", "'nt41'"), ("pc-{1..2}", "nobody"), (".profile", ".profil")] {
+    for (good, bad) in [("'nt40'", "'nt41'"), ("pc-{1..2}", "missing"), (".profile", ".profil")] {
         let errors = errors_of(&[OFFICE, &OLD.replace(good, bad)].concat());
         assert_contains(&errors, &[&format!(":{line}:")]);
     }

@@ -4,14 +4,17 @@
 //! alternative changes all of them in the same direction, so that the change of one host cannot hide
 //! the effect of another. The first alternative of a guess is the pessimistic one, if there is one.
 
+mod options;
+
+pub(super) use options::{OPTION_ALTERNATIVES_MAX, by_kind};
+
 use super::hosts::HostEntry;
 use super::page::{TomlWriter, name_text, toml_array, toml_string};
 use super::plans::{PlanTimes, workload_name};
-use crate::facts::{AlternativeOptions, Export, OptionFacts};
-use crate::model::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
+use crate::facts::{Export, OptionFacts};
+use crate::model::{ImportedHost, ImportedNetwork, ImportedSubnet};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
-use winstorm_dns::DnsName;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The ports of the NetBIOS name service, mDNS and LLMNR.
@@ -21,8 +24,6 @@ const UNKNOWN_SUFFIX: &str = "unknown.invalid";
 /// The maximum number of guessed subnets that are joined to simulate a wider mask. Each broadcast
 /// reaches all of them.
 const JOINED_SUBNETS_MAX: usize = 16;
-/// The maximum number of alternatives that are simulated for one kind of unsettled option.
-pub(super) const OPTION_ALTERNATIVES_MAX: usize = 3;
 /// The label of the fault that keeps hosts of unknown address from hearing each other.
 const ISOLATION_LABEL: &str = "unknown-addresses";
 const CLIENT_SETTINGS: &str = "`ipconfig /all` on the client";
@@ -103,38 +104,6 @@ impl ImportedNetwork {
             page.heading("Guesses that could change a result (delete those that you have settled)");
         }
         all.iter().for_each(|guess| guesser.write(guess, page));
-    }
-
-    /// Returns the keys of a host entry that would differ under `options`, with their values.
-    pub(super) fn host_changes(&self, host: &ImportedHost, options: &OptionFacts) -> Changes {
-        let keys = self.option_values(options).into_iter().filter_map(|(key, value)| {
-            let key = match key {
-                "wins" if host.has_netbios() => "nbt.servers",
-                "node_type" if host.has_netbios() => "nbt.node_type",
-                "dns" => "dns.servers",
-                "domain" => "dns.domain",
-                _ => return None,
-            };
-            Some((key.into(), value))
-        });
-        keys.collect()
-    }
-
-    /// Returns the options that are set, by their keys in a DHCP scope.
-    fn option_values(&self, options: &OptionFacts) -> Vec<(&'static str, String)> {
-        let list = |all: &Vec<Ipv4Addr>| {
-            let usable = all.iter().filter(|it| is_usable(**it));
-            toml_array(unique_in_order(usable.map(|it| self.reference(it))).into_iter().take(2))
-        };
-        let domain = options.domain.as_ref().filter(|it| it.parse::<DnsName>().is_ok());
-        let all = [
-            ("wins", options.wins.as_ref().map(list)),
-            ("node_type", options.node_type.map(|it| toml_string(format_args!("{it:?}")))),
-            ("netbios", options.netbios.map(|it| it.to_string())),
-            ("dns", options.dns.as_ref().map(list)),
-            ("domain", domain.map(toml_string)),
-        ];
-        all.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
     }
 }
 
@@ -445,69 +414,6 @@ impl<'a> Guesser<'a> {
             ),
         ]
     }
-
-    /// Returns one guess for each kind of option that a parser could not settle. The n-th
-    /// alternative of the guess applies the n-th alternative of every scope and host.
-    fn options(&self) -> Vec<Guess> {
-        let mut all: SortedMap<_, (SortedSet<Ipv4Addr>, Vec<Changes>)> = SortedMap::new();
-        let mut add = |hosts: &[Ipv4Addr], options, changes: &dyn Fn(&OptionFacts) -> Changes| {
-            for (kind, alternatives) in by_kind(options) {
-                let (concerned, runs) = all.entry(kind).or_default();
-                concerned.extend(hosts);
-                runs.resize(OPTION_ALTERNATIVES_MAX, Vec::new());
-                runs.iter_mut().zip(alternatives).for_each(|(run, it)| run.extend(changes(it)));
-            }
-        };
-        let mut numbers: SortedMap<Ipv4Addr, u32> = SortedMap::new();
-        for (subnet, server, scope) in self.network.scopes() {
-            let n = *numbers.entry(server).and_modify(|n| *n += 1).or_insert(1);
-            let path = format!("host.{}.dhcp_server.scopes.{n}", self.network.machines[&server].id);
-            let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
-            add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
-                // A scope cannot have an empty list, so the option is removed if the scope has it.
-                let own = self.network.option_values(&scope.options);
-                let is_set = |key| own.iter().any(|it| it.0 == key && it.1 != "[]");
-                let values = self.network.option_values(options).into_iter();
-                let values = values.filter_map(|(key, value)| match &*value {
-                    "[]" => is_set(key).then(|| (key, String::new())),
-                    _ => Some((key, value)),
-                });
-                values.map(|(key, value)| (format!("{path}.{key}"), value)).collect()
-            });
-        }
-        for HostEntry { template, .. } in self.entries {
-            let host = &self.network.machines[&template.hosts[0]];
-            add(&template.hosts, &host.options, &|options| {
-                let keys = self.network.host_changes(host, options).into_iter();
-                keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)).collect()
-            });
-        }
-        let guesses = all.into_iter().map(|((unknown, settled_by), (hosts, runs))| {
-            let is_concerned = |address, _: &ImportedHost| hosts.contains(&address);
-            let (clients, owners) = (self.clients(is_concerned), self.owners(is_concerned));
-            let guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
-            (1..).zip(runs).fold(guess, |guess, (n, changes)| match n {
-                1 => guess.or("other options apply", changes),
-                _ => guess.or(format!("other options apply (variant {n})"), changes),
-            })
-        });
-        guesses.collect()
-    }
-}
-
-/// Returns the distinct alternatives of `options`, by what is unknown and what would settle it.
-pub(super) fn by_kind(
-    options: &OptionFacts,
-) -> SortedMap<(&'static str, &'static str), Vec<&OptionFacts>> {
-    let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
-    for AlternativeOptions { unknown, settled_by, options, .. } in &options.alternatives {
-        let known = all.entry((*unknown, *settled_by)).or_default();
-        // One more than the maximum shows that some are left out.
-        if known.len() <= OPTION_ALTERNATIVES_MAX && !known.contains(&options) {
-            known.push(options);
-        }
-    }
-    all
 }
 
 /// Returns a `block` fault under which the hosts or subnets `ids` answer no broadcast or multicast

@@ -1,0 +1,112 @@
+//! Turns the option values that a parser could not settle into guesses.
+
+use super::{Changes, Guess, Guesser};
+use crate::facts::{AlternativeOptions, OptionFacts};
+use crate::model::{ImportedHost, ImportedNetwork, is_usable};
+use crate::text::hosts::HostEntry;
+use crate::text::page::{toml_array, toml_string};
+use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_dns::DnsName;
+
+/// The maximum number of alternatives that are simulated for one kind of unsettled option.
+pub(crate) const OPTION_ALTERNATIVES_MAX: usize = 3;
+
+impl ImportedNetwork {
+    /// Returns the keys of a host entry that would differ under `options`, with their values.
+    pub(crate) fn host_changes(&self, host: &ImportedHost, options: &OptionFacts) -> Changes {
+        let keys = self.option_values(options).into_iter().filter_map(|(key, value)| {
+            let key = match key {
+                "wins" if host.has_netbios() => "nbt.servers",
+                "node_type" if host.has_netbios() => "nbt.node_type",
+                "dns" => "dns.servers",
+                "domain" => "dns.domain",
+                _ => return None,
+            };
+            Some((key.into(), value))
+        });
+        keys.collect()
+    }
+
+    /// Returns the options that are set, by their keys in a DHCP scope.
+    fn option_values(&self, options: &OptionFacts) -> Vec<(&'static str, String)> {
+        let list = |all: &Vec<Ipv4Addr>| {
+            let usable = all.iter().filter(|it| is_usable(**it));
+            toml_array(unique_in_order(usable.map(|it| self.reference(it))).into_iter().take(2))
+        };
+        let domain = options.domain.as_ref().filter(|it| it.parse::<DnsName>().is_ok());
+        let all = [
+            ("wins", options.wins.as_ref().map(list)),
+            ("node_type", options.node_type.map(|it| toml_string(format_args!("{it:?}")))),
+            ("netbios", options.netbios.map(|it| it.to_string())),
+            ("dns", options.dns.as_ref().map(list)),
+            ("domain", domain.map(toml_string)),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
+    }
+}
+
+impl Guesser<'_> {
+    /// Returns one guess for each kind of option that a parser could not settle. The n-th
+    /// alternative of the guess applies the n-th alternative of every scope and host.
+    pub(super) fn options(&self) -> Vec<Guess> {
+        let mut all: SortedMap<_, (SortedSet<Ipv4Addr>, Vec<Changes>)> = SortedMap::new();
+        let mut add = |hosts: &[Ipv4Addr], options, changes: &dyn Fn(&OptionFacts) -> Changes| {
+            for (kind, alternatives) in by_kind(options) {
+                let (concerned, runs) = all.entry(kind).or_default();
+                concerned.extend(hosts);
+                runs.resize(OPTION_ALTERNATIVES_MAX, Vec::new());
+                runs.iter_mut().zip(alternatives).for_each(|(run, it)| run.extend(changes(it)));
+            }
+        };
+        let mut numbers: SortedMap<Ipv4Addr, u32> = SortedMap::new();
+        for (subnet, server, scope) in self.network.scopes() {
+            let n = *numbers.entry(server).and_modify(|n| *n += 1).or_insert(1);
+            let path = format!("host.{}.dhcp_server.scopes.{n}", self.network.machines[&server].id);
+            let leased = self.network.machines_on(subnet.prefix).filter(|it| it.1.is_leased());
+            add(&Vec::from_iter(leased.map(|it| *it.0)), &scope.options, &|options| {
+                // A scope cannot have an empty list, so the option is removed if the scope has it.
+                let own = self.network.option_values(&scope.options);
+                let is_set = |key| own.iter().any(|it| it.0 == key && it.1 != "[]");
+                let values = self.network.option_values(options).into_iter();
+                let values = values.filter_map(|(key, value)| match &*value {
+                    "[]" => is_set(key).then(|| (key, String::new())),
+                    _ => Some((key, value)),
+                });
+                values.map(|(key, value)| (format!("{path}.{key}"), value)).collect()
+            });
+        }
+        for HostEntry { template, .. } in self.entries {
+            let host = &self.network.machines[&template.hosts[0]];
+            add(&template.hosts, &host.options, &|options| {
+                let keys = self.network.host_changes(host, options).into_iter();
+                keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)).collect()
+            });
+        }
+        let guesses = all.into_iter().map(|((unknown, settled_by), (hosts, runs))| {
+            let is_concerned = |address, _: &ImportedHost| hosts.contains(&address);
+            let (clients, owners) = (self.clients(is_concerned), self.owners(is_concerned));
+            let guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
+            (1..).zip(runs).fold(guess, |guess, (n, changes)| match n {
+                1 => guess.or("other options apply", changes),
+                _ => guess.or(format!("other options apply (variant {n})"), changes),
+            })
+        });
+        guesses.collect()
+    }
+}
+
+/// Returns the distinct alternatives of `options`, by what is unknown and what would settle it.
+pub(crate) fn by_kind(
+    options: &OptionFacts,
+) -> SortedMap<(&'static str, &'static str), Vec<&OptionFacts>> {
+    let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
+    for AlternativeOptions { unknown, settled_by, options, .. } in &options.alternatives {
+        let known = all.entry((*unknown, *settled_by)).or_default();
+        // One more than the maximum shows that some are left out.
+        if known.len() <= OPTION_ALTERNATIVES_MAX && !known.contains(&options) {
+            known.push(options);
+        }
+    }
+    all
+}
