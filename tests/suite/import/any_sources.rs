@@ -85,6 +85,14 @@ fn record() -> impl Strategy<Value = RecordFact> {
 }
 
 fn options() -> impl Strategy<Value = OptionFacts> {
+    (settled_options(), vec(settled_options(), 0..2)).prop_map(|(options, others)| {
+        let (at, unknown, settled_by) = (Citation::default, "the class", "the lease file");
+        let other = |options| AlternativeOptions { at: at(), unknown, settled_by, options };
+        OptionFacts { alternatives: others.into_iter().map(other).collect(), ..options }
+    })
+}
+
+fn settled_options() -> impl Strategy<Value = OptionFacts> {
     let servers = || option::of(vec(prop_oneof![Just(SERVER), address()], 0..4));
     let domain = option::of(word().prop_map(|it| it.to_lowercase()));
     (

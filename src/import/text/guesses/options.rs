@@ -30,9 +30,14 @@ impl ImportedNetwork {
 
     /// Returns the options that are set, by their keys in a DHCP scope.
     fn option_values(&self, options: &OptionFacts) -> Vec<(&'static str, String)> {
+        // Only a host with a static address can be referred to by name.
+        let server = |address: &Ipv4Addr| match self.machines.get(&self.primary_address(*address)) {
+            Some(host) if host.is_leased() => toml_string(address),
+            _ => self.reference(address),
+        };
         let list = |all: &Vec<Ipv4Addr>| {
             let usable = all.iter().filter(|it| is_usable(**it));
-            toml_array(unique_in_order(usable.map(|it| self.reference(it))).into_iter().take(2))
+            toml_array(unique_in_order(usable.map(server)).into_iter().take(2))
         };
         let domain = options.domain.as_ref().filter(|it| it.parse::<DnsName>().is_ok());
         let all = [
