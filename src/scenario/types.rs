@@ -136,7 +136,7 @@ pub enum Port {
 /// A value of the scenario that no source confirms, with the other values that it may have.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ImpactGuess {
-    /// What was guessed, such as "the operating system of PRESS".
+    /// The value that was guessed, such as "the operating system of PRESS".
     pub unknown: String,
     /// The file or command that would settle the guess.
     pub settled_by: String,

@@ -351,8 +351,9 @@ impl Impact {
     /// Returns the affected lookups, grouped by name, effect and cause, with the most urgent group
     /// first.
     ///
-    /// Groups are ordered by effect, except that uncertain groups follow the lost names. Among groups with the same effect, domain names come first,
-    /// then the groups with the most hosts, then those with the most missed lookups.
+    /// Groups are ordered by effect, except that uncertain groups follow the lost names. Among groups
+    /// with the same effect, domain names come first, then the groups with the most hosts, then
+    /// those with the most missed lookups.
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: SortedMap<_, Vec<&NameNeed>> = SortedMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {

@@ -27,7 +27,8 @@ host.both = { on = 'office', address = '10.2.0.9', nbt.servers = ['wins'] }
 host.near = { on = 'office', nbt.servers = ['wins'] }
 host.'pc-{1..2}' = { on = 'office', profile = 'w10', nbt.servers = ['wins'],
     dns = { servers = ['dns'], domain = 'c.example' } }
-workload.all.lookups = { hosts = 'pc-*', names = ['files', 'near', 'both'], every = '1min', from = '5min', cache = false }
+workload.all.lookups = { hosts = 'pc-*', names = ['files', 'near', 'both'],
+    every = '1min', from = '5min', cache = false }
 step = [{ at = '20min', stop_wins = 'wins' }]
 ";
 const OLD: &str = "[[impact.guess]]
