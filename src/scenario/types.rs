@@ -3,8 +3,9 @@
 //! This module depends on no other part of the scenario language, so that every part can use it.
 
 pub use winstorm_base::DurationRange;
-use winstorm_base::index_type;
+use winstorm_base::{SortedSet, index_type};
 use winstorm_sim::HostId;
+use winstorm_wire::{NetbiosName, Suffix};
 
 index_type!(
     /// An index into [`super::WorldPlan::hosts`].
@@ -135,10 +136,27 @@ pub enum Port {
 /// A value of the scenario that no source confirms, with the other values that it may have.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ImpactGuess {
-    /// What was guessed, such as "the operating system of PRESS".
+    /// The value that was guessed, such as "the operating system of PRESS".
     pub unknown: String,
     /// The file or command that would settle the guess.
     pub settled_by: String,
+    /// The hosts whose lookups the guess concerns, in ascending order.
+    pub hosts: Vec<HostRef>,
+    /// The names whose lookups the guess concerns, with the suffix `<00>`.
+    pub names: SortedSet<NetbiosName>,
     /// The other possibilities. Each is a list of `path=value` overrides.
+    /// [`Plan::with_alternatives`](super::Plan::with_alternatives) applies them more quickly.
     pub alternatives: Vec<Vec<String>>,
+    /// The name of each alternative, which completes the phrase "the result differs if".
+    pub conditions: Vec<String>,
+}
+
+impl ImpactGuess {
+    /// Returns whether the guess concerns the lookups of `name` by `host`. A guess that lists
+    /// neither hosts nor names concerns all lookups.
+    pub fn concerns(&self, host: HostRef, name: NetbiosName) -> bool {
+        self.hosts.is_empty() && self.names.is_empty()
+            || host.index_in(&self.hosts).is_some()
+            || self.names.contains(&name.with_suffix(Suffix::WORKSTATION))
+    }
 }

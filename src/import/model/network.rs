@@ -50,6 +50,8 @@ pub(crate) struct ImportedNetwork {
     pub global_names: SortedMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,
     pub findings: Findings,
+    /// The names of the files in which lookups were observed, without their folders.
+    pub captures: SortedSet<String>,
     placeholder_count: u32,
 }
 
@@ -156,6 +158,10 @@ pub(crate) struct Findings {
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
     pub caveats: Vec<String>,
+    /// The gaps in the scenario that could change the result, each with its remedy.
+    pub unchecked: Vec<(String, &'static str)>,
+    /// The number of `conflicts` whose effect the scenario simulates, because it keeps both values.
+    pub simulated_conflicts: usize,
     /// The names of the imported records that will be different or missing on the simulated WINS
     /// servers, grouped by the reason for the difference.
     pub differences: SortedMap<&'static str, Vec<String>>,
