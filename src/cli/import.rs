@@ -34,7 +34,7 @@ const MAGIC_LEN: u64 = 16;
 pub(super) struct ImportArguments {
     /// Packet captures, DHCP configurations, WINS databases and scripts, LMHOSTS files and DNS
     /// zones, or folders that contain such files.
-    #[arg(value_name = "FILE", required_unless_present = "server")]
+    #[arg(value_name = "FILE", required_unless_present_any = ["server", "collector"])]
     files: Vec<PathBuf>,
     /// A live WINS server to read by replication. The server is not modified. Can be repeated.
     #[arg(long, value_name = "IP", value_delimiter = ',')]
@@ -51,11 +51,17 @@ pub(super) struct ImportArguments {
     /// The code page of the network's names and files, such as 850, 437, 852, 866 or 1252.
     #[arg(long, value_name = "PAGE", default_value_t)]
     code_page: CodePage,
+    /// Print a read-only PowerShell script that collects the files to import from a Windows domain.
+    #[arg(long, conflicts_with_all = ["files", "server", "out", "anonymous", "code_page"])]
+    collector: bool,
     #[command(flatten)]
     partner: PartnerArguments,
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exit, Exit> {
+    if arguments.collector {
+        return print_data(formats::COLLECTOR).map(|()| Exit::Success);
+    }
     let paths = expand_folders(&arguments.files)?;
     if let Some(out) = &arguments.out {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));

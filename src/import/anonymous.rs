@@ -75,7 +75,8 @@ impl_anonymize! {
     ZoneFact { at name servers addresses aliases controller wins; dynamic_update software }
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
-        at name addresses workgroup options search names; is_samba by_dhcp is_proxy server_type profile
+        at name addresses workgroup options search names preloaded;
+        is_samba by_dhcp is_proxy server_type profile uses_wins
     }
     LookupFact { at client name; every asks_wins needs_wins is_unanswered dns_denied skips_dns is_for_dns }
     LmhostsMapping { name address keywords; exact }

@@ -291,12 +291,16 @@ pub struct ClientFact {
     pub names: Vec<(NetbiosName, bool)>,
     /// The scenario profile that matches the host's operating system.
     pub profile: Option<&'static str>,
+    /// Whether the host's counters show that WINS has registered or resolved a name for it.
+    pub uses_wins: Option<bool>,
+    /// The LMHOSTS entries that the host has preloaded into its name cache.
+    pub preloaded: Vec<LmhostsMapping>,
 }
 
 /// A summary of one client's lookups of one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LookupFact {
-    /// The capture file.
+    /// The capture file, or the line of a listing of the client's name cache.
     pub at: Citation,
     /// The address of the querying client.
     pub client: Ipv4Addr,

@@ -466,6 +466,8 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "dhcp.xml" | "dhcpd.conf" | "dnsmasq.conf" | "netsh-dhcp.txt" => "wheel7",
             "netsh-options.txt" => "netbios = false",
             "netsh-wins.txt" => "migrate_on = true",
+            "adapters.csv" | "dns-records.txt" | "nbtstat.txt" => "kiln4",
+            "netsh-interface.txt" => "10.7.3.44",
             "smb.conf" => "vault",
             "zone.dns" => "wins_cache = \"15min\"",
             _ => panic!("no expected text is listed for {name}"),

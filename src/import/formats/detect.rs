@@ -1,6 +1,7 @@
 //! Detects the format and encoding of a file.
 
 use super::lines::{LineIssue, lines};
+use super::{adapter_csv, collector, dns_records, nbtstat, translations};
 use super::{
     browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
     wins_dat, winsdmp, zone,
@@ -73,13 +74,13 @@ type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export)
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines. In
 /// a tie, the format listed later wins.
-const FORMATS: [TextFormat; 13] = [
+const FORMATS: [TextFormat; 18] = [
     ("LMHOSTS file", Writer::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", Writer::Hand, zone::is_typical, zone::read),
     ("dnsmasq configuration", Writer::Hand, dnsmasq::is_typical, dnsmasq::read),
     ("dhcpd.conf", Writer::Hand, dhcpd::is_typical, dhcpd::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
-    ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
+    (ipconfig::FORMAT, Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),
     ("WINS console export", Writer::Window, console::is_typical, console::read),
     ("WINSDMP list", Writer::Command, winsdmp::is_typical, winsdmp::read),
@@ -87,6 +88,16 @@ const FORMATS: [TextFormat; 13] = [
     ("wins.dat", Writer::Hand, wins_dat::is_typical, wins_dat::read),
     ("Samba LDIF", Writer::Command, ldb::is_typical, ldb::read),
     ("Export-DhcpServer file", Writer::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+    (
+        "netsh interface output",
+        Writer::Command,
+        ipconfig::is_typical_of_netsh,
+        ipconfig::read_netsh,
+    ),
+    ("nbtstat output", Writer::Command, nbtstat::is_typical, nbtstat::read),
+    ("adapter list", Writer::Command, adapter_csv::is_typical, adapter_csv::read),
+    ("DNS record list", Writer::Command, dns_records::is_typical, dns_records::read),
+    ("collector log", Writer::Command, collector::is_typical, collector::read),
 ];
 
 /// Reads a file that is not a packet capture.
@@ -127,7 +138,12 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     let (format, writer, _, reader) = format_of(&text)?;
     let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
     if !is_wide && std::str::from_utf8(bytes).is_err() {
-        export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer, export.code_page) {
+        let detect = || translations::decode(bytes, export.code_page);
+        let detected = (format == ipconfig::FORMAT).then(detect).flatten();
+        export.warn_on_file(LineIssue::guessed(if let Some(detected) = detected {
+            text = detected.into();
+            "the file is not Unicode; its code page was detected from its words"
+        } else if is_ansi(bytes, writer, export.code_page) {
             text = reg_file_text(bytes).into();
             "the file is not Unicode and was read as Windows-1252"
         } else {

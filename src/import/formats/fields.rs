@@ -44,6 +44,11 @@ pub(super) fn contains_any(text: &str, parts: &[&str]) -> bool {
     parts.iter().any(|part| text.contains(part))
 }
 
+/// Returns `true` for a line that begins with a prompt such as `C:\>` or `PS C:\Temp>`.
+pub(super) fn is_prompt(line: &str) -> bool {
+    line.contains('>') && line.find(":\\").is_some_and(|at| at <= "PS C".len())
+}
+
 /// Returns `true` if `word` is in a space-separated list, ignoring ASCII case.
 pub(super) fn is_among(word: &str, list: &str) -> bool {
     list.split(' ').any(|known| known.eq_ignore_ascii_case(word))

@@ -1,171 +1,283 @@
-//! Parses the output of `ipconfig /all`, from one host or from several concatenated.
+//! Parses the output of `ipconfig /all` and of `netsh interface ip show config`, from one computer
+//! or from several concatenated.
 //!
-//! Labels are recognized by word fragments in English, German, French and Spanish. The fragments
-//! avoid letters that a wrong code page would corrupt.
+//! Fields are recognized by their order, by the shape of their values, and by the abbreviations
+//! that no language translates: DNS, WINS, DHCP and NetBIOS.
 
+use super::adapters::Adapter;
 use super::dhcp_options::NETBIOS_SCOPE;
-use super::fields;
-use super::fields::{addresses_in, contains_any, dns_name, starts_with_any};
-use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{ClientFact, Export, MachineRef};
-use winstorm_wire::is_host_address;
+use super::fields::{addresses_in, contains_any, dns_name, subnet};
+use super::lines::{LineIssue, LineResult};
+use super::listing::{Block, BlockKind, Field, blocks};
+use super::translations::{flag, is_host_name_label, node_types};
+use crate::facts::{AlternativeOptions, Citation, ClientFact, Export, MachineRef, OptionFacts};
+use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_wire::name_service::NodeType;
 
-#[derive(Copy, Clone, PartialEq)]
-enum Label {
-    HostName,
-    NodeType,
-    Proxy,
-    Wins,
-    Scope,
-    Netbios,
-    Search,
-    Suffix,
-    Dns,
-    Dhcp,
-    Mask,
-    Gateway,
-    Address,
-    Other,
-}
-
-/// The word fragments by which each label in `ipconfig` output is recognized. The first entry with
-/// a matching fragment is used.
-const LABELS: [(Label, &[&str]); 15] = [
-    (Label::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
-    (Label::HostName, &["host", "nom de l'h"]),
-    (Label::NodeType, &["node", "knoten", "type de n", "nodo"]),
-    (Label::Proxy, &["proxy"]),
-    (Label::Wins, &["wins"]),
-    (Label::Scope, &["scope", "bereich", "tendue"]),
-    (Label::Netbios, &["netbios"]),
-    (Label::Search, &["list"]),
-    (Label::Suffix, &["suf"]),
-    (Label::Dns, &["dns"]),
-    (Label::Other, &["serv", "descri", "beschr", "lease", "bail", "conces", "medi", "dia"]),
-    (Label::Dhcp, &["dhcp"]),
-    (Label::Mask, &["mask", "masque", "scara"]),
-    (Label::Gateway, &["gateway", "passerelle", "puerta"]),
-    (Label::Address, &["ipv4", "ip ad", "ip-ad", " ip"]),
-];
-
+pub(super) const FORMAT: &str = "ipconfig output";
+/// The scenario profiles of the Windows versions that name themselves in the title.
 const TITLES: [(&str, &str); 3] =
     [("windows nt", "nt40"), ("windows 98", "w98"), ("windows 2000", "w2k")];
-
-/// The parser state carried over from previous lines.
-#[derive(Default)]
-struct IpconfigParser {
-    /// The scenario profile for the host's Windows version, if the title of the output names the
-    /// version. Only old versions do so.
-    profile: Option<&'static str>,
-    /// The last label, which applies to values on continuation lines.
-    label: Option<Label>,
-    /// Whether the current adapter uses DHCP.
-    by_dhcp: Option<bool>,
-    has_address: bool,
-}
+const KEYWORDS: [&str; 4] = ["dns", "wins", "dhcp", "netbios"];
+const UNKNOWN_WORD: LineIssue = LineIssue::guessed("unknown word; the default is used");
+const COLLECTOR: &str = "`winstorm import --collector`, which does not depend on the language";
 
 pub(super) fn is_typical(line: &str) -> bool {
     line.contains(". . :") || line.contains(". .:")
 }
 
+pub(super) fn is_typical_of_netsh(line: &str) -> bool {
+    line.split_once(":  ").is_some_and(|(label, value)| {
+        let is_prefix = value.contains('/') && value.ends_with(')') && value.contains(" 255.");
+        !label.contains(['.', '"', '='])
+            && (is_prefix || label.contains("wins") && label.len() > 16)
+    })
+}
+
 pub(super) fn read(text: &str, export: &mut Export) {
-    let mut page = IpconfigParser::default();
-    export.each_line(text, &[], |line, export| page.line(line, export));
-}
-
-fn is_on(value: &str) -> bool {
-    starts_with_any(value, &["y", "j", "oui", "s", "enabled", "aktiv", "activ", "habilit"])
-}
-
-impl IpconfigParser {
-    fn line(&mut self, line: ExportLine, export: &mut Export) -> LineResult {
-        let lower = line.text.to_lowercase() + " ";
-        let is_label = |label: &str| line.is_indented || label.contains(". .");
-        let value = match lower.split_once(": ").filter(|(label, _)| is_label(label)) {
-            Some((label, value)) => {
-                self.label =
-                    LABELS.iter().find(|known| contains_any(label, known.1)).map(|known| known.0);
-                value.trim()
-            }
-            None if line.is_indented => lower.trim(),
-            None if lower.ends_with(": ") || contains_any(&lower, &["windows", "ipconfig"]) => {
-                let title = TITLES.iter().find(|known| lower.contains(known.0));
-                *self = Self { profile: title.map(|known| known.1), ..Self::default() };
-                return Ok(());
-            }
-            None => return Err("not a line of ipconfig output".into()),
-        };
-        let label = self.label.ok_or("unknown label; this language may not be supported")?;
-        if label == Label::HostName || export.clients.is_empty() {
-            let (at, profile) = (export.cite(line), self.profile);
-            export.clients.push(ClientFact { at, profile, ..Default::default() });
-        }
-        let machine = export.clients.last_mut().expect("the first line adds a host");
-        if value.is_empty() { Ok(()) } else { self.value(label, value, machine) }
+    let blocks = add_missing_titles(blocks(text, export));
+    let mut computers = blocks.chunk_by(|_, next| next.kind != BlockKind::Title).peekable();
+    while let Some(blocks) = computers.next() {
+        read_computer(blocks, computers.peek().is_none(), export);
     }
+}
 
-    fn value(&mut self, label: Label, value: &str, machine: &mut ClientFact) -> LineResult {
-        let host = addresses_in(value).find(|&host| is_host_address(host) && !host.is_link_local());
-        let host = host.ok_or(LineIssue::left_out("not an IPv4 host address"));
-        let options = &mut machine.options;
-        match label {
-            Label::HostName => machine.name = MachineRef::of(value).and_then(MachineRef::name),
-            Label::NodeType => options.node_type = Some(node_type(value)?),
-            Label::Proxy => machine.is_proxy = is_on(value),
-            Label::Wins | Label::Dns => {
-                let own = machine.addresses.first().map(|own| own.0);
-                let host = host.map(|host| own.filter(|_| host.is_loopback()).unwrap_or(host))?;
-                let list = if label == Label::Wins { &mut options.wins } else { &mut options.dns };
-                let list = list.get_or_insert_default();
-                if !list.contains(&host) {
-                    list.push(host);
-                }
-            }
-            Label::Scope => options.set("", NETBIOS_SCOPE, &[value])?,
-            // Tunnel adapters have NetBIOS disabled, and one adapter with it enabled is enough.
-            Label::Netbios
-                if self.has_address && (is_on(value) || machine.addresses.len() == 1) =>
+/// Reads `netsh interface ip show config`, which has no titles. In the output of several computers,
+/// each computer ends with its loopback interface, or else where an interface is repeated.
+pub(super) fn read_netsh(text: &str, export: &mut Export) {
+    let blocks = blocks(text, export);
+    let is_loopback = |it: &Block| it.fields.iter().any(|it| it.value() == "127.0.0.1");
+    let has_several = blocks.iter().filter(|it| is_loopback(it)).count() > 1;
+    let mut names = SortedSet::from_iter(blocks.first().map(|it| it.line.text));
+    let mut starts = vec![0];
+    for (place, pair) in blocks.windows(2).enumerate() {
+        if !names.insert(pair[1].line.text) || has_several && is_loopback(&pair[0]) {
+            names = SortedSet::from([pair[1].line.text]);
+            starts.push(place + 1);
+        }
+    }
+    starts.push(blocks.len());
+    for blocks in starts.windows(2).map(|it| &blocks[it[0]..it[1]]).filter(|it| !it.is_empty()) {
+        let adapters = Vec::from_iter(blocks.iter().map(|it| read_adapter(it, export)));
+        if adapters.iter().all(|it| it.options.wins.is_none()) {
+            export.warn(blocks[0].line, "no WINS line follows; the file may be truncated".into());
+        }
+        let client = ClientFact { at: export.cite(blocks[0].line), ..ClientFact::default() };
+        export.add_computer(blocks[0].line, client, adapters);
+    }
+}
+
+/// Starts a computer at each host name that has no title above it.
+fn add_missing_titles(blocks: Vec<Block>) -> Vec<Block> {
+    let (mut all, mut host_label) = (Vec::new(), None);
+    for Block { kind, line, fields } in blocks {
+        // Of the fields that mention WINS, only the proxy setting has no address.
+        let is_general = fields.iter().all(|it| it.addresses().next().is_none())
+            && fields.iter().any(|it| it.label.contains("wins"));
+        let kind = if kind == BlockKind::Untitled && is_general { BlockKind::Title } else { kind };
+        all.push(Block { kind, line, fields: Vec::new() });
+        for field in fields {
+            let mut block = all.pop().expect("a block was just added");
+            if block.kind == BlockKind::Title && block.fields.is_empty() {
+                host_label = Some(field.label.clone());
+            } else if is_host_name_label(&field.label) || host_label.as_ref() == Some(&field.label)
             {
-                options.netbios = Some(is_on(value));
+                let next = Block { kind: BlockKind::Title, line: field.line, fields: Vec::new() };
+                let previous = std::mem::replace(&mut block, next);
+                all.extend((!previous.fields.is_empty()).then_some(previous));
             }
-            Label::Search => machine.search.push(dns_name(value)?),
-            Label::Suffix if options.domain.is_none() => options.domain = Some(dns_name(value)?),
-            Label::Dhcp => self.by_dhcp = Some(is_on(value)),
-            Label::Gateway if options.router.is_none() => options.router = Some(host?),
-            Label::Address => {
-                let host = host?;
-                if host.is_loopback() {
-                    self.has_address = false;
-                    return Err(LineIssue::left_out("a loopback address belongs to no network"));
-                }
-                machine.addresses.push((host, None));
-                (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
-                // Only `/all` shows the host name. In that output, a missing WINS or DNS line means
-                // that there is no server.
-                if machine.name.is_some() {
-                    options.wins.get_or_insert_default();
-                    options.dns.get_or_insert_default();
-                }
-            }
-            Label::Mask if self.has_address => {
-                if let Some((own, subnet)) = machine.addresses.last_mut() {
-                    *subnet = Some(fields::subnet(*own, value)?);
-                }
-            }
-            _ => return Err(LineIssue::IRRELEVANT),
+            block.fields.push(field);
+            all.push(block);
         }
-        Ok(())
+    }
+    all
+}
+
+fn read_computer(blocks: &[Block], is_last: bool, export: &mut Export) {
+    let (general, blocks_of_adapters) = match blocks {
+        [first, rest @ ..] if first.kind == BlockKind::Title => (&first.fields[..], rest),
+        _ => (&[][..], blocks),
+    };
+    let title = blocks[0].line.text.to_lowercase();
+    let profile = TITLES.iter().find(|known| title.contains(known.0)).map(|known| known.1);
+    let line = general.first().map_or(blocks[0].line, |it| it.line);
+    let mut client = ClientFact { at: export.cite(line), profile, ..ClientFact::default() };
+    let mut adapters = Vec::from_iter(blocks_of_adapters.iter().map(|it| read_adapter(it, export)));
+    // The DHCP lines show this language's word for "yes" or "no".
+    let example = blocks_of_adapters.iter().zip(&adapters).find_map(|(block, adapter)| {
+        let field = block.fields.iter().find(|it| it.label.contains("dhcp"))?;
+        Some((field.value(), adapter.by_dhcp.filter(|_| adapter.options.router.is_some())?))
+    });
+    let mut has_node_type = false;
+    for (place, field) in general.iter().enumerate() {
+        let is_plain = !contains_any(&field.label, &KEYWORDS);
+        let outcome = if is_plain && place == 0 {
+            client.name = MachineRef::of(field.value()).and_then(MachineRef::name);
+            client.options.domain =
+                field.value().split_once('.').and_then(|it| dns_name(it.1).ok());
+            Ok(())
+        } else if is_plain && !has_node_type && flag(field.value()).is_none() {
+            has_node_type = true;
+            read_node_type(field, export.cite(field.line), &mut client.options)
+        } else {
+            read_general(field, place, example, &mut client)
+        };
+        export.ok_or_warn(field.line, outcome);
+    }
+    for (place, (block, adapter)) in blocks_of_adapters.iter().zip(&mut adapters).enumerate() {
+        let has = |word| block.fields.iter().any(|it| it.label.contains(word));
+        if adapter.addresses.is_empty() {
+            continue;
+        } else if general.is_empty() && !has("dhcp") && !has("wins") {
+            export
+                .warn(block.line, "WINS and DNS servers are not shown; run `ipconfig /all`".into());
+            continue;
+        }
+        // A missing line means that there is no server, unless the file ends before that line.
+        if is_last && place + 1 == blocks_of_adapters.len() && !has("netbios") && !has("wins") {
+            // Versions before Vista, which say "IP" for "IPv4", omit the line if NetBIOS is on.
+            if has("ipv4") || adapter.options.dns.is_none() && client.options.dns.is_none() {
+                let why = "the adapter's WINS servers are unknown; the file may be truncated";
+                export.warn(block.line, why.into());
+                continue;
+            }
+            let why = "the file ends without a WINS line, so the adapter is assumed to have none";
+            export.warn(block.line, LineIssue::guessed(why));
+        }
+        adapter.options.wins.get_or_insert_default();
+        adapter.options.dns.get_or_insert_default();
+    }
+    export.add_computer(line, client, adapters);
+}
+
+fn read_node_type(field: &Field, at: Citation, options: &mut OptionFacts) -> LineResult {
+    let known = node_types(field.value());
+    options.node_type = known.iter().flatten().next().copied();
+    let others = match &known {
+        Some(known) => known.get(1..).unwrap_or_default(),
+        None => &[NodeType::B, NodeType::P, NodeType::M],
+    };
+    for &node_type in others {
+        let other = OptionFacts { node_type: Some(node_type), ..OptionFacts::default() };
+        options.alternatives.push(alternative(at.clone(), "the NetBIOS node type", other));
+    }
+    match known {
+        None => Err(UNKNOWN_WORD),
+        Some(known) if known.len() > 1 => {
+            Err(LineIssue::guessed("the word means both hybrid and mixed; hybrid is used"))
+        }
+        Some(_) => Ok(()),
     }
 }
 
-fn node_type(value: &str) -> LineResult<NodeType> {
-    let words: [(NodeType, &[&str]); 4] = [
-        (NodeType::H, &["brid"]),
-        (NodeType::B, &["broadcast", "diffusion", "difusi"]),
-        (NodeType::P, &["peer", "point", "homologue", "punto"]),
-        (NodeType::M, &["mix", "gemischt"]),
-    ];
-    let known = words.iter().find(|known| contains_any(value, known.1));
-    known.map(|known| known.0).ok_or(LineIssue::guessed("unknown node type; the default is used"))
+/// Reads the field at index `place` of the block that describes the computer as a whole. `example`
+/// is a word for yes or no, and its meaning.
+fn read_general(
+    field: &Field,
+    place: usize,
+    example: Option<(&str, bool)>,
+    client: &mut ClientFact,
+) -> LineResult {
+    let (has, value) = (|word| field.label.contains(word), field.value());
+    let options = &mut client.options;
+    if value.is_empty() && field.values.len() == 1 {
+        return Ok(());
+    } else if has("wins") {
+        let meaning = flag(value).or(example.map(|(word, meaning)| (word == value) == meaning));
+        client.is_proxy = meaning.ok_or("unknown word; the computer may be a WINS proxy")?;
+    } else if has("netbios") && !has("dns") {
+        options.set("", NETBIOS_SCOPE, &[value])?;
+    } else if has("netbios") || !has("dns") {
+        return Err(LineIssue::IRRELEVANT);
+    } else if field.addresses().next().is_some() {
+        options.dns = Some(field.addresses().collect());
+    } else if place == 1 && field.values.len() == 1 && !has("list") {
+        options.domain = Some(dns_name(value)?);
+    } else {
+        for name in field.values.iter().filter(|it| !it.is_empty()) {
+            client.search.push(dns_name(name)?);
+        }
+    }
+    Ok(())
+}
+
+fn read_adapter<'a>(block: &Block<'a>, export: &mut Export) -> Adapter<'a> {
+    let name = block.line.text.to_lowercase();
+    let mut adapter = Adapter { line: block.line, name, ..Adapter::default() };
+    for (place, field) in block.fields.iter().enumerate() {
+        let at = export.cite(field.line);
+        let outcome = read_setting(field, block.fields.get(place + 1), at, &mut adapter);
+        export.ok_or_warn(field.line, outcome);
+    }
+    // In an unknown language, the line that names the DHCP server shows whether DHCP is enabled.
+    if adapter.by_dhcp.is_none() && block.fields.iter().any(|it| it.label.contains("dhcp")) {
+        let by_dhcp = adapter.dhcp_server.is_some();
+        adapter.by_dhcp = (by_dhcp || export.format == FORMAT).then_some(by_dhcp);
+    }
+    adapter
+}
+
+/// Reads one field of an adapter. `next` is the field below it.
+fn read_setting(
+    field: &Field,
+    next: Option<&Field>,
+    at: Citation,
+    adapter: &mut Adapter,
+) -> LineResult {
+    let (has, value) = (|word| field.label.contains(word), field.value());
+    let (options, first) = (&mut adapter.options, field.addresses().next());
+    if has("wins") {
+        options.wins.get_or_insert_default().extend(field.addresses());
+        if first.is_none() && value.contains(|c: char| c.is_ascii_digit()) {
+            return Err("expected the address of a WINS server".into());
+        }
+    } else if has("netbios") {
+        options.netbios = flag(value);
+        if options.netbios.is_none() {
+            let other = OptionFacts { netbios: Some(false), ..OptionFacts::default() };
+            options.alternatives.push(alternative(at, "whether NetBIOS is enabled", other));
+            return Err(UNKNOWN_WORD);
+        }
+    } else if has("dns") && (first.is_some() || !adapter.addresses.is_empty()) {
+        options.dns.get_or_insert_default().extend(field.addresses());
+    } else if has("dns") && adapter.by_dhcp.is_none() && !value.is_empty() {
+        options.domain = Some(dns_name(value)?);
+    } else if has("dhcp") && !has("v6") {
+        adapter.by_dhcp = adapter.by_dhcp.or(flag(value));
+        adapter.dhcp_server = adapter.dhcp_server.or(first.filter(|it| !it.is_broadcast()));
+    } else if let Some((mask, (own, prefix))) = mask_in(field).zip(adapter.addresses.last_mut()) {
+        adapter.has_host_mask |= mask.is_broadcast();
+        if !mask.is_broadcast() && !own.is_loopback() {
+            *prefix = Some(subnet(*own, &mask.to_string())?);
+        }
+    } else if let Some(address) = first {
+        if next.and_then(mask_in).is_some() || adapter.addresses.is_empty() && has("ip") {
+            adapter.addresses.push((address, None));
+        } else if options.router.is_none() || address.is_unspecified() {
+            options.router.get_or_insert(address);
+        } else {
+            return Err("the purpose of this address is unknown".into());
+        }
+    } else if next.is_some_and(|it| is_hardware_address(it.value())) || has("descri") {
+        adapter.description = Some(value.into());
+    } else if !value.is_empty() {
+        return Err(LineIssue::IRRELEVANT);
+    }
+    Ok(())
+}
+
+/// Returns the subnet mask in `255.255.255.0` or `10.0.0.0/24 (mask 255.255.255.0)`.
+fn mask_in(field: &Field) -> Option<Ipv4Addr> {
+    let mask = addresses_in(field.value()).find(|it| it.octets()[0] == 255);
+    mask.filter(|_| !contains_any(&field.label, &KEYWORDS))
+}
+
+fn is_hardware_address(value: &str) -> bool {
+    let is_byte = |it: &str| it.len() == 2 && it.bytes().all(|it| it.is_ascii_hexdigit());
+    value.len() == 17 && value.split('-').all(is_byte)
+}
+
+fn alternative(at: Citation, unknown: &'static str, options: OptionFacts) -> AlternativeOptions {
+    AlternativeOptions { at, unknown, settled_by: COLLECTOR, options }
 }

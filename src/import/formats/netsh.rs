@@ -62,6 +62,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &['#'], |line, export| context.line(line, export));
     context.shown.close(export);
     context.script.finish(export);
+    export.dhcp.iter_mut().for_each(|server| server.software = Some("windows"));
 }
 
 fn finds_no_service(line: &str) -> bool {
@@ -74,7 +75,7 @@ fn without_prompt(line: &str) -> &str {
         Some(contexts) => {
             contexts.split_whitespace().all(|c| is_among(c, "wins dhcp server scope"))
         }
-        None => text.find(":\\").is_some_and(|at| at <= "PS C".len()),
+        None => fields::is_prompt(line),
     };
     line.split_once('>').filter(|it| is_prompt(it.0)).map_or(line, |(_, rest)| rest.trim())
 }

@@ -17,7 +17,7 @@ const FALLBACK_ZONE_NAME: &str = "zone.example";
 
 /// Parser state carried from one line of a zone file to the next.
 #[derive(Default)]
-struct ZoneParser {
+pub(super) struct ZoneParser {
     origin: Option<String>,
     /// Fully qualified owner name of the previous record.
     owner: Option<String>,
@@ -63,7 +63,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.zones.retain(|zone| !is_reverse(&zone.name));
 }
 
-fn is_reverse(zone: &str) -> bool {
+pub(super) fn is_reverse(zone: &str) -> bool {
     zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa")
 }
 
@@ -79,7 +79,7 @@ fn zone_name_from_comment(comment: &str) -> Option<String> {
 
 /// Guesses the zone name from the file name (`corp.example.dns`, `db.corp.example`), or else from
 /// the domain of the `primary` server.
-fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
+pub(super) fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
     let mut stem = file.trim_start_matches("db.");
     for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
         stem = stem.trim_end_matches(ending);
@@ -142,7 +142,7 @@ impl ZoneParser {
         self.read_record(at, &owner, kind, data, zone)
     }
 
-    fn read_record(
+    pub(super) fn read_record(
         &self,
         at: Citation,
         owner: &str,

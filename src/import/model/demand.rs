@@ -52,7 +52,8 @@ impl ImportedNetwork {
         self.demands = sorted_by_key(demands, |it| std::cmp::Reverse(it.hosts.len()));
         let lacks_wins = self.live_servers().next().is_some()
             && !lookups().any(|it| it.asks_wins || it.needs_wins);
-        if self.demands.is_empty() || lacks_wins {
+        // A name cache (which has line numbers) shows only ten minutes of one client's lookups.
+        if self.demands.is_empty() || lacks_wins || lookups().all(|it| it.at.line > 0) {
             self.guess_demand(|_, _| true);
             let what = match self.demands.is_empty() {
                 true => "no lookups are simulated because no source contains names to look up",

@@ -331,6 +331,7 @@ impl ImportedNetwork {
         machine.by_dhcp = machine.by_dhcp.or(client.by_dhcp);
         machine.profile = machine.profile.or(client.profile).or(client.is_samba.then_some("samba"));
         machine.is_proxy |= client.is_proxy;
+        machine.lmhosts.extend(&client.preloaded);
         if machine.search.is_empty() {
             machine.search.clone_from(&client.search);
         }
@@ -374,7 +375,7 @@ fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
 }
 
 /// Converts a host name to a NetBIOS computer name, truncating it to 15 characters.
-fn computer_name(text: &str, page: CodePage) -> Option<NetbiosName> {
+pub(super) fn computer_name(text: &str, page: CodePage) -> Option<NetbiosName> {
     let read = |text: &str| NetbiosName::new_in(text, Suffix::WORKSTATION, page).ok();
     let name = read(text).or_else(|| read(&String::from_iter(text.chars().take(15))));
     name.filter(|&name| can_be_written(&(name, ScopeId::none())))

@@ -1,7 +1,9 @@
 //! Merges the facts from any number of sources into one network model.
 
+mod caches;
 mod clients;
 mod demand;
+mod duplicates;
 mod evidence;
 mod machines;
 mod network;
@@ -32,6 +34,7 @@ impl ImportedNetwork {
         network.add_machines(exports);
         network.add_known_subnets(exports);
         network.add_servers(exports);
+        network.apply_name_caches(exports);
         network.add_dns_servers(exports);
         network.apply_observed_queries(exports);
         network.add_placeholders(exports);
@@ -57,7 +60,7 @@ impl ImportedNetwork {
         self.add_registrants();
         self.choose_computer_names();
         let clients = || exports.iter().flat_map(|it| &it.clients);
-        clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
+        self.add_distinct_clients(clients().filter(|it| !it.addresses.is_empty()));
         exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
         self.choose_computer_names();
         let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);

@@ -58,7 +58,9 @@ impl ImportedNetwork {
     /// never reach further than real ones.
     fn add_masks(&mut self, exports: &[Export]) {
         let clients = exports.iter().flat_map(|it| &it.clients);
-        let all = clients.flat_map(|it| it.addresses.iter().filter_map(|on| Some((on.1?, &it.at))));
+        let all = clients.flat_map(|it| it.addresses.iter().map(|on| (on, &it.at)));
+        // No host has an address that was left out as internal to several computers.
+        let all = all.filter_map(|(on, at)| Some((on.1.filter(|_| self.is_taken(on.0))?, at)));
         let mut all = sorted_by_key(all, |(prefix, _)| (prefix.broadcast(), prefix.bits()));
         all.dedup_by_key(|(prefix, _)| prefix.broadcast());
         for (prefix, at) in all {

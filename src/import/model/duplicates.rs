@@ -1,0 +1,85 @@
+//! Keeps computers with different names apart when their settings show the same address.
+
+use super::machines::computer_name;
+use super::network::ImportedNetwork;
+use crate::facts::{Citation, ClientFact};
+use std::net::Ipv4Addr;
+use winstorm_base::{SortedMap, SortedSet};
+
+impl ImportedNetwork {
+    /// Adds `clients`, each without the addresses that belong to another computer.
+    ///
+    /// An additional address that several computers have is on a network inside each of them, and
+    /// is left out together with the servers on that network. Any other duplicate is a
+    /// contradiction, and the later computer is located by its name instead.
+    pub(super) fn add_distinct_clients<'a>(
+        &mut self,
+        clients: impl Iterator<Item = &'a ClientFact> + Clone,
+    ) {
+        // Captures, which have no line numbers, show one client per address.
+        let is_listed = |it: &ClientFact| it.at.line > 0;
+        let mut users = SortedMap::<Ipv4Addr, SortedSet<_>>::new();
+        for client in clients.clone().filter(|it| is_listed(it)) {
+            let Some(name) = &client.name else { continue };
+            for (address, _) in client.addresses.iter().skip(1) {
+                users.entry(*address).or_default().insert(name);
+            }
+        }
+        users.retain(|_, names| names.len() > 1);
+        self.findings.guesses.extend(users.iter().map(|(address, names)| {
+            format!(
+                "{} computers have the additional address {address}; it is assumed to be on a \
+                 virtual network inside each of them, and is left out",
+                names.len()
+            )
+        }));
+        let mut owners = SortedMap::<Ipv4Addr, (&String, &Citation)>::new();
+        for original in clients {
+            let Some(name) = original.name.as_ref().filter(|_| is_listed(original)) else {
+                self.add_client(original);
+                continue;
+            };
+            let mut client = ClientFact { addresses: Vec::new(), ..original.clone() };
+            for (place, &(address, subnet)) in original.addresses.iter().enumerate() {
+                if place > 0 && users.contains_key(&address) {
+                    for servers in client.options.wins.iter_mut().chain(&mut client.options.dns) {
+                        servers.retain(|&it| subnet.is_none_or(|subnet| !subnet.contains(it)));
+                    }
+                    continue;
+                }
+                let listed = owners.get(&address).map(|&(name, at)| (name.clone(), at.clone()));
+                let other = listed.filter(|it| !self.is_same_name(&it.0, name));
+                match other.or_else(|| self.other_computer(address, name)) {
+                    Some((other, by)) => _ = self.findings.conflicts.insert(format!(
+                        "{address} is {other} in {by} (used), but {name} in {}; they are kept as \
+                         two computers. If two subnets use the same addresses, import each site \
+                         separately",
+                        client.at
+                    )),
+                    None => {
+                        owners.entry(address).or_insert((name, &original.at));
+                        client.addresses.push((address, subnet));
+                    }
+                }
+            }
+            self.add_client(&client);
+        }
+    }
+
+    /// Compares two host names as NetBIOS does, by their first 15 characters.
+    fn is_same_name(&self, a: &str, b: &str) -> bool {
+        let name = |text| computer_name(text, self.code_page);
+        a == b || name(a).is_some_and(|it| Some(it) == name(b))
+    }
+
+    /// Returns the name and the source of the computer that has registered `address`, unless that
+    /// computer also has the name `name`.
+    fn other_computer(&self, address: Ipv4Addr, name: &str) -> Option<(String, Citation)> {
+        let host = self.machines.get(&self.primary_address(address))?;
+        let (own, other) = (computer_name(name, self.code_page)?, host.computer?);
+        let has = |base: &[u8]| host.names_of_kind(false).find(|it| it.base() == base).copied();
+        let held = has(other.base()).filter(|_| has(own.base()).is_none())?;
+        let (_, at) = self.holders.get(&(held, host.scope.clone()))?;
+        Some((other.text_in(self.code_page), at.clone()))
+    }
+}
