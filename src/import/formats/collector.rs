@@ -7,21 +7,30 @@ use crate::facts::Export;
 /// The source of the collector, in ASCII, for Windows PowerShell 5.1 or later.
 pub const COLLECTOR: &str = include_str!("collector.ps1");
 
+/// The values of the first column, each with its warning.
+const KINDS: [(&str, &str); 7] = [
+    ("rest", "the collector did not finish"),
+    ("adapters", "the collector could not read this computer's settings"),
+    ("files", "the collector could not read this computer's LMHOSTS and hosts files"),
+    ("dhcp", "the collector could not read this DHCP server"),
+    ("dns", "the collector could not read this DNS server or zone"),
+    ("wins", "the collector could not read this WINS server"),
+    ("list", "the collector could not list the domain's computers or servers"),
+];
+
+/// Accepts the rows too, because they quote error messages that are typical of other formats.
 pub(super) fn is_typical(line: &str) -> bool {
+    let cells = Vec::from_iter(line.trim_start_matches('"').split("\",\"").take(4));
+    is_heading(line) || cells.len() == 3 && KINDS.iter().any(|it| it.0 == cells[0])
+}
+
+fn is_heading(line: &str) -> bool {
     line.replace('"', "").starts_with("notcollected,")
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    for row in rows(text, is_typical, export) {
-        let why = match row.cell("notcollected").unwrap_or_default() {
-            "adapters" => "the collector could not read this computer's settings",
-            "files" => "the collector could not read this computer's LMHOSTS and hosts files",
-            "dhcp" => "the collector could not read this DHCP server",
-            "dns" => "the collector could not read this DNS server or zone",
-            "wins" => "the collector could not read this WINS server",
-            "list" => "the collector could not list the domain's computers or servers",
-            _ => "the collector did not finish",
-        };
-        export.warn(row.line, why.into());
+    for row in rows(text, is_heading, export) {
+        let kind = KINDS.iter().find(|it| row.cell("notcollected") == Some(it.0));
+        export.warn(row.line, kind.unwrap_or(&KINDS[0]).1.into());
     }
 }

@@ -234,10 +234,10 @@ fn virtual_networks_are_left_out() {
     let renamed = VMNET.replace("VMware Network Adapter VMnet8", "Ethernet 2");
     let described = renamed.replace("2:\n", "2:\n   Description . . . : Unknown Product\n");
     for adapter in [VMNET, &renamed, &described] {
-        let first = computer("desk", &[adapter, &lan("10.1.0.20")]);
-        let second = computer("desk2", &[adapter, &lan("10.1.0.21")]);
+        let first = computer("anvil", &[adapter, &lan("10.1.0.20")]);
+        let second = computer("bench", &[adapter, &lan("10.1.0.21")]);
         let (keys, all) = scenario(&[&first, &second]);
-        assert_contains(&keys, &["desk2", "10.1.0.20", "10.1.0.21"]);
+        assert_contains(&keys, &["bench", "10.1.0.20", "10.1.0.21"]);
         assert!(!keys.contains("192.168.80") && all.contains("virtual network"), "{all}");
     }
     let alone = parse(computer("a", &[VMNET, &lan("10.1.0.20")]));

@@ -13,7 +13,8 @@ foreach ($node in $nodes) {
             if (-not $name -or $name -in 'netsh', 'Invoke-CimMethod', 'New-Object') {
                 $node.Extent.Text
             } elseif ($name -in 'Set-Content', 'Export-Csv', 'Copy-Item', 'Export-DhcpServer') {
-                if ($node.Extent.Text -match '-(LiteralPath|Destination|File) \(Get-OutputPath ') { $name } else { $node.Extent.Text }
+                $isLocal = $node.Extent.Text -match '-(LiteralPath|Destination|File) \(Get-OutputPath '
+                if ($isLocal) { $name } else { $node.Extent.Text }
             } elseif ($name -notin $own) {
                 $name
             }

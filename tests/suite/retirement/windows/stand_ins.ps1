@@ -2,8 +2,8 @@
 param([string] $Collector, [string] $Work)
 
 function Get-DhcpServerInDC { 'quay1.pottery.test', 'down.pottery.test' | ForEach-Object { @{ DnsName = $_ } } }
-function Get-ADDomainController($Filter) { 'elder.pottery.test', 'down.pottery.test' | ForEach-Object { @{ HostName = $_ } } }
-function Get-ADComputer($Filter) { 'kiln4', 'wheel8', 'down' | ForEach-Object { @{ DNSHostName = "$_.pottery.test" } } }
+function Get-ADDomainController($Filter) { 'elder', 'down' | ForEach-Object { @{ HostName = "$_.pottery.test" } } }
+function Get-ADComputer($Filter) { 'kiln4', 'wheel8', 'down' | % { @{ DNSHostName = "$_.pottery.test" } } }
 function Assert-Up($Name) { if ($Name -like 'down*') { throw "The RPC server is `"unavailable`".`n" } }
 
 function Export-DhcpServer($ComputerName, $File) {
@@ -45,7 +45,7 @@ function Invoke-CimMethod($CimSession, $Namespace, $ClassName, $Arguments, $Meth
 function Get-CimInstance($CimSession, $ClassName, $Filter) {
     $isOld = $CimSession -eq 'KILN4'
     if ($ClassName -eq 'Win32_OperatingSystem') {
-        return @{ CSName = $CimSession; Caption = if ($isOld) { 'Microsoft Windows XP' } else { 'Microsoft Windows 11 Pro' } }
+        return @{ CSName = $CimSession; Caption = if ($isOld) { 'Windows XP' } else { 'Windows 11 Pro' } }
     }
     [pscustomobject] @{
         Description = 'VMware Virtual Ethernet Adapter for VMnet8'; DHCPEnabled = $false
