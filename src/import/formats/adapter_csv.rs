@@ -61,7 +61,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         let line = rows[0].line;
         let mut client =
             ClientFact { at: export.cite(line), name: name.ok(), ..Default::default() };
-        for outcome in read_computer(&rows[0], &mut client) {
+        for outcome in read_computer(&rows, &mut client) {
             export.ok_or_warn(line, outcome);
         }
         let adapters = Vec::from_iter(rows.iter().map(|row| read_adapter(row, export)));
@@ -69,10 +69,11 @@ pub(super) fn read(text: &str, export: &mut Export) {
     }
 }
 
-/// Reads the columns that are the same for all adapters. Returns the outcome for each column.
-fn read_computer(row: &Row, client: &mut ClientFact) -> [LineResult; 4] {
+/// Reads the columns that apply to the whole computer. Returns the outcome for each column.
+fn read_computer(rows: &[Row], client: &mut ClientFact) -> [LineResult; 4] {
     let mut column = |name, read: fn(&str, &mut ClientFact) -> LineResult| {
-        row.first_of(&[name]).filter(|it| *it != LOST_LIST).map_or(Ok(()), |it| read(it, client))
+        let value = rows.iter().find_map(|row| row.first_of(&[name]));
+        value.filter(|it| *it != LOST_LIST).map_or(Ok(()), |it| read(it, client))
     };
     let outcomes = [
         column("operatingsystem", |value, client| {
@@ -92,7 +93,7 @@ fn read_computer(row: &Row, client: &mut ClientFact) -> [LineResult; 4] {
             names.map(|names| client.search = names)
         }),
     ];
-    client.is_proxy = row.cell("enableproxy") == Some("1");
+    client.is_proxy = rows[0].cell("enableproxy") == Some("1");
     outcomes
 }
 
