@@ -470,6 +470,8 @@ fn each_format_alone_becomes_a_scenario_that_runs() {
             "netsh-wins.txt" => "migrate_on = true",
             "named.conf" => "software = \"bind\"",
             "samba-dns.txt" => "records.oven",
+            "adapters.csv" | "dns-records.txt" | "nbtstat.txt" => "kiln4",
+            "netsh-interface.txt" => "10.7.3.44",
             "smb.conf" => "vault",
             "hosts" => "10.7.3.44 kiln4",
             "nsswitch.conf" => "dns.order = [\"hosts\", \"netbios\", \"dns\"]",

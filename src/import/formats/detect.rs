@@ -4,7 +4,7 @@ use super::evidence::Sample;
 use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::{
-    browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, ldb, lmhosts,
+    adapter_csv, collector, dns_records, nbtstat, translations, browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, ldb, lmhosts,
     named_conf, netsh, samba_dns, smb_conf, tdb, udhcpd, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
@@ -132,7 +132,7 @@ const FORMATS: &[TextFormat] = &[
     ("Kea configuration", Writer::Hand, kea::is_typical, kea::read),
     ("udhcpd.conf", Writer::Hand, udhcpd::is_typical, udhcpd::read),
     ("smb.conf", Writer::Hand, smb_conf::is_typical, smb_conf::read),
-    ("ipconfig output", Writer::Command, ipconfig::is_typical, ipconfig::read),
+    (ipconfig::FORMAT, Writer::Command, ipconfig::is_typical, ipconfig::read),
     ("netsh text", Writer::Command, netsh::is_typical, netsh::read),
     ("WINS console export", Writer::Window, console::is_typical, console::read),
     ("WINSDMP list", Writer::Command, winsdmp::is_typical, winsdmp::read),
@@ -140,6 +140,16 @@ const FORMATS: &[TextFormat] = &[
     ("wins.dat", Writer::Hand, wins_dat::is_typical, wins_dat::read),
     ("Samba LDIF", Writer::Command, ldb::is_typical, ldb::read),
     ("Export-DhcpServer file", Writer::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+    (
+        "netsh interface output",
+        Writer::Command,
+        ipconfig::is_typical_of_netsh,
+        ipconfig::read_netsh,
+    ),
+    ("nbtstat output", Writer::Command, nbtstat::is_typical, nbtstat::read),
+    ("adapter list", Writer::Command, adapter_csv::is_typical, adapter_csv::read),
+    ("DNS record list", Writer::Command, dns_records::is_typical, dns_records::read),
+    ("collector log", Writer::Command, collector::is_typical, collector::read),
 ];
 
 /// Reads a file that is not a packet capture.
@@ -220,7 +230,12 @@ fn parse(
 ) {
     let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
     if !is_wide && std::str::from_utf8(bytes).is_err() {
-        export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer, export.code_page) {
+        let detect = || translations::decode(bytes, export.code_page);
+        let detected = (format == ipconfig::FORMAT).then(detect).flatten();
+        export.warn_on_file(LineIssue::guessed(if let Some(detected) = detected {
+            text = detected.into();
+            "the file is not Unicode; its code page was detected from its words"
+        } else if is_ansi(bytes, writer, export.code_page) {
             text = reg_file_text(bytes).into();
             "the file is not Unicode and was read as Windows-1252"
         } else {

@@ -5,7 +5,10 @@
 //! empty, a comment or the frame of a table. Where no layout is documented, lines are recognized by
 //! their shape (bracketed suffixes, addresses), which works in every language.
 
+mod adapter_csv;
+mod adapters;
 mod browse_dat;
+mod collector;
 mod console;
 mod detect;
 mod dhcp_expression;
@@ -14,6 +17,7 @@ mod dhcp_options;
 mod dhcp_policy;
 mod dhcp_xml;
 mod dhcpd;
+mod dns_records;
 mod dnsmasq;
 mod dnsmasq_dns;
 mod evidence;
@@ -23,9 +27,11 @@ mod ipconfig;
 mod kea;
 mod ldb;
 mod lines;
+mod listing;
 mod lmhosts;
 mod mentions;
 mod named_conf;
+mod nbtstat;
 mod netsh;
 mod netsh_dhcp;
 mod netsh_show;
@@ -35,12 +41,15 @@ mod routers;
 mod samba_dns;
 mod smb_conf;
 mod smb_server;
+mod table;
 mod tdb;
+mod translations;
 mod udhcpd;
 mod unknown;
 mod wins_dat;
 mod winsdmp;
 mod zone;
 
+pub use collector::COLLECTOR;
 pub use detect::{EXPORT_LEN_MAX, FormatError, read};
 pub use unknown::read_or_describe;

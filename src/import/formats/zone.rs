@@ -21,7 +21,7 @@ pub(super) const UNUSED_TYPE: LineIssue =
 
 /// Parser state carried from one line of a zone file to the next.
 #[derive(Default)]
-struct ZoneParser {
+pub(super) struct ZoneParser {
     origin: Option<String>,
     /// Fully qualified owner name of the previous record.
     owner: Option<String>,
@@ -70,7 +70,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.zones.retain(|zone| !is_reverse(&zone.name));
 }
 
-fn is_reverse(zone: &str) -> bool {
+pub(super) fn is_reverse(zone: &str) -> bool {
     zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa")
 }
 
@@ -171,7 +171,7 @@ impl ZoneParser {
         outcome
     }
 
-    fn read_record(
+    pub(super) fn read_record(
         &self,
         at: Citation,
         owner: &str,

@@ -1,8 +1,10 @@
 //! Merges the facts from any number of sources into one network model.
 
+mod caches;
 mod clients;
 mod demand;
 mod dhcp;
+mod duplicates;
 mod evidence;
 mod host_files;
 mod machines;
@@ -36,6 +38,7 @@ impl ImportedNetwork {
         network.add_known_subnets(exports);
         network.add_separate_pools(exports);
         network.add_servers(exports);
+        network.apply_name_caches(exports);
         network.add_dns_servers(exports);
         network.apply_observed_queries(exports);
         network.add_placeholders(exports);
@@ -68,7 +71,7 @@ impl ImportedNetwork {
         self.choose_computer_names();
         let identified = || exports.iter().filter(|it| !it.is_unidentified_smb_conf());
         let clients = || identified().flat_map(|it| &it.clients);
-        clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
+        self.add_distinct_clients(clients().filter(|it| !it.addresses.is_empty()));
         self.add_answers(exports);
         self.choose_computer_names();
         self.add_dhcp_servers(exports);

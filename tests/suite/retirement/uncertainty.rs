@@ -294,8 +294,7 @@ fn unread_input_is_listed_with_the_result() {
         &[
             "Not checked: files of unknown format: x.cfg",
             "Not checked: lines not understood: dhcpd.conf:3",
-            "Not checked: input that was not read: dhcpd.conf:1",
-            "Not checked: truncated files: dhcpd.conf",
+            "Not checked: input that was not read or is not simulated: dhcpd.conf, dhcpd.conf:1",
             "Not checked: 2 packets were not read",
         ],
     );

@@ -375,14 +375,21 @@ impl<'a> Guesser<'a> {
 
     fn programs(&self) -> Guess {
         let clients = self.clients(|_, it| it.guess("lookups.by").is_some());
-        let demands = (1..).zip(&self.network.demands).filter(|(_, it)| {
-            it.application.is_none() && it.hosts.iter().any(|it| clients.binary_search(it).is_ok())
-        });
-        let path = |(n, demand)| format!("workload.{}.lookups.by", workload_name(n, demand));
-        let changes = demands.map(|it| (path(it), toml_string("netbios"))).collect();
+        // Sets the key `by` to `value` in the clients' workloads in which it is `guessed`.
+        let changes = |guessed: Option<&str>, value: &str| {
+            let demands = (1..).zip(&self.network.demands).filter(|(_, it)| {
+                it.application == guessed
+                    && it.hosts.iter().any(|it| clients.binary_search(it).is_ok())
+            });
+            let path = |(n, demand)| format!("workload.{}.lookups.by", workload_name(n, demand));
+            Vec::from_iter(demands.map(|it| (path(it), value.to_string())))
+        };
+        let (only_netbios, also_dns) =
+            (changes(None, &toml_string("netbios")), changes(Some("netbios"), ""));
         let settled_by = "a packet capture of the client's DNS and NetBIOS queries";
         Guess { clients, ..Guess::new("which programs look up the names", settled_by) }
-            .or("the program uses only NetBIOS", changes)
+            .or("the program uses only NetBIOS", only_netbios)
+            .or("the program also uses DNS", also_dns)
     }
 
     /// Returns the guesses about files on the clients.
@@ -393,6 +400,12 @@ impl<'a> Guesser<'a> {
                 Guess::new("the order of name services on Linux clients", "/etc/nsswitch.conf"),
                 "the client asks WINS before DNS",
                 &[("dns.order", r#"["hosts", "wins", "dns"]"#)],
+            )
+            .or(
+                "the client does not use nss_wins",
+                self.in_entries(&self.clients(|_, it| it.guess("dns.order").is_some()), |_| {
+                    vec![("dns.order".into(), r#"["hosts", "dns"]"#.into())]
+                }),
             ),
             self.about_key(
                 "dns.smb_order",
