@@ -88,10 +88,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     let folder = fs::create_dir_all(out.parent().unwrap_or(out));
     folder.and_then(|()| fs::write(out, &scenario.toml)).map_err(cannot_write(out))?;
     let (file, summary) = (shell_line(&[path_argument(out)]), scenario.summary);
-    let sweep = command_line("sweep", &[path_argument(out)]);
+    let retire = command_line("retire", &[path_argument(out)]);
     print(&format!(
         "{summary}\nWrote {file}. Review the values marked \"guessed\", then see what \
-         breaks:\n  {sweep} --seeds 1..20\n"
+         breaks and how to fix it:\n  {retire}\n"
     ))?;
     Ok(Exit::Success)
 }

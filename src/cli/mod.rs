@@ -40,6 +40,7 @@ mod register;
 mod release;
 mod replay;
 mod request;
+mod retire;
 mod run;
 mod run_selection;
 mod schema;
@@ -123,6 +124,8 @@ enum Command {
     Audit(audit::AuditArguments),
     /// Build a scenario from a live network's WINS servers, packet captures and exported files.
     Import(import::ImportArguments),
+    /// Show what retiring WINS or NetBIOS breaks, and write a verified checklist that fixes it.
+    Retire(retire::RetireArguments),
     /// Look up a name on a real WINS server.
     Query(query::QueryArguments),
     /// Register or refresh a name on a real WINS server.
@@ -196,6 +199,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Metrics(arguments) => metrics::main(plugins, &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(plugins, &arguments),
+        Command::Retire(arguments) => retire::main(plugins, &arguments),
         Command::Query(arguments) => query::main(&arguments),
         Command::Register(arguments) => register::main(&arguments),
         Command::Release(arguments) => release::main(&arguments),

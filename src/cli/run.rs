@@ -148,6 +148,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
         SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
     }
+    if arguments.format == SummaryFormat::Text {
+        super::retire::print_hint(&arguments.chosen.file, &plan)?;
+    }
     written.map_err(report_fatal)?;
     signals.received().map_or(Ok(()), Err)?;
     if arguments.twice {

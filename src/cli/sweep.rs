@@ -170,6 +170,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         ..SummaryExtras::default()
     };
     write_and_show(&swept, metrics, &folder, arguments.format, extras)?;
+    if arguments.format == SummaryFormat::Text {
+        super::retire::print_hint(&arguments.file, &plan.plan)?;
+    }
     let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
     if interrupted.is_none() || may_end_early {
         rows.remove(&folder)?;

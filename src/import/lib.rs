@@ -1,7 +1,8 @@
 //! Turns a real network into a scenario.
 //!
 //! Files (`formats`) as well as pulls and captures (`observed`) are read into [`facts`]. `model`
-//! merges the facts into one network, and `text` writes it.
+//! merges the facts into one network, and `text` writes it. [`retire`] searches a scenario for the
+//! changes that make a retirement plan safe.
 //!
 //! Guarantees: the scenario loads; once it has settled, its servers hold the records of the
 //! sources, except for those it lists; and anything that no source states is marked as guessed.
@@ -15,6 +16,7 @@ pub mod facts;
 pub mod formats;
 mod model;
 mod observed;
+pub mod retire;
 mod text;
 pub mod traffic;
 

@@ -53,7 +53,7 @@ pub use perfetto::PerfettoWriter;
 pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
 pub use shell::unescape_arguments;
 pub use state::{history_json, history_text, state_json, state_text};
-pub use summary::{Style, SummaryExtras, text};
+pub use summary::{Style, SummaryExtras, impact_text, text};
 pub use sweep::{
     ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, resume_rows,
     sweep_files, sweep_json, sweep_text,

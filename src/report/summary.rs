@@ -52,6 +52,16 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
     fit(extras.verbose, |limits| render(result, extras, limits, style))
 }
 
+/// Returns only the part of a run's summary that says what breaks.
+pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
+    let style = Style { width: style.width.max(WIDTH_MIN), ..style };
+    fit(verbose, |limits| {
+        let mut out = String::new();
+        super::impact::text(&mut out, &result.impacts(), limits, style);
+        out
+    })
+}
+
 fn render(result: &RunResult, extras: &SummaryExtras, limits: Limits, style: Style) -> String {
     let mut out = headline(result, extras, style);
     if let Some(missing) = missing(result) {

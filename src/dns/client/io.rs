@@ -24,6 +24,24 @@ pub struct ResolverConfig {
     pub hosts_file: SortedMap<DnsName, Ipv4Addr>,
 }
 
+impl ResolverConfig {
+    /// Returns the suffix search list of a host whose DHCP lease has the domain `leased`.
+    ///
+    /// If none is configured, returns the primary suffix, `leased`, and the parents of the primary
+    /// suffix.
+    pub fn suffixes(&self, leased: Option<&DnsName>) -> Vec<DnsName> {
+        let ResolverConfig { search, domain, profile, .. } = self;
+        if !search.is_empty() {
+            return search.clone();
+        }
+        let parents = std::iter::successors(domain.clone(), DnsName::parent).skip(1);
+        let parents = parents.take(profile.devolution.into()).filter(|parent| !parent.is_short());
+        let mut all = Vec::from_iter(domain.iter().chain(leased).cloned().chain(parents));
+        all.dedup();
+        all
+    }
+}
+
 /// An input to a resolver.
 #[derive(Clone, Debug)]
 pub enum ResolverInput<'a> {

@@ -36,20 +36,8 @@ impl ResolverState {
     }
 
     /// Returns the suffix search list.
-    ///
-    /// If none is configured, returns the primary suffix, the suffix from the DHCP lease, and the
-    /// parents of the primary suffix.
     pub(crate) fn suffixes(&self) -> Vec<DnsName> {
-        let ResolverConfig { search, domain, profile, .. } = &*self.config;
-        if !search.is_empty() {
-            return search.clone();
-        }
-        let parents = std::iter::successors(domain.clone(), DnsName::parent).skip(1);
-        let parents = parents.take(profile.devolution.into()).filter(|parent| !parent.is_short());
-        let mut all =
-            Vec::from_iter(domain.iter().chain(&self.leased_domain).cloned().chain(parents));
-        all.dedup();
-        all
+        self.config.suffixes(self.leased_domain.as_ref())
     }
 
     /// Returns the names to query, in order, to resolve `name`.

@@ -128,6 +128,15 @@ impl ResolverService {
         self.handle_input(input, cx);
     }
 
+    /// Stops sending and answering LLMNR queries, also after a restart.
+    pub(super) fn disable_llmnr(&mut self, cx: &mut HostContext<'_>) {
+        let subnets = self.subnets.clone();
+        self.listen(Vec::new(), cx);
+        Arc::make_mut(&mut self.config).profile.llmnr = false;
+        self.machine.state.config = self.config.clone();
+        self.listen(subnets, cx);
+    }
+
     /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
     fn listen(&mut self, subnets: Vec<SubnetId>, cx: &mut HostContext<'_>) {
         let before = std::mem::replace(&mut self.subnets, subnets);

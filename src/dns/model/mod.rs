@@ -11,6 +11,7 @@ mod resolver_config;
 mod server;
 mod setup;
 mod state;
+mod steps;
 mod zones;
 
 use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
@@ -21,7 +22,7 @@ use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
 pub static DNS: Plugin = Plugin {
     ports: &[Port::Udp(PORT), Port::Udp(LLMNR_PORT), Port::Udp(MDNS_PORT), Port::Udp(CLIENT_PORT)],
     keywords: Keywords {
-        steps: zones::STEPS,
+        steps: steps::STEPS,
         aliases: &[
             (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
             (&["search_list", "suffix_list"], &["search"]),

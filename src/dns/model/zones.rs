@@ -16,13 +16,13 @@ use winstorm_scenario::{
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The steps that model administration of a DNS server.
-pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
+/// The step that models administration of a DNS server.
+pub(super) const SET_ZONE: Keyword<Step> = table_keyword(
     key("set_zone", Kind::Table(&CHANGE), "Changes the records of a DNS zone, or its WINS record."),
     "In DNS Manager, an administrator adds a host record or a GlobalNames alias, or clears \"Use \
      WINS forward lookup\".",
     set_zone,
-)];
+);
 
 type ZoneRecords = SortedMap<DnsName, ZoneData>;
 

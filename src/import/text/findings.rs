@@ -63,7 +63,8 @@ impl ImportedNetwork {
                      all digits"
                 }
                 _ if !fits_dns(name.base()) => {
-                    "the plans add this name to DNS, but some DNS servers reject underscores"
+                    "BIND refuses the whole zone if an A record has an underscore in its name, but \
+                     it accepts an alias of a valid name"
                 }
                 Some(zones) if zones.len() > 1 => {
                     &format!("the name exists in several zones: {}", comma_list(zones))

@@ -14,6 +14,7 @@ use findings::FindingList;
 use hosts::{DomainIds, HostEntry, HostSection};
 use page::{TomlWriter, toml_string};
 use plans::PlanTimes;
+pub(crate) use plans::fits_microsoft_dns;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::CodePage;

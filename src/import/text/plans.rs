@@ -111,11 +111,7 @@ impl ImportedNetwork {
         plan(page, "unchanged", "Make no changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
         if live.is_empty() {
-            let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
-            let clients = self.host_texts(hosts.filter(|it| !self.servers.contains_key(it)));
-            let off = clients.map(|it| step(change, format_args!("netbios_off = {it}")));
-            let about = "Disable NetBIOS, because there is no WINS server left to retire.";
-            return plan(page, "netbios-off", about, &[&Vec::from_iter(off)]);
+            return self.write_netbios_plan(change, &live, page);
         }
         let about =
             "Stop all WINS servers at once, while clients are still configured to use them.";
@@ -126,6 +122,20 @@ impl ImportedNetwork {
         }
         self.write_prepared_plans(change, &live, page);
         self.write_plans_that_keep_wins(change, &live, page);
+        self.write_netbios_plan(change, &live, page);
+    }
+
+    fn write_netbios_plan(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
+        // Running servers would hide the effect until their records expire, days later.
+        let mut steps = if live.is_empty() { Vec::new() } else { self.stop(change, live).into() };
+        let hosts = self.machines.iter().filter(|(_, it)| it.has_netbios()).map(|it| *it.0);
+        let clients = self.host_texts(hosts.filter(|it| !self.servers.contains_key(it)));
+        steps.extend(clients.map(|it| step(change, format_args!("netbios_off = {it}"))));
+        let all = self.host_texts(self.machines.keys().copied());
+        steps.extend(all.map(|it| step(change, format_args!("llmnr_off = {it}"))));
+        let about =
+            "Switch NetBIOS and LLMNR off, as security guides demand. WINS ends with NetBIOS.";
+        plan(page, "netbios-llmnr-off", about, &[&steps]);
     }
 
     fn stop(&self, at: SimDuration, servers: &[Ipv4Addr]) -> [String; 1] {
@@ -223,8 +233,9 @@ impl ImportedNetwork {
 
     /// Returns plan steps that add DNS records for the names that clients look up.
     ///
-    /// A name that is missing from a zone is added to the GlobalNames zone if the DNS server
-    /// supports it. Otherwise it is added to each zone that lacks it.
+    /// A name is added to each zone that lacks it, or to GlobalNames if there are several such
+    /// zones and the server supports it. Unless the server is known to run Windows, a name with an
+    /// underscore becomes an alias, because BIND refuses a zone that has such an address record.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = SortedMap::new();
         let names = self.demands.iter().flat_map(|it| &it.names);
@@ -237,10 +248,20 @@ impl ImportedNetwork {
         for (label, address) in &wanted {
             let lacking = self.zones.iter().filter(|(_, it)| !it.records.contains_key(label));
             let mut lacking = Vec::from_iter(lacking.map(|(name, _)| name.as_str()));
-            if !lacking.is_empty() && self.can_have_global_names() {
+            if lacking.len() > 1 && self.can_have_global_names() {
                 lacking = vec!["GlobalNames"];
             }
-            let record = format!("records.{label} = {}", toml_string(address));
+            let valid = label.replace('_', "-").trim_matches('-').to_string();
+            let mut record = format!("records.{label} = {}", toml_string(address));
+            if label.contains('_') && !self.can_have_global_names() {
+                let is_taken = wanted.contains_key(&valid)
+                    || self.zones.values().any(|it| it.records.contains_key(&valid));
+                if is_taken || !valid.contains(char::is_alphabetic) {
+                    continue;
+                }
+                let (alias, address) = (toml_string(&valid), toml_string(address));
+                record = format!("records.{label} = {alias}, records.{valid} = {address}");
+            }
             steps.extend(lacking.iter().filter_map(|zone| self.zone_step(at, zone, &record)));
         }
         steps

@@ -1,1 +1,358 @@
 //! Tests the search for a fix and the checklist that `winstorm retire` writes.
+
+use crate::formats::{FACTORY, imported};
+use crate::support::assert_contains;
+use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::{expect_code, output_of};
+use serde_json::{Value, json};
+
+/// Two subnets with a WINS server, a DNS server, and a file server that only WINS knows.
+const SITE: &str = r#"
+title = "a site"
+duration = "4h"
+impact.since = "1h"
+subnet = { core = "10.0.1.0/24", office = "10.0.2.0/24" }
+router.r = { on = ["core", "office"], dhcp_relay = ["ns"] }
+vary.plan.switch-off.step = [{ at = "1h", stop_wins = "wins" }]
+vary.plan.netbios-llmnr-off.step = [
+    { at = "1h", stop_wins = "wins" },
+    { at = "1h", netbios_off = ["pc-*", "archive"] },
+    { at = "1h", llmnr_off = ["pc-*", "archive"] },
+]
+[host.wins]
+on = "core"
+address = "10.0.1.2"
+profile = "w2019"
+wins.statics = [
+    { name = "LABEL_PRINTER", addresses = ["10.0.1.40"] },
+    { name = "ERP", addresses = ["10.0.1.22"] },
+]
+[host.ns]
+on = "core"
+address = "10.0.1.53"
+profile = "w2019"
+dns_server.software = "bind"
+dns_server.zones = [
+    { name = "corp.example", dynamic_update = false, records.erp = "10.0.1.23" },
+    { name = "plant.example", dynamic_update = false },
+]
+dhcp_server.software = "windows"
+[[host.ns.dhcp_server.scopes]]
+subnet = "office"
+range = "10.0.2.100..10.0.2.199"
+lease = "8h"
+wins = ["wins"]
+dns = ["ns"]
+domain = "corp.example"
+[host.archive]
+on = "core"
+address = "10.0.1.21"
+profile = "w10"
+nbt.servers = ["wins"]
+dns = { servers = ["ns"], domain = "corp.example" }
+[host."pc-{1..3}"]
+on = "office"
+dhcp = true
+profile = "w10"
+dns = true
+"#;
+
+/// Returns a static client on the office subnet, with the DNS settings `dns`.
+fn client(id: &str, profile: &str, dns: &str) -> String {
+    format!(
+        "[host.{id}]\non = 'office'\nprofile = '{profile}'\nnbt.servers = ['wins']\n\
+         dns = {{ servers = ['ns'], {dns} }}\n"
+    )
+}
+
+fn lookups(hosts: &str, name: &str) -> String {
+    let id =
+        String::from_iter(hosts.chars().chain(name.chars()).filter(char::is_ascii_alphanumeric));
+    format!(
+        "[workload.{id}.lookups]\nhosts = '{hosts}'\nnames = ['{name}']\nevery = '5min'\n\
+         distribution = 'fixed'\nfrom = '20min'\n"
+    )
+}
+
+struct Retired {
+    json: Value,
+    checklist: String,
+    fixed: String,
+    /// The output of a run of the fixed scenario.
+    verification: String,
+}
+
+impl Retired {
+    fn titles(&self) -> Vec<&str> {
+        let steps = self.json["fix"]["steps"].as_array().unwrap();
+        steps.iter().map(|it| it["title"].as_str().unwrap()).collect()
+    }
+
+    fn step(&self, title: &str) -> &Value {
+        let index = self.titles().iter().position(|it| it.contains(title));
+        &self.json["fix"]["steps"][index.unwrap_or_else(|| panic!("{title}: {:?}", self.titles()))]
+    }
+}
+
+fn retire_file(code: i32, file: &str, options: &[&str]) -> Retired {
+    let out = temp_dir();
+    let arguments = ["retire", file, "--out", arg(out.path()), "--format", "json"];
+    let json = expect_code(code, &[&arguments, options].concat()).json();
+    let fixed = out.path().join("fixed.toml");
+    Retired {
+        json,
+        checklist: read_file(out.path().join("checklist.md")),
+        verification: output_of(0, &["run", arg(&fixed)]),
+        fixed: read_file(fixed),
+    }
+}
+
+fn retire(code: i32, parts: &[&str], options: &[&str]) -> Retired {
+    let (_folder, file) = temp_file("site.toml", &parts.concat());
+    retire_file(code, arg(&file), options)
+}
+
+#[test]
+fn one_record_fixes_all_clients_and_the_steps_are_in_order() {
+    let retired = retire(0, &[SITE, &lookups("pc-*", "ARCHIVE#20")], &[]);
+    assert_eq!(
+        retired.titles(),
+        [
+            "Add archive to the zone corp.example",
+            "Remove the WINS servers (option 44) from DHCP for office",
+            "Wait 8 h, until every lease is renewed",
+            "Remove the manually configured WINS servers",
+            "Stop the WINS service",
+            "Wait 31 d, until monthly jobs have run",
+        ]
+    );
+    let fix = &retired.json["fix"];
+    assert_eq!(
+        json!([fix["is_verified"], fix["is_irredundant"], fix["changes"]]),
+        json!([true, true, 1])
+    );
+    assert_eq!(
+        retired.json["pairs"][0],
+        json!({
+            "host": "pc-1", "name": "ARCHIVE<20>", "before": ["10.0.1.21"], "after": [],
+            "effect": "not-found", "after_fix": ["10.0.1.21"], "is_fixed": true,
+        })
+    );
+    assert_contains(
+        &retired.checklist,
+        &["rndc zonestatus", "archive.corp.example. IN A 10.0.1.21", "To undo"],
+    );
+    assert_contains(
+        &retired.fixed,
+        &["set_zone", "set_dhcp_options", "set_wins_servers", "stop_wins"],
+    );
+    assert!(!retired.verification.contains(" lose"), "{}", retired.verification);
+}
+
+#[test]
+fn an_underscore_becomes_an_alias_unless_the_server_runs_windows() {
+    let wanted = lookups("pc-*", "LABEL_PRINTER#20");
+    let bind = retire(0, &[SITE, &wanted], &[]).checklist;
+    assert_contains(
+        &bind,
+        &["label_printer.corp.example. IN CNAME label-printer.corp.example.", "whole zone"],
+    );
+    let windows = retire(0, &[&SITE.replace("\"bind\"", "\"windows\""), &wanted], &[]).checklist;
+    assert_contains(&windows, &["RecordA -ZoneName 'corp.example' -Name 'label_printer'"]);
+}
+
+#[test]
+fn global_names_is_used_only_on_windows_for_several_domains() {
+    let more = client("press", "w10", "domain = 'plant.example'")
+        + &lookups("press", "ARCHIVE#20")
+        + &lookups("pc-*", "ARCHIVE#20");
+    let bind = retire(0, &[SITE, &more], &[]);
+    assert!(!bind.checklist.contains("GlobalNames") && bind.json["fix"]["changes"] == 2);
+    let windows = retire(0, &[&SITE.replace("\"bind\"", "\"windows\""), &more], &[]);
+    assert_eq!(windows.titles()[0], "Add archive to the zone GlobalNames");
+}
+
+#[test]
+fn a_name_with_two_addresses_keeps_both() {
+    let desk = client("desk", "samba", "domain = 'corp.example'");
+    let retired =
+        retire(0, &[SITE, &desk, &lookups("desk", "ERP#20"), &lookups("pc-*", "ERP#20")], &[]);
+    let after = |index: usize| &retired.json["pairs"][index]["after_fix"][0];
+    assert_eq!([after(0), after(1)], ["10.0.1.22", "10.0.1.23"]);
+    assert_eq!(retired.json["pairs"][0]["effect"], "elsewhere");
+    assert_eq!(retired.step("LMHOSTS")["hosts"], json!(["desk"]));
+    assert_contains(&retired.checklist, &["'10.0.1.22 ERP#20'", "/etc/samba/lmhosts"]);
+}
+
+#[test]
+fn linux_clients_get_the_setting_that_their_programs_read() {
+    let kiosk =
+        client("kiosk", "samba", "domain = 'corp.example', smb_order = ['wins', 'broadcast']");
+    let build =
+        client("build", "samba", "domain = 'corp.example', order = ['hosts', 'wins', 'dns']");
+    let wanted = lookups("kiosk", "ARCHIVE#20") + &lookups("build", "ERP#00");
+    let retired = retire(0, &[SITE, &kiosk, &build, &wanted], &[]);
+    assert_eq!(retired.step("name resolve order")["hosts"], json!(["kiosk"]));
+    assert_eq!(retired.step("Add erp to the hosts file")["hosts"], json!(["build"]));
+}
+
+#[test]
+fn one_suffix_replaces_several_records_and_keeps_the_own_domain() {
+    let site = SITE.replace(
+        "records.erp = \"10.0.1.23\"",
+        "records = { erp = '10.0.1.22', archive = '10.0.1.21' }",
+    );
+    let press = client("press", "w10", "domain = 'plant.example'");
+    let retired = retire(
+        0,
+        &[&site, &press, &lookups("press", "ERP#20"), &lookups("press", "ARCHIVE#20")],
+        &[],
+    );
+    assert_eq!(
+        retired.titles()[0],
+        "Set the DNS suffix search list to plant.example, corp.example"
+    );
+}
+
+#[test]
+fn missing_dns_settings_come_from_dhcp() {
+    let site = SITE.replace("dns = [\"ns\"]\ndomain = \"corp.example\"\n", "");
+    let retired = retire(0, &[&site, &lookups("pc-*", "ARCHIVE#20")], &[]);
+    assert_contains(&retired.checklist, &["-OptionId 6 -Value '10.0.1.53'", "-OptionId 15"]);
+}
+
+#[test]
+fn a_record_for_a_leased_address_has_a_warning() {
+    let retired = retire(0, &[SITE, &lookups("archive", "PC-1#20")], &[]);
+    assert_contains(&retired.checklist, &["pc-1 gets its address from DHCP"]);
+}
+
+#[test]
+fn a_server_stays_as_the_last_resort() {
+    let site = SITE.replace("LABEL_PRINTER", "OLD PC");
+    let desk = client("desk", "samba", "domain = 'corp.example'");
+    let retired = retire(0, &[&site, &desk, &lookups("desk", "OLD PC#20")], &[]);
+    assert_contains(&retired.checklist, &["The WINS server wins stays", "for desk"]);
+    assert!(!retired.fixed.contains("stop_wins"));
+}
+
+#[test]
+fn a_lookup_that_was_not_repeated_is_not_called_fixed() {
+    let retired = retire(5, &[SITE, &lookups("pc-1", "ARCHIVE#20"), "until = '70min'\n"], &[]);
+    assert_eq!(
+        [&retired.json["fix"]["is_verified"], &retired.json["pairs"][0]["is_fixed"]],
+        [false; 2]
+    );
+    assert_contains(&retired.checklist, &["NOT VERIFIED", "Untested: ARCHIVE"]);
+}
+
+#[test]
+fn a_name_that_nothing_restores_is_listed() {
+    let site = SITE.replace("LABEL_PRINTER", "OLD PC");
+    let desk = client("desk", "samba", "domain = 'corp.example'");
+    let fault = "[[fault]]\nat = '90min'\ncrash = 'wins'\n";
+    let retired = retire(1, &[&site, &desk, &lookups("desk", "OLD PC#20"), fault], &[]);
+    assert_eq!(retired.json["fix"]["remaining"][0]["reason"], "not-found");
+    assert!(retired.fixed.contains("stop_wins"));
+}
+
+#[test]
+fn the_number_of_runs_does_not_grow_with_the_hosts() {
+    let runs = |hosts: &str| {
+        let site = SITE
+            .replace("pc-{1..3}", hosts)
+            .replace("profile = \"w10\"\ndns = true", "profile = 'nt40'");
+        let retired = retire(0, &[&site, &lookups("pc-*", "ARCHIVE#20")], &[]);
+        assert_eq!(retired.fixed.matches("ARCHIVE #PRE").count(), 1);
+        assert_eq!(retired.json["fix"]["is_irredundant"], true);
+        retired.json["fix"]["runs"].clone()
+    };
+    assert_eq!(runs("pc-{1..3}"), runs("pc-{1..60}"));
+}
+
+#[test]
+fn a_spent_budget_is_admitted() {
+    let retired = retire(0, &[SITE, &lookups("pc-*", "ARCHIVE#20")], &["--runs", "1"]);
+    assert_contains(&retired.checklist, &["Some changes may be unnecessary"]);
+}
+
+#[test]
+fn the_netbios_plan_has_its_own_checklist() {
+    let wanted = lookups("pc-*", "ARCHIVE#20");
+    let retired = retire(0, &[SITE, &wanted], &["--plan", "netbios-llmnr-off"]);
+    let commands = ["Microsoft Windows 2000 Options", "SetTcpipNetbios(2)", "EnableMulticast"];
+    assert_contains(&retired.checklist, &commands);
+    assert_contains(&retired.fixed, &["llmnr_off", "\"netbios\" = false"]);
+}
+
+#[test]
+fn names_on_the_same_subnet_are_lost_only_when_both_protocols_are_off() {
+    let site = SITE.replace("profile = \"w10\"\ndns = true", "profile = 'w7'\ndns = true");
+    let wanted = lookups("pc-1", "PC-2#20");
+    let effect = |site: &str| {
+        let retired = retire(0, &[site, &wanted], &["--plan", "netbios-llmnr-off"]);
+        (retired.json["pairs"][0]["effect"] == "not-found", retired.json["fix"]["changes"] == 1)
+    };
+    assert_eq!(effect(&site), (true, true));
+    let without_step =
+        site.replace("    { at = \"1h\", llmnr_off = [\"pc-*\", \"archive\"] },\n", "");
+    assert_eq!(effect(&without_step), (false, false));
+}
+
+#[test]
+fn a_step_that_only_a_guess_needs_is_labeled() {
+    let press = client("press", "w10", "domain = 'corp.example'");
+    let (_folder, file) =
+        temp_file("site.toml", &[SITE, &press, &lookups("press", "ARCHIVE#20")].concat());
+    let mut base = winstorm_scenario::load_file(&winstorm::plugins(), &file, &[]).unwrap();
+    base.impact_guesses = vec![winstorm_scenario::ImpactGuess {
+        unknown: "the system of PRESS".into(),
+        settled_by: "winver".into(),
+        alternatives: vec![vec!["host.press.profile=nt40".into()]],
+    }];
+    let simulate = |plan, until| {
+        let options = winstorm_explore::RunOptions { until, ..Default::default() };
+        crate::support::runs::run_plan(&std::sync::Arc::new(plan), options).impact.unwrap()
+    };
+    let plan = || base.with_overrides(&["vary.plan=switch-off".into()]).unwrap();
+    let search = |runs| {
+        let mut pairs = |plan, until| Ok(simulate(plan, until).pairs);
+        winstorm_import::retire::Fix::search(
+            &base,
+            &plan(),
+            &simulate(plan(), None),
+            runs,
+            &mut pairs,
+        )
+        .unwrap()
+    };
+    let fix = search(50);
+    assert!(fix.is_conclusive());
+    let summary = fix.summary(500);
+    assert_contains(
+        &summary,
+        &["zone corp.example, on ns\n", "LMHOSTS file, on press. Needed only if this guess"],
+    );
+    assert!(!search(1).is_conclusive());
+}
+
+#[test]
+fn an_imported_network_ends_with_its_fix() {
+    let (folder, file) = imported(&FACTORY);
+    let retired = retire_file(0, &file, &[]);
+    assert_contains(
+        &retired.checklist,
+        &["10.20.1.5 DC-1 #PRE #DOM:FACTORY", "Remove the WINS lookup record"],
+    );
+    assert!(!read_file(&file).contains("GlobalNames"), "a single zone needs no GlobalNames");
+    let text = output_of(0, &["retire", &file, "--out", arg(&folder.path().join("fix"))]);
+    assert!(text.find("what breaks") < text.find("the fix"), "{text}");
+    assert_contains(
+        &output_of(0, &["run", &file, "--set", "vary.plan=switch-off"]),
+        &["winstorm retire"],
+    );
+    assert_contains(
+        &output_of(2, &["retire", &file, "--plan", "unchanged"]),
+        &["nothing to retire"],
+    );
+}

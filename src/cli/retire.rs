@@ -1,0 +1,157 @@
+//! `winstorm retire`: shows what a retirement plan breaks, and writes the checklist that fixes it.
+
+use super::exit::{
+    Exit, output_failure, print, print_json, print_styled, print_warnings, progress_bar,
+    report_fatal, report_invalid_input, style,
+};
+use super::files::ensure_output_apart_from;
+use super::run::SummaryFormat;
+use super::signals::Signals;
+use clap::Args;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use winstorm_base::SimTime;
+use winstorm_explore::{RunOptions, explain_impact, run, threads};
+use winstorm_import::retire::{Fix, scenario_text};
+use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
+use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
+
+/// The plans that are examined if `--plan` is not given, in order of preference.
+const DEFAULT_PLANS: [&str; 2] = ["switch-off", "netbios-llmnr-off"];
+/// The default of `--runs` is this number divided by the number of hosts, within `RUNS`.
+const HOST_RUNS: usize = 100_000;
+const RUNS: std::ops::RangeInclusive<usize> = 30..=300;
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Example:\n  winstorm retire ours.toml\n\nThe command only writes files. It \
+                        never changes a network.\n\nExit codes: 0 the fix is verified; 1 some \
+                        lookups cannot be fixed; 2 usage or scenario error; 5 some lookups are \
+                        untested, or the fix may fail if a guess is wrong."
+)]
+pub(super) struct RetireArguments {
+    /// The scenario file, from `winstorm import` or written by hand.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// The plan in the scenario's `vary.plan` table [default: switch-off, or else
+    /// netbios-llmnr-off, or else the scenario's own steps].
+    #[arg(long, value_name = "NAME")]
+    plan: Option<String>,
+    /// The folder for checklist.md and fixed.toml [default: out/NAME-fix, for NAME.toml].
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// The number of simulations after which the fix is no longer minimized or checked against
+    /// guesses [default: from 300 for a small network to 30 for a large one].
+    #[arg(long, value_name = "N")]
+    runs: Option<usize>,
+    /// Print a table of everything that breaks, instead of the most urgent findings.
+    #[arg(long, short)]
+    verbose: bool,
+    /// The output format.
+    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
+    format: SummaryFormat,
+}
+
+pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exit, Exit> {
+    let file = &arguments.file;
+    let base = load_file(plugins, file, &[]).map_err(report_invalid_input)?;
+    let chosen = arguments.plan.as_deref().or_else(|| default_plan(&base));
+    let pick = Vec::from_iter(chosen.map(|name| format!("vary.plan={name}")));
+    let plan = Arc::new(base.with_overrides(&pick).map_err(report_invalid_input)?);
+    print_warnings(&plan.notes);
+    if !Fix::applies_to(&plan) {
+        return Err(usage_error!(
+            "there is nothing to retire: the plan needs `impact.since` and a step `stop_wins`, \
+             `netbios_off` or `llmnr_off`; use --plan to choose another plan"
+        ));
+    }
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    let out = arguments.out.clone().unwrap_or_else(|| Path::new("out").join(format!("{stem}-fix")));
+    ensure_output_apart_from("--out", &out, &base.files)?;
+    let folder = Folder::open_finished(&out).map_err(output_failure)?;
+
+    let signals = Signals::listen();
+    let stopped = || signals.received().is_some();
+    let runs = (HOST_RUNS / base.hosts.len().max(1)).clamp(*RUNS.start(), *RUNS.end());
+    let runs = arguments.runs.unwrap_or(runs);
+    let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
+    let simulate = |plan: &Arc<Plan>, until: Option<SimTime>| {
+        let mut progress = |_| !stopped();
+        let (progress, has_spare_core) = (Some(&mut progress as _), threads() > 1);
+        let options = RunOptions { until, progress, has_spare_core, ..RunOptions::default() };
+        let result = run(&file.display().to_string(), plan, options);
+        bar.inc(1);
+        if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
+    };
+    let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
+    let mut result = simulate(&plan, None).map_err(fail)?;
+    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
+    let impact = result.impact.as_ref().expect("the plan has `impact.since`");
+    let fix = Fix::search(&base, &plan, impact, runs, &mut |plan, until| {
+        Ok(simulate(&Arc::new(plan), until)?.impact.map(|it| it.pairs).unwrap_or_default())
+    });
+    bar.finish_and_clear();
+    signals.received().map_or(Ok(()), Err)?;
+    let fix = fix.map_err(fail)?;
+
+    let written = folder.replace(&output_files(plugins, file, &fix)?, Vec::new());
+    match arguments.format {
+        SummaryFormat::Json => {
+            let summary: serde_json::Value =
+                serde_json::from_str(&winstorm_report::json(&result, None))
+                    .expect("the summary is valid JSON");
+            print_json(&fix.json(chosen, &summary["impact"]))?;
+        }
+        SummaryFormat::Text => {
+            print(&format!("plan: {}\n", chosen.unwrap_or("the scenario's steps")))?;
+            print_styled(&impact_text(&result, arguments.verbose, style()))?;
+            print(&format!("\n{}", fix.summary(style().width)))?;
+        }
+    }
+    written.map_err(output_failure)?;
+    if arguments.format == SummaryFormat::Text {
+        let checklist = shell_line(&[path_argument(&out.join("checklist.md"))]);
+        let verify = command_line("run", &[path_argument(&out.join("fixed.toml"))]);
+        print(&format!(
+            "\ncommands  {checklist} (nothing has been applied)\nverify    {verify}\n"
+        ))?;
+    }
+    Ok(match (fix.leaves_failures(), fix.is_conclusive()) {
+        (true, _) => Exit::Failed,
+        (false, true) => Exit::Success,
+        (false, false) => Exit::Inconclusive,
+    })
+}
+
+/// Suggests this command after a run or sweep of a scenario that has one of the default plans.
+pub(super) fn print_hint(file: &Path, plan: &Plan) -> Result<(), Exit> {
+    let picked = plan.source.overrides().iter().find_map(|it| it.strip_prefix("vary.plan="));
+    let name = picked.filter(|it| DEFAULT_PLANS.contains(it)).or_else(|| default_plan(plan));
+    let Some(name) = name.filter(|_| plan.impact_since.is_some()) else { return Ok(()) };
+    let arguments = [path_argument(file), "--plan".into(), name.into()];
+    print(&format!("fix    {}\n", command_line("retire", &arguments)))
+}
+
+fn default_plan(plan: &Plan) -> Option<&'static str> {
+    let plans = plan.vary.iter().find(|it| it.name == "plan")?;
+    DEFAULT_PLANS.into_iter().find(|name| plans.values.iter().any(|it| it.name == *name))
+}
+
+/// Returns the checklist, the fixed scenario, and copies of the files that the scenario reads.
+fn output_files(plugins: &Plugins, file: &Path, fix: &Fix) -> Result<Vec<(String, Vec<u8>)>, Exit> {
+    let fixed = load_sweep(plugins, file, &fix.overrides, &[]).map_err(report_fatal)?;
+    let mut files = vec![
+        ("checklist.md".to_string(), fix.markdown().into_bytes()),
+        ("fixed.toml".to_string(), scenario_text(&fixed.document()).into_bytes()),
+    ];
+    for path in &fixed.plan.files[1..] {
+        let relative = path.strip_prefix(file.parent().unwrap_or(file)).ok();
+        // Included scenarios are merged into fixed.toml.
+        let relative = relative.filter(|it| it.extension().is_none_or(|end| end != "toml"));
+        if let Some(relative) = relative {
+            let bytes = std::fs::read(path).map_err(report_fatal)?;
+            files.push((relative.to_string_lossy().replace('\\', "/"), bytes));
+        }
+    }
+    Ok(files)
+}

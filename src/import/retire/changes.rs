@@ -1,0 +1,75 @@
+//! The changes that an administrator can make to a network.
+
+use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
+use winstorm_dns::DnsName;
+use winstorm_wire::NetbiosName;
+
+/// The name under which changes refer to the GlobalNames zone.
+pub(super) const GLOBAL_NAMES: &str = "GlobalNames";
+
+pub(super) type Changes = SortedSet<Change>;
+
+/// One change. Hosts and subnets are identified by their names in the scenario.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Change {
+    /// Adds a record to a zone.
+    Record {
+        zone: String,
+        label: String,
+        data: RecordData,
+    },
+    /// Changes an option in every DHCP scope of a subnet.
+    Scope(String, ScopeChange),
+    Host(String, HostChange),
+    /// Replaces the servers in a zone's WINS record, or removes the record if there are none.
+    ZoneWins(String, Vec<Ipv4Addr>),
+    /// Leaves a WINS server running that the plan would stop.
+    KeepServer(String),
+    StopServer(String),
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum RecordData {
+    Addresses(Vec<Ipv4Addr>),
+    /// An alias of this fully qualified name.
+    Alias(String),
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum ScopeChange {
+    DnsServers(Vec<Ipv4Addr>),
+    Domain(DnsName),
+    Wins(Vec<Ipv4Addr>),
+    NetbiosOff,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum HostChange {
+    DnsServers(Vec<Ipv4Addr>),
+    /// Appends a suffix to those that the host already searches.
+    Suffix(DnsName),
+    /// Appends `host` to Samba's `name resolve order`.
+    SambaUsesDns,
+    /// Adds the LMHOSTS lines that resolve a name.
+    Lmhosts(NetbiosName, Vec<String>),
+    HostsLine(DnsName, Ipv4Addr),
+    /// Lets the host go on using NetBIOS, and the WINS server that stays.
+    Exempt,
+    Wins(Vec<Ipv4Addr>),
+    NetbiosOff,
+    LlmnrOff,
+}
+
+/// Returns the number of records, scopes and hosts that `changes` touch.
+pub(super) fn touched<'a>(changes: impl Iterator<Item = &'a Change>) -> usize {
+    let objects = changes.map(|change| match change {
+        Change::Record { zone, label, .. } => ("record", &**zone, &**label),
+        Change::ZoneWins(zone, _) => ("record", &**zone, ""),
+        Change::Scope(subnet, _) => ("scope", &**subnet, ""),
+        Change::Host(id, _) | Change::KeepServer(id) | Change::StopServer(id) => {
+            ("host", &**id, "")
+        }
+    });
+    SortedSet::from_iter(objects).len()
+}

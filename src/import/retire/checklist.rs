@@ -1,0 +1,313 @@
+//! Orders the changes of a fix into the steps of a checklist.
+
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::commands::dns::Record;
+use super::commands::{Script, Shell, dhcp, dns, hosts, join};
+use super::rollout::{by_host, search_list, servers_of};
+use super::site::{Scope, Site};
+use serde::Serialize;
+use winstorm_base::figures::{abbreviate_list, duration};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
+
+/// The time after which monthly jobs have run.
+const MONTH: SimDuration = SimDuration::from_days(31);
+
+/// The parts of a checklist, in order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Phase {
+    Records,
+    DnsOptions,
+    Clients,
+    NetbiosOptions,
+    Leases,
+    ManualWins,
+    Stop,
+    Disable,
+    Observe,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Step {
+    #[serde(skip)]
+    phase: Phase,
+    pub title: String,
+    /// The hosts on which to run the commands, by their names in the scenario.
+    pub hosts: Vec<String>,
+    #[serde(flatten)]
+    pub script: Script,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait_s: Option<u64>,
+    pub notes: Vec<String>,
+    /// The guess that makes this step necessary if it is wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub guess: Option<String>,
+    /// The same step for particular programs, if the server's program is unknown.
+    #[serde(skip_serializing_if = "SortedMap::is_empty")]
+    pub variants: SortedMap<&'static str, Script>,
+}
+
+impl Step {
+    fn new(phase: Phase, title: String, hosts: Vec<String>, script: Script) -> Step {
+        let (wait_s, notes, guess, variants) = Default::default();
+        Step { phase, title, hosts, script, wait_s, notes, guess, variants }
+    }
+
+    fn wait(phase: Phase, time: SimDuration, reason: &str, note: &str) -> Step {
+        let title = format!("Wait {}, {reason}", duration(time.as_secs_f64()));
+        let step = Step::new(phase, title, Vec::new(), Script::new(Shell::Manual, vec![], vec![]));
+        Step { wait_s: Some(time.secs()), notes: vec![note.into()], ..step }
+    }
+}
+
+/// Returns the steps that make `changes`. `guess_of` names the guess that a change is needed for.
+pub(super) fn steps(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Vec<Step> {
+    let mut all = record_steps(site, changes, guess_of);
+    all.extend(scope_steps(site, changes, guess_of));
+    all.extend(host_steps(site, changes, guess_of));
+    for change in changes {
+        match change {
+            Change::ZoneWins(name, servers) => {
+                let zone = site.zone(name).expect("the change is for a zone of this site");
+                let title = match &servers[..] {
+                    [] => format!("Remove the WINS lookup record from the zone {name}"),
+                    _ => {
+                        format!("Point the WINS lookup record of {name} to {}", join(servers, ", "))
+                    }
+                };
+                let script = dns::set_wins_record(name, &zone.zone.wins, servers);
+                let step = Step::new(Phase::ManualWins, title, zone.servers[..1].to_vec(), script);
+                let note =
+                    "If the record is not replicated, repeat this on every server of the zone.";
+                all.push(Step { notes: vec![note.into()], ..step });
+            }
+            Change::StopServer(id) => {
+                let script = hosts::stop_wins(&site.hosts[id]);
+                all.push(Step::new(
+                    Phase::Stop,
+                    "Stop the WINS service".into(),
+                    vec![id.clone()],
+                    script,
+                ));
+            }
+            _ => {}
+        }
+    }
+    let note = "Only names that the scenario looks up were verified. Keep the stopped servers and \
+                their databases until then. If a name is missing, undo the steps in reverse order.";
+    all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", note));
+    sort_by_key(&mut all, |it| it.phase);
+    all
+}
+
+fn record_steps(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Vec<Step> {
+    let mut by_zone: SortedMap<_, Vec<(&String, &RecordData)>> = SortedMap::new();
+    for change in changes {
+        if let Change::Record { zone, label, data } = change {
+            by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
+        }
+    }
+    let step = |((guess, zone), added): ((_, &String), Vec<(&String, &RecordData)>)| {
+        let software = site.zone(zone).map_or("windows", |it| &it.software);
+        let records =
+            Vec::from_iter(added.iter().flat_map(|(label, data)| Record::all(label, data)));
+        let title =
+            format!("Add {} to the zone {zone}", abbreviate_list(added.iter().map(|it| it.0)));
+        let mut servers = servers_of(site, zone);
+        // dnsmasq has no zone transfers.
+        let others = servers.split_off(if software == "dnsmasq" { servers.len() } else { 1 });
+        let script = dns::add_records(software, zone, &records);
+        let mut step = Step { guess, ..Step::new(Phase::Records, title, servers, script) };
+        if software == "other" {
+            let variant = |name, software| (name, dns::add_records(software, zone, &records));
+            step.variants = [variant("BIND", "bind"), variant("Windows", "windows")].into();
+        }
+        if !others.is_empty() {
+            let others = abbreviate_list(others);
+            step.notes.push(match zone == GLOBAL_NAMES {
+                true => {
+                    format!("Enable GlobalNames on {others} too, and check that the zone arrives.")
+                }
+                false => format!(
+                    "Use the zone's primary server, and check that the records reach {others}."
+                ),
+            });
+        }
+        for (label, data) in added {
+            match data {
+                RecordData::Addresses(all) if all.iter().any(|&it| site.is_leased(label, it)) => {
+                    step.notes.push(format!(
+                        "Warning: {label} gets its address from DHCP. Reserve {} for it, or the \
+                         record will lead to another computer later.",
+                        join(all, " and ")
+                    ));
+                }
+                RecordData::Alias(_) if label.contains('_') && software != "windows" => {
+                    step.notes.push(format!(
+                        "{label} must be an alias: BIND refuses the whole zone if an A record has \
+                         an underscore in its name."
+                    ));
+                }
+                _ => {}
+            }
+        }
+        step
+    };
+    by_zone.into_iter().map(step).collect()
+}
+
+fn scope_steps(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Vec<Step> {
+    let mut by_server: SortedMap<_, Vec<(&Scope, &ScopeChange)>> = SortedMap::new();
+    for change in changes {
+        let Change::Scope(subnet, option) = change else { continue };
+        let (phase, action) = match option {
+            ScopeChange::DnsServers(_) => (Phase::DnsOptions, "Set the DNS servers (option 6) in"),
+            ScopeChange::Domain(_) => (Phase::DnsOptions, "Set the DNS domain (option 15) in"),
+            ScopeChange::Wins(new) if new.is_empty() => {
+                (Phase::NetbiosOptions, "Remove the WINS servers (option 44) from")
+            }
+            ScopeChange::Wins(_) => {
+                (Phase::NetbiosOptions, "Change the WINS servers (option 44) in")
+            }
+            ScopeChange::NetbiosOff => {
+                (Phase::NetbiosOptions, "Disable NetBIOS by Microsoft's vendor option in")
+            }
+        };
+        for scope in site.scopes.iter().filter(|it| it.subnet == *subnet) {
+            let is_sent = *option != ScopeChange::NetbiosOff || scope.software == "windows";
+            let key = (phase, &scope.server, action, guess_of(change));
+            by_server.entry(key).or_default().extend(is_sent.then_some((scope, option)));
+        }
+    }
+    by_server.retain(|_, scopes| !scopes.is_empty());
+    let lease = by_server.values().flatten().map(|(scope, _)| scope.lease).max();
+    let mut all = Vec::new();
+    for ((phase, server, action, guess), scopes) in by_server {
+        let with_wins = site.scopes.iter().filter(|it| it.server == *server && !it.wins.is_empty());
+        let ends_wins = with_wins.count() == scopes.len()
+            && scopes.iter().all(|(_, change)| **change == ScopeChange::Wins(Vec::new()));
+        let title =
+            format!("{action} DHCP for {}", abbreviate_list(scopes.iter().map(|it| &it.0.subnet)));
+        let script = dhcp::change_scopes(&scopes, ends_wins);
+        let note = "Check reservations, classes and included files, which may set the option too.";
+        let step = Step::new(phase, title, vec![server.clone()], script);
+        all.push(Step { guess, notes: vec![note.into()], ..step });
+    }
+    let note = "Running clients renew after half of this time. `ipconfig /renew` renews at once.";
+    all.extend(
+        lease.map(|time| Step::wait(Phase::Leases, time, "until every lease is renewed", note)),
+    );
+    all
+}
+
+/// Returns the steps on clients. Hosts that need the same commands share a step.
+fn host_steps(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Vec<Step> {
+    let mut shared: SortedMap<_, Vec<String>> = SortedMap::new();
+    for (id, own) in by_host(changes) {
+        let Some(host) = site.hosts.get(id) else { continue };
+        let guess_of = |change: &HostChange| guess_of(&Change::Host(id.into(), change.clone()));
+        let mut add = |phase, guess, title: String, script| {
+            shared.entry((phase, guess, title, script)).or_default().push(id.into());
+        };
+        let mut files: SortedMap<_, (Vec<String>, Vec<String>)> = SortedMap::new();
+        for &change in &own {
+            let guess = guess_of(change);
+            let (phase, title, script) = match change {
+                HostChange::Lmhosts(name, added) => {
+                    let (names, lines) = files.entry((true, guess)).or_default();
+                    names.push(name.text_in(site.plan.code_page).to_string());
+                    lines.extend(added.iter().cloned());
+                    continue;
+                }
+                HostChange::HostsLine(name, address) => {
+                    let (names, lines) = files.entry((false, guess)).or_default();
+                    names.push(name.to_string());
+                    lines.push(format!("{address} {name}"));
+                    continue;
+                }
+                HostChange::Suffix(_) | HostChange::Exempt => continue,
+                HostChange::DnsServers(all) => (
+                    Phase::Clients,
+                    "Set the DNS servers".into(),
+                    hosts::set_dns_servers(host, all),
+                ),
+                HostChange::SambaUsesDns => (
+                    Phase::Clients,
+                    "Add `host` to Samba's `name resolve order`".into(),
+                    hosts::make_samba_use_dns(),
+                ),
+                HostChange::Wins(all) if all.is_empty() => {
+                    let title = "Remove the manually configured WINS servers".into();
+                    (Phase::ManualWins, title, hosts::set_wins_servers(host, all))
+                }
+                HostChange::Wins(all) => {
+                    let title = format!("Use only the WINS server at {}", join(all, " and "));
+                    (Phase::Clients, title, hosts::set_wins_servers(host, all))
+                }
+                HostChange::NetbiosOff => {
+                    (Phase::Disable, "Disable NetBIOS".into(), hosts::disable_netbios(host))
+                }
+                HostChange::LlmnrOff => {
+                    (Phase::Disable, "Disable LLMNR".into(), hosts::disable_llmnr(host))
+                }
+            };
+            add(phase, guess, title, script);
+        }
+        for ((is_lmhosts, guess), (names, lines)) in files {
+            let (file, script) = match is_lmhosts {
+                true => ("LMHOSTS", hosts::add_lmhosts(host, &lines)),
+                false => ("hosts", hosts::add_hosts_lines(host, &lines)),
+            };
+            let names = abbreviate_list(unique_in_order(names.into_iter()));
+            add(Phase::Clients, guess, format!("Add {names} to the {file} file"), script);
+        }
+        if let Some(list) = search_list(site, host, &own) {
+            let suffixes = own.iter().filter(|it| matches!(it, HostChange::Suffix(_)));
+            let guess = suffixes.map(|it| guess_of(it)).min().flatten();
+            let title = format!("Set the DNS suffix search list to {}", list.join(", "));
+            add(Phase::Clients, guess, title, hosts::set_search_list(host, &list));
+        }
+    }
+    let step = |((phase, guess, title, script), hosts): ((_, _, _, Script), Vec<String>)| {
+        let notes = Vec::from_iter(note_on(&script, hosts.len()).map(String::from));
+        Step { guess, notes, ..Step::new(phase, title, hosts, script) }
+    };
+    shared.into_iter().map(step).collect()
+}
+
+/// Returns the advice that goes with a script for `count` clients, if any.
+fn note_on(script: &Script, count: usize) -> Option<&'static str> {
+    let mentions = |text| script.commands.iter().any(|it| it.contains(text));
+    if mentions("/etc/resolv.conf") {
+        Some(
+            "If a DHCP client, NetworkManager or systemd-resolved writes this file, make the change there.",
+        )
+    } else if mentions("EnableMulticast") {
+        Some(
+            "In a domain, enable the Group Policy setting \"Turn off multicast name resolution\" \
+             instead (Computer Configuration, Administrative Templates, Network, DNS Client).",
+        )
+    } else if mentions("drivers") || mentions("/etc/hosts") || mentions("/etc/samba/lmhosts") {
+        Some(
+            "These lines must be updated by hand if an address changes. Reserve any leased address.",
+        )
+    } else {
+        (script.shell == Shell::Powershell && count > 1)
+            .then_some("In a domain, a Group Policy startup script can run these commands.")
+    }
+}

@@ -1,0 +1,162 @@
+//! Commands for DNS servers.
+
+use super::{Script, Shell, append, join, ps, sh};
+use crate::retire::changes::{GLOBAL_NAMES, RecordData};
+use std::net::Ipv4Addr;
+use winstorm_dns::WinsLookup;
+
+/// One resource record. The names are valid DNS names without a trailing dot.
+pub(in crate::retire) struct Record<'a> {
+    label: &'a str,
+    is_alias: bool,
+    value: String,
+}
+
+impl Record<'_> {
+    pub(in crate::retire) fn all<'a>(label: &'a str, data: &RecordData) -> Vec<Record<'a>> {
+        match data {
+            RecordData::Alias(to) => vec![Record { label, is_alias: true, value: to.clone() }],
+            RecordData::Addresses(all) => all
+                .iter()
+                .map(|it| Record { label, is_alias: false, value: it.to_string() })
+                .collect(),
+        }
+    }
+
+    fn kind(&self) -> &'static str {
+        if self.is_alias { "CNAME" } else { "A" }
+    }
+
+    /// Returns the record's data as a zone file has it.
+    fn data(&self) -> String {
+        format!("{}{}", self.value, if self.is_alias { "." } else { "" })
+    }
+
+    fn line(&self, zone: &str) -> String {
+        format!("{}.{zone}. IN {} {}", self.label, self.kind(), self.data())
+    }
+}
+
+/// Returns the script that adds `records` to `zone` on a server that runs `software`.
+pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Record<'_>]) -> Script {
+    let each = |line: &dyn Fn(&Record<'_>) -> String| Vec::from_iter(records.iter().map(line));
+    match software {
+        "windows" => {
+            let target = |it: &Record<'_>| format!("-ZoneName {} -Name {}", ps(zone), ps(it.label));
+            let add = each(&|it| match it.is_alias {
+                true => format!(
+                    "Add-DnsServerResourceRecordCName {} -HostNameAlias {}",
+                    target(it),
+                    ps(it.data())
+                ),
+                false => format!(
+                    "Add-DnsServerResourceRecordA {} -IPv4Address {}",
+                    target(it),
+                    ps(it.data())
+                ),
+            });
+            let remove = each(&|it| {
+                let data = format!("-RRType {} -RecordData {}", it.kind(), ps(it.data()));
+                format!("Remove-DnsServerResourceRecord {} {data} -Force", target(it))
+            });
+            let create = [
+                "if (-not (Get-DnsServerZone -Name GlobalNames -ErrorAction SilentlyContinue)) { \
+                 Add-DnsServerPrimaryZone -Name GlobalNames -ReplicationScope Forest }",
+                "Set-DnsServerGlobalNameZone -Enable $true",
+            ];
+            let create = create.into_iter().filter(|_| zone == GLOBAL_NAMES).map(String::from);
+            Script::new(Shell::Powershell, create.chain(add).collect(), remove)
+        }
+        "bind" => {
+            let add = format!(
+                "printf '%s\\n' '' {} >> \"$new\"",
+                join(each(&|it| sh(it.line(zone))), " ")
+            );
+            let patterns = each(&|it| {
+                let [name, data] =
+                    [format!("{}.{zone}.", it.label), it.data()].map(|it| it.replace('.', r"\."));
+                format!("-e {}", sh(format!(r"/^{name}\s.*\s{}\s+{data}$/Id", it.kind())))
+            });
+            let remove = format!("sed -E -i {} \"$new\"", patterns.join(" "));
+            Script::single(Shell::Sh, edit_bind_zone(zone, &add), edit_bind_zone(zone, &remove))
+        }
+        "samba" => {
+            let [add, delete] = ["add", "delete"].map(|verb| {
+                each(&|it| {
+                    let record =
+                        format!("{} {} {} {}", sh(zone), sh(it.label), it.kind(), sh(&it.value));
+                    format!("samba-tool dns {verb} localhost {record} -U Administrator")
+                })
+            });
+            Script::new(Shell::Sh, add, delete)
+        }
+        "dnsmasq" => {
+            let lines = each(&|it| {
+                let key = if it.is_alias { "cname" } else { "host-record" };
+                format!("{key}={}.{zone},{}", it.label, it.value)
+            });
+            append("/etc/dnsmasq.conf", &lines).then(super::dhcp::RESTART_DNSMASQ)
+        }
+        _ => {
+            let add = format!("Add these records to the zone {zone}, and raise its serial number:");
+            let undo = "Delete the records, and raise the serial number again.";
+            Script::new(
+                Shell::Manual,
+                [vec![add], each(&|it| it.line(zone))].concat(),
+                vec![undo.into()],
+            )
+        }
+    }
+}
+
+/// Returns a command that applies `edit` to a copy of a zone's file in `$new`, raises the serial
+/// number, and installs the copy if it is valid.
+///
+/// A dynamic zone is frozen meanwhile. BIND rewrites the file of such a zone, so the copy is
+/// converted to one complete record per line.
+fn edit_bind_zone(zone: &str, edit: &str) -> String {
+    let zone = sh(zone);
+    format!(
+        r#"(
+  set -e
+  zone={zone}
+  status() {{ rndc zonestatus "$zone" | sed -n "s/^$1: \([^,]*\).*/\1/p"; }}
+  case $(status type) in primary|master) ;; *) echo "not the primary server of $zone" >&2; exit 1;; esac
+  cd "$(named-checkconf -p | sed -n 's/^\s*directory "\(.*\)";/\1/p' | grep . || echo /)"
+  file=$(status files); new=$(mktemp)
+  if [ "$(status dynamic)" = yes ]; then
+    rndc freeze "$zone"; trap 'rm -f "$new"; rndc thaw "$zone"' EXIT; sleep 1
+    named-compilezone -q -j -k warn -o "$new" "$zone" "$file"
+  else
+    trap 'rm -f "$new"; rndc reload "$zone"' EXIT
+    cp "$file" "$new"
+  fi
+  {edit}
+  serial=$(named-checkzone "$zone" "$new" | sed -n 's/.*loaded serial \([0-9]*\).*/\1/p')
+  [ -n "$serial" ] || {{ named-checkzone "$zone" "$new"; exit 1; }}
+  sed -z -E -i "s/(\sSOA[ \t(]+\S+\s+[^ \t\n(]+(\s|\(|;[^\n]*\n)+)0*$serial/\1$((serial + 1))/I" "$new"
+  named-checkzone -q "$zone" "$new"
+  cp "$new" "$file"
+)"#
+    )
+}
+
+/// Returns the script that replaces the servers in the WINS record of a zone on Windows.
+pub(in crate::retire) fn set_wins_record(zone: &str, old: &WinsLookup, new: &[Ipv4Addr]) -> Script {
+    let zone = ps(zone);
+    let replace = |from: &[Ipv4Addr], to: &[Ipv4Addr]| {
+        let remove = format!(
+            "Remove-DnsServerResourceRecord -ZoneName {zone} -Name '@' -RRType Wins -Force"
+        );
+        let add = format!(
+            "Add-DnsServerResourceRecord -ZoneName {zone} -Wins -InternetAddress {} -LookupTimeout \
+             (New-TimeSpan -Seconds {}) -CacheTimeout (New-TimeSpan -Seconds {}) -Force",
+            join(to.iter().map(ps), ","),
+            old.timeout.secs(),
+            old.cache.secs(),
+        );
+        let all = [(from, remove), (to, add)].into_iter();
+        all.filter(|(servers, _)| !servers.is_empty()).map(|it| it.1).collect()
+    };
+    Script::new(Shell::Powershell, replace(&old.servers, new), replace(new, &old.servers))
+}

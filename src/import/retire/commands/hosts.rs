@@ -1,0 +1,185 @@
+//! Commands for clients and WINS servers.
+
+use super::{Script, Shell, append, append_words, join, ps, sh};
+use crate::retire::site::Host;
+use std::net::Ipv4Addr;
+use winstorm_scenario::HostProfile;
+
+const SMB_CONF: &str = "/etc/samba/smb.conf";
+const FLUSH_SAMBA: &str = "net cache flush";
+/// A host need not run any of Samba's daemons.
+const RELOAD_SAMBA: &str = "smbcontrol all reload-config 2>/dev/null || true";
+const TCPIP_KEY: &str = r"'HKLM:\SYSTEM\CurrentControlSet\Services\Tcpip\Parameters'";
+const POLICY_KEY: &str = r"'HKLM:\SOFTWARE\Policies\Microsoft\Windows NT\DNSClient'";
+
+/// Returns `powershell`, or an instruction for a Windows version that has no PowerShell.
+fn windows(host: &Host, powershell: Script, instruction: String) -> Script {
+    match host.profile {
+        HostProfile::Later(_) => powershell,
+        _ => Script::single(
+            Shell::Manual,
+            instruction,
+            "Restore the previous setting in the same place.",
+        ),
+    }
+}
+
+/// Returns a command that calls a method of `Win32_NetworkAdapterConfiguration` on each adapter.
+fn on_adapters(call: &str) -> String {
+    format!(
+        "Get-WmiObject Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true' | \
+         ForEach-Object {{ $_.{call}.ReturnValue }}"
+    )
+}
+
+/// Returns a script that overrides a global parameter. The last value in smb.conf counts.
+fn set_samba_parameter(line: String) -> Script {
+    append(SMB_CONF, &["[global]".into(), line])
+}
+
+/// Returns a script that rewrites `name resolve order` with the sed `edit`.
+fn edit_samba_order(edit: &str) -> Script {
+    let current = "testparm -s --parameter-name='name resolve order' 2>/dev/null";
+    let line = format!("\"name resolve order = $({current} | tr , ' ' | sed -E {})\"", sh(edit));
+    append_words(SMB_CONF, &format!("'[global]' {line}"))
+}
+
+fn append_on_windows(host: &Host, file: &str, lines: &[String], reload: &str) -> Script {
+    let path = format!(r#""$env:SystemRoot\System32\drivers\etc\{file}""#);
+    let list = join(lines.iter().map(ps), ",");
+    let add = format!("Add-Content -Path {path} -Encoding Ascii -Value '',{list}");
+    let remove = format!(
+        "Set-Content -Path {path} -Value @(@(Get-Content {path}) | Where-Object {{ {list} -notcontains $_ }})"
+    );
+    let folder = match host.profile {
+        HostProfile::Wfw | HostProfile::W95 | HostProfile::W98 => "the Windows folder",
+        _ => r"%SystemRoot%\System32\drivers\etc",
+    };
+    let instruction = format!("Add these lines to the file `{file}` in {folder}:");
+    match host.profile {
+        HostProfile::Later(_) => Script::single(Shell::Powershell, add, remove).then(reload),
+        _ => {
+            let commands = [&[instruction], lines].concat();
+            let script = Script::new(Shell::Manual, commands, vec!["Delete the lines.".into()]);
+            script.then(&format!("Run `{reload}`, or restart the computer."))
+        }
+    }
+}
+
+pub(in crate::retire) fn add_lmhosts(host: &Host, lines: &[String]) -> Script {
+    if !host.is_samba() {
+        return append_on_windows(host, "lmhosts", lines, "nbtstat -R");
+    }
+    let mut script = append("/etc/samba/lmhosts", lines);
+    let order = edit_samba_order("s/lmhosts *//; s/^/lmhosts /");
+    script.commands.extend(order.commands);
+    script.undo.extend(order.undo);
+    script.then(RELOAD_SAMBA).then(FLUSH_SAMBA)
+}
+
+pub(in crate::retire) fn add_hosts_lines(host: &Host, lines: &[String]) -> Script {
+    match host.is_samba() {
+        true => append("/etc/hosts", lines).then(FLUSH_SAMBA),
+        false => append_on_windows(host, "hosts", lines, "ipconfig /flushdns"),
+    }
+}
+
+pub(in crate::retire) fn make_samba_use_dns() -> Script {
+    edit_samba_order("s/$/ host/").then(RELOAD_SAMBA).then(FLUSH_SAMBA)
+}
+
+pub(in crate::retire) fn set_dns_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {
+    if host.is_samba() {
+        let lines = Vec::from_iter(servers.iter().map(|it| format!("nameserver {it}")));
+        return append("/etc/resolv.conf", &lines);
+    }
+    let set =
+        on_adapters(&format!("SetDNSServerSearchOrder(@({}))", join(servers.iter().map(ps), ",")));
+    let script = Script::single(Shell::Powershell, set, on_adapters("SetDNSServerSearchOrder()"));
+    windows(
+        host,
+        script,
+        format!("In the TCP/IP properties, enter the DNS servers {}.", join(servers, ", ")),
+    )
+}
+
+pub(in crate::retire) fn set_search_list(host: &Host, suffixes: &[String]) -> Script {
+    if host.is_samba() {
+        return append("/etc/resolv.conf", &[format!("search {}", suffixes.join(" "))]);
+    }
+    let old = host.resolver.iter().flat_map(|it| &it.search);
+    let [set, undo] = [suffixes.join(","), join(old, ",")].map(|list| {
+        format!("Set-ItemProperty -Path {TCPIP_KEY} -Name SearchList -Value {}", ps(list))
+    });
+    let script = Script::single(Shell::Powershell, set, undo).then("ipconfig /registerdns");
+    let list = suffixes.join(", ");
+    windows(
+        host,
+        script,
+        format!("In the TCP/IP properties, set the DNS suffix search order to {list}."),
+    )
+}
+
+pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {
+    if host.is_samba() {
+        let line = format!("wins server = {}", join(servers, " "));
+        let script = set_samba_parameter(line.trim_end().into());
+        // nmbd registers with a new server only when it starts.
+        let reload = if servers.is_empty() { RELOAD_SAMBA } else { "systemctl restart nmbd" };
+        return script.then(reload).then(FLUSH_SAMBA);
+    }
+    let [set, undo] = [servers, &host.wins].map(|all| {
+        let [first, second] = [0, 1].map(|index| ps(join(all.get(index), "")));
+        on_adapters(&format!("SetWINSServer({first}, {second})"))
+    });
+    let action = match servers {
+        [] => format!("remove the WINS servers ({})", join(&host.wins, ", ")),
+        _ => format!("set the WINS servers to {}", join(servers, ", ")),
+    };
+    windows(
+        host,
+        Script::single(Shell::Powershell, set, undo),
+        format!("In the TCP/IP properties, {action}."),
+    )
+}
+
+pub(in crate::retire) fn stop_wins(host: &Host) -> Script {
+    if host.is_samba() {
+        return set_samba_parameter("wins support = no".into()).then(
+            "case $(testparm -s --parameter-name='server role' 2>/dev/null) in \
+             active*) systemctl restart samba-ad-dc;; *) systemctl restart nmbd;; esac",
+        );
+    }
+    let script = Script::single(
+        Shell::Powershell,
+        "Stop-Service WINS; Set-Service WINS -StartupType Disabled",
+        "Set-Service WINS -StartupType Automatic; Start-Service WINS",
+    );
+    windows(host, script, "Under Services, stop and disable Windows Internet Name Service.".into())
+}
+
+pub(in crate::retire) fn disable_netbios(host: &Host) -> Script {
+    if host.is_samba() {
+        let mut script = set_samba_parameter("disable netbios = yes".into());
+        script.commands.push("systemctl stop nmbd".into());
+        script.undo.push("systemctl restart nmbd".into());
+        return script.then(RELOAD_SAMBA).then(FLUSH_SAMBA);
+    }
+    let [set, undo] = ["SetTcpipNetbios(2)", "SetTcpipNetbios(0)"].map(on_adapters);
+    let instruction = "In the advanced TCP/IP properties, select \"Disable NetBIOS over TCP/IP\".";
+    windows(host, Script::single(Shell::Powershell, set, undo), instruction.into())
+}
+
+pub(in crate::retire) fn disable_llmnr(host: &Host) -> Script {
+    if host.is_samba() {
+        let lines = ["[Resolve]", "LLMNR=no"].map(String::from);
+        return append("/etc/systemd/resolved.conf", &lines)
+            .then("systemctl restart systemd-resolved");
+    }
+    let commands = vec![
+        format!("if (-not (Test-Path {POLICY_KEY})) {{ New-Item -Path {POLICY_KEY} -Force }}"),
+        format!("Set-ItemProperty -Path {POLICY_KEY} -Name EnableMulticast -Type DWord -Value 0"),
+    ];
+    let undo = format!("Remove-ItemProperty -Path {POLICY_KEY} -Name EnableMulticast");
+    Script::new(Shell::Powershell, commands, vec![undo])
+}

@@ -1,0 +1,20 @@
+//! Finds the changes that make a retirement plan safe, and writes them as a checklist.
+//!
+//! `site` reads the settings of a scenario, `remedies` predicts which changes restore a lookup, and
+//! `search` verifies them by simulation. `rollout` adds the retirement itself, and turns the result
+//! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
+//!
+//! This module runs no simulation itself and applies nothing.
+
+mod changes;
+mod checklist;
+mod commands;
+mod remedies;
+mod report;
+mod rollout;
+mod search;
+mod site;
+
+pub use report::Fix;
+pub use rollout::scenario_text;
+pub use search::{Pairs, Simulate};

@@ -1,0 +1,344 @@
+//! A fix, and its presentation as a summary, a Markdown checklist and JSON.
+
+use super::changes::{Change, HostChange, touched};
+use super::checklist::{Step, steps};
+use super::commands::{Script, Shell, join};
+use super::remedies::{Pair, overlap};
+use super::rollout::{complete, overrides, time_text};
+use super::search::{OMITTED, Outcome, Pairs, Simulate, search};
+use super::site::Goal;
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::net::Ipv4Addr;
+use winstorm_base::SortedMap;
+use winstorm_base::figures::{abbreviate_list, pluralize};
+use winstorm_base::text::{hanging, one_line};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
+
+/// The maximum number of steps or unfixed names in the summary. The checklist has all of them.
+const SUMMARY_ITEMS_MAX: usize = 20;
+
+/// The changes that make a retirement plan safe, as far as the search found them.
+#[derive(Debug, Serialize)]
+pub struct Fix {
+    /// Whether every lookup that worked before had the same result in the final simulation.
+    pub is_verified: bool,
+    /// The number of records, scopes and hosts that are changed to preserve lookups.
+    changes: usize,
+    /// Whether each of the changes was shown to be needed.
+    is_irredundant: bool,
+    runs: usize,
+    steps: Vec<Step>,
+    remaining: Vec<Remaining>,
+    /// The guesses with an alternative under which the fix was not simulated.
+    unchecked_guesses: Vec<String>,
+    /// What the fix leaves switched on.
+    exceptions: Vec<String>,
+    #[serde(skip)]
+    verified_pairs: usize,
+    #[serde(skip)]
+    pairs: Vec<PairRow>,
+    #[serde(skip)]
+    caveats: Vec<String>,
+    /// The overrides that turn the scenario into the one that was verified.
+    #[serde(skip)]
+    pub overrides: Vec<String>,
+}
+
+/// A name that is not known to work for some hosts after the checklist.
+#[derive(Debug, Serialize)]
+struct Remaining {
+    name: String,
+    hosts: Vec<String>,
+    reason: Reason,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Reason {
+    NotFound,
+    Elsewhere,
+    /// The name was not looked up after the last step.
+    Untested,
+    /// The lookup fails if this guess is wrong.
+    Guess(String),
+}
+
+#[derive(Debug, Serialize)]
+struct PairRow {
+    host: String,
+    name: String,
+    before: Vec<Ipv4Addr>,
+    /// The result of the plan without the fix.
+    after: Option<Vec<Ipv4Addr>>,
+    effect: Option<ImpactKind>,
+    after_fix: Option<Vec<Ipv4Addr>>,
+    /// Whether the pair worked before, and has the same result after the checklist under every
+    /// alternative that was simulated.
+    is_fixed: bool,
+}
+
+impl Fix {
+    /// Returns `true` if `plan` stops a WINS server or disables NetBIOS or LLMNR, and has
+    /// `impact.since`.
+    pub fn applies_to(plan: &Plan) -> bool {
+        Goal::of(plan).is_some()
+    }
+
+    /// Searches for the fix of `plan`, which had `impact`. `base` is the same scenario without a
+    /// selected plan. `runs_max` limits the runs that minimize the fix and check it against guesses.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if no fix [applies to](Fix::applies_to) the plan, or if the scenario cannot
+    /// be loaded or simulated with the changes.
+    pub fn search(
+        base: &Plan,
+        plan: &Plan,
+        impact: &Impact,
+        runs_max: usize,
+        simulate: &mut Simulate<'_>,
+    ) -> Result<Fix, String> {
+        let goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
+        let outcome = search(base, &goal, &impact.pairs, runs_max, simulate)?;
+        let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
+        let guess = |&index: &usize| {
+            let guess = &base.impact_guesses[index];
+            format!("{} (to settle it: {})", guess.unknown, guess.settled_by)
+        };
+        let all = complete(site, &goal, fix);
+        let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &guess);
+        let mut settings =
+            Vec::from_iter(OMITTED.iter().filter_map(|it| base.source.removal_of(it)));
+        settings.extend(overrides(site, &goal, &all));
+        settings.push(format!("impact.since={}", time_text(goal.since)));
+        let is_certain = |it: &Remaining| !matches!(it.reason, Reason::Guess(_));
+        let verified_pairs = pairs.iter().filter(|it| it.is_fixed).count();
+        Ok(Fix {
+            is_verified: !outcome.variant.baseline.is_empty() && !remaining.iter().any(is_certain),
+            changes: touched(fix.iter()),
+            is_irredundant: outcome.unproven == 0,
+            runs: outcome.runs,
+            steps: steps(site, &all, &|change| outcome.for_guess.get(change).map(guess)),
+            unchecked_guesses: outcome.unchecked.iter().map(guess).collect(),
+            exceptions: exceptions(&outcome, &goal, &guess),
+            caveats: impact.caveats.clone(),
+            overrides: settings,
+            remaining,
+            verified_pairs,
+            pairs,
+        })
+    }
+
+    /// Returns `true` if a lookup is known to fail after the checklist.
+    pub fn leaves_failures(&self) -> bool {
+        self.remaining.iter().any(|it| it.reason <= Reason::Elsewhere)
+    }
+
+    /// Returns `true` if the fix is verified under every alternative of every guess.
+    pub fn is_conclusive(&self) -> bool {
+        self.is_verified && self.remaining.is_empty() && self.unchecked_guesses.is_empty()
+    }
+
+    /// Returns the JSON document of `winstorm retire`, with the rows of the impact in `findings`.
+    pub fn json(&self, plan: Option<&str>, findings: &Value) -> Value {
+        json!({
+            "plan": plan,
+            "findings": findings,
+            "caveats": self.caveats,
+            "pairs": self.pairs,
+            "fix": self,
+        })
+    }
+
+    /// Returns the steps and the verdict for a terminal that is `width` columns wide.
+    pub fn summary(&self, width: usize) -> String {
+        let mut text = String::from("the fix\n");
+        for (number, step) in (1..).zip(&self.steps).take(SUMMARY_ITEMS_MAX) {
+            let mut line = step.title.clone();
+            line.extend(
+                (!step.hosts.is_empty()).then(|| format!(", on {}", abbreviate_list(&step.hosts))),
+            );
+            line.extend(
+                step.guess.iter().map(|it| format!(". Needed only if this guess is wrong: {it}")),
+            );
+            text += &format!("{number:4}. {}\n", hanging(&one_line(&line), 6, width));
+            for warning in step.notes.iter().filter(|it| it.starts_with("Warning")).take(3) {
+                text += &format!("      {}\n", hanging(warning, 6, width));
+            }
+        }
+        let omitted = self.steps.len().saturating_sub(SUMMARY_ITEMS_MAX);
+        text.extend((omitted > 0).then(|| format!("      and {omitted} more\n")));
+        text.push('\n');
+        for line in self.verdict(SUMMARY_ITEMS_MAX) {
+            text += &format!("  {}\n", hanging(&one_line(&line), 4, width));
+        }
+        text
+    }
+
+    /// Returns the checklist as Markdown.
+    pub fn markdown(&self) -> String {
+        let mut text = String::from(
+            "# Checklist\n\nwinstorm has applied nothing. Read each command before you run it, and \
+             follow the steps in order. Hosts are named as in the scenario. To see the \
+             verification, run `winstorm run fixed.toml` in this folder.\n\n",
+        );
+        let caveats = self.caveats.iter().map(|it| format!("Warning: {it}"));
+        for line in self.verdict(usize::MAX).into_iter().chain(caveats) {
+            text += &format!("- {}\n", markdown_text(&line));
+        }
+        for (number, step) in (1..).zip(&self.steps) {
+            text += &format!("\n## {number}. {}\n", markdown_text(&step.title));
+            let hosts = (!step.hosts.is_empty()).then(|| format!("On {}.", step.hosts.join(", ")));
+            let guess =
+                step.guess.iter().map(|it| format!("Needed only if this guess is wrong: {it}."));
+            for paragraph in hosts.into_iter().chain(guess).chain(step.notes.iter().cloned()) {
+                text += &format!("\n{}\n", markdown_text(&paragraph));
+            }
+            text += &markdown_script(&step.script);
+            for (program, script) in &step.variants {
+                text += &format!("\n### If the server runs {program}\n{}", markdown_script(script));
+            }
+        }
+        text
+    }
+
+    /// Returns the sentences that say what was verified, with at most `most` unfixed names.
+    fn verdict(&self, most: usize) -> Vec<String> {
+        let pairs = pluralize(self.verified_pairs as u64, "pair");
+        let kept = format!("{pairs} of host and name resolve to the same address as before");
+        let mut lines = vec![match self.is_verified {
+            true => format!("Verified by simulation: after these steps, {kept}."),
+            false if self.remaining.is_empty() => {
+                "NOT VERIFIED: no lookup worked before the change.".into()
+            }
+            false => format!("NOT VERIFIED: after these steps, only {kept}."),
+        }];
+        lines.extend(self.remaining.iter().take(most).map(|Remaining { name, hosts, reason }| {
+            let hosts = if most == usize::MAX { join(hosts, ", ") } else { abbreviate_list(hosts) };
+            match reason {
+                Reason::NotFound => format!("Not fixed: {name} is not found by {hosts}."),
+                Reason::Elsewhere => format!("Not fixed: {name} is misdirected for {hosts}."),
+                Reason::Untested => {
+                    format!("Untested: {name} was not looked up by {hosts} after the last step.")
+                }
+                Reason::Guess(guess) => format!(
+                    "Not fixed if a guess is wrong: {name} for {hosts}. The guess is {guess}."
+                ),
+            }
+        }));
+        let omitted = self.remaining.len().saturating_sub(most);
+        lines
+            .extend((omitted > 0).then(|| format!("The checklist has {omitted} more such names.")));
+        if !self.unchecked_guesses.is_empty() {
+            let guesses = abbreviate_list(&self.unchecked_guesses);
+            lines.push(format!(
+                "Not checked against these guesses (try a higher --runs): {guesses}."
+            ));
+        }
+        lines.extend(self.exceptions.iter().cloned());
+        let (changes, runs) = (self.changes, pluralize(self.runs as u64, "run"));
+        let size = format!("Records, scopes and hosts changed to preserve lookups: {changes}.");
+        lines.extend((changes > 0).then(|| match self.is_irredundant {
+            true => format!(
+                "{size} No change can be left out ({runs}), but a different fix may be smaller."
+            ),
+            false => format!(
+                "{size} Some changes may be unnecessary: {runs} did not show that each is needed."
+            ),
+        }));
+        lines
+    }
+}
+
+fn outcomes(
+    outcome: &Outcome,
+    original: &Pairs,
+    guess: &dyn Fn(&usize) -> String,
+) -> (Vec<PairRow>, Vec<Remaining>) {
+    let name_of = |(_, name): &Pair| {
+        let mut text = name.to_string();
+        outcome.variant.site.plan.code_page.decode_escapes(&mut text);
+        text
+    };
+    let mut remaining: SortedMap<_, Vec<String>> = SortedMap::new();
+    for (pair, index) in &outcome.uncertain {
+        remaining
+            .entry((Reason::Guess(guess(index)), name_of(pair)))
+            .or_default()
+            .push(pair.0.clone());
+    }
+    let mut rows = Vec::new();
+    for (pair, own) in original {
+        let after_fix = outcome.trial.pairs.get(pair).and_then(|it| it.after.clone());
+        let reason = match &after_fix {
+            _ if own.before.is_empty() => None,
+            None => Some(Reason::Untested),
+            Some(after) if after.is_empty() => Some(Reason::NotFound),
+            Some(after) => (!overlap(after, &own.before)).then_some(Reason::Elsewhere),
+        };
+        rows.push(PairRow {
+            host: pair.0.clone(),
+            name: name_of(pair),
+            before: own.before.clone(),
+            after: own.after.clone(),
+            effect: own.harm,
+            after_fix,
+            is_fixed: !own.before.is_empty()
+                && reason.is_none()
+                && !outcome.uncertain.contains_key(pair),
+        });
+        if let Some(reason) = reason {
+            remaining.entry((reason, name_of(pair))).or_default().push(pair.0.clone());
+        }
+    }
+    let remaining =
+        remaining.into_iter().map(|((reason, name), hosts)| Remaining { name, hosts, reason });
+    (rows, remaining.collect())
+}
+
+/// Describes what stays switched on, although the plan switches it off.
+fn exceptions(outcome: &Outcome, goal: &Goal, guess: &dyn Fn(&usize) -> String) -> Vec<String> {
+    let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
+    let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
+    let exempt = Vec::from_iter(site.hosts.keys().filter(|id| is_exempt(id)));
+    let mut all = Vec::new();
+    for change in fix {
+        let Change::KeepServer(id) = change else { continue };
+        let mut line =
+            format!("The WINS server {id} stays, because nothing else was found to replace it");
+        line.extend((!exempt.is_empty()).then(|| format!(" for {}", abbreviate_list(&exempt))));
+        let only_if = outcome.for_guess.get(change).map(guess);
+        line.extend(only_if.map(|it| format!(". It is needed only if this guess is wrong: {it}")));
+        all.push(line + ".");
+    }
+    let keeps = |(id, host): &(&String, &super::site::Host)| {
+        host.has_netbios && (host.needs_netbios() || is_exempt(id))
+    };
+    let with_netbios = Vec::from_iter(site.hosts.iter().filter(keeps).map(|it| it.0));
+    if goal.disables_netbios && !with_netbios.is_empty() {
+        all.push(format!(
+            "These hosts need NetBIOS and keep it: {}.",
+            abbreviate_list(with_netbios)
+        ));
+    }
+    all
+}
+
+/// Escapes the characters with which text from a scenario could add HTML, links or images.
+fn markdown_text(text: &str) -> String {
+    one_line(text).replace('<', "\\<").replace('[', "\\[")
+}
+
+fn markdown_script(Script { shell, commands, undo }: &Script) -> String {
+    let (place, language) = match shell {
+        _ if commands.is_empty() => return String::new(),
+        Shell::Sh => ("In a root shell", "sh"),
+        Shell::Powershell => ("In Windows PowerShell, as an administrator", "powershell"),
+        Shell::Cli => ("On the device's command line", "text"),
+        Shell::Manual => ("By hand", "text"),
+    };
+    let block = |lines: &[String]| format!("```{language}\n{}\n```\n", lines.join("\n"));
+    format!("\n{place}:\n\n{}\nTo undo:\n\n{}", block(commands), block(undo))
+}

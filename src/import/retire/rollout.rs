@@ -1,0 +1,344 @@
+//! Completes a fix with the retirement itself, and expresses both as overrides of a scenario.
+//!
+//! The settings of clients apply from the start of the run. All other changes are steps, in the
+//! order of the checklist. Leases are shortened, so that the run need not wait for days.
+
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::site::{Goal, Host, Scope, Site, host_path};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
+use winstorm_dns::{NameSource, ResolverProfile};
+use winstorm_scenario::document::{
+    Item, Table, Toml, quoted, quoted_key, quoted_list, write_value,
+};
+use winstorm_scenario::expand::expand;
+use winstorm_scenario::parse_moment;
+
+const LEASE: SimDuration = SimDuration::from_mins(30);
+/// The times of the steps, from the start of the plan. Clients renew after half a [`LEASE`].
+const OPTIONS_AFTER: SimDuration = SimDuration::from_mins(16);
+const HOSTS_AFTER: SimDuration = SimDuration::from_mins(32);
+const STOP_AFTER: SimDuration = SimDuration::from_mins(35);
+/// The time from the start of the plan after which no cache holds an answer from WINS.
+pub(super) const SETTLED_AFTER: SimDuration = SimDuration::from_mins(60);
+/// The least time from the start of the plan to the end of the run.
+const END_AFTER: SimDuration = SimDuration::from_mins(160);
+
+/// The steps of a plan that the checklist replaces.
+const REPLACED_STEPS: [&str; 7] = [
+    "stop_wins",
+    "start_wins",
+    "set_wins_servers",
+    "set_dhcp_options",
+    "set_zone",
+    "netbios_off",
+    "llmnr_off",
+];
+/// The DHCP servers for which the checklist has commands that send Microsoft's vendor option.
+const SENDS_VENDOR_OPTION: [&str; 1] = ["windows"];
+
+pub(super) fn time_text(at: SimTime) -> String {
+    quoted(&at.since(SimTime::ZERO).to_exact_string())
+}
+
+/// Returns `fix` together with the changes that reach `goal`.
+pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
+    let mut all = fix.clone();
+    let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
+    let (mut survivors, mut retired, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+    for (id, &address) in &site.wins_servers {
+        if !goal.stopped.contains(id) {
+            survivors.push(address);
+            continue;
+        }
+        retired.push(address);
+        match fix.contains(&Change::KeepServer(id.clone())) {
+            true => kept.push(address),
+            false => _ = all.insert(Change::StopServer(id.clone())),
+        }
+    }
+    let replacement = |old: &[Ipv4Addr]| {
+        let new = Vec::from_iter(old.iter().copied().filter(|it| !retired.contains(it)));
+        (new != old).then(|| if new.is_empty() { survivors.clone() } else { new })
+    };
+    for scope in &site.scopes {
+        let change = |new| Change::Scope(scope.subnet.clone(), ScopeChange::Wins(new));
+        all.extend(replacement(&scope.wins).map(change));
+    }
+    for zone in site.zones.iter().map(|it| &it.zone) {
+        let change = |new| Change::ZoneWins(zone.name.to_string(), new);
+        all.extend(replacement(&zone.wins.servers).map(change));
+    }
+    // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
+    let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && is_exempt(id));
+    let with_exceptions = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
+    let has_vendor_option = |scope: &&Scope| {
+        SENDS_VENDOR_OPTION.contains(&&*scope.software) && !with_exceptions.contains(&&scope.subnet)
+    };
+    for (id, host) in &site.hosts {
+        let on_host = |change| Change::Host(id.clone(), change);
+        let is_server = site.wins_servers.contains_key(id);
+        // A server that runs Samba is its own client without being configured as one.
+        let is_implicit = is_server && host.is_samba() && host.wins == Vec::from_iter(host.address);
+        if is_exempt(id) && host.has_netbios && !kept.is_empty() {
+            all.extend((host.wins != kept).then(|| on_host(HostChange::Wins(kept.clone()))));
+        } else if !is_implicit {
+            all.extend(replacement(&host.wins).map(|new| on_host(HostChange::Wins(new))));
+        }
+        if is_exempt(id) {
+            continue;
+        }
+        let stays = is_server && !all.contains(&Change::StopServer(id.clone()));
+        if goal.disables_netbios && host.has_netbios && !host.needs_netbios() && !stays {
+            all.insert(match site.scope_of(host).filter(has_vendor_option) {
+                Some(scope) if !host.is_samba() => {
+                    Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff)
+                }
+                _ => on_host(HostChange::NetbiosOff),
+            });
+        }
+        let is_recent = matches!(host.profile, winstorm_scenario::HostProfile::Later(_));
+        if goal.disables_llmnr && host.resolver.as_ref().map_or(is_recent, |it| it.profile.llmnr) {
+            all.insert(on_host(HostChange::LlmnrOff));
+        }
+    }
+    all
+}
+
+/// Returns the changes of each host.
+pub(super) fn by_host(changes: &Changes) -> SortedMap<&str, Vec<&HostChange>> {
+    let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
+    for change in changes {
+        if let Change::Host(id, change) = change {
+            all.entry(&**id).or_default().push(change);
+        }
+    }
+    all
+}
+
+/// Returns the search list of `host` after `changes`, or `None` if they add no suffix.
+pub(super) fn search_list(
+    site: &Site,
+    host: &Host,
+    changes: &[&HostChange],
+) -> Option<Vec<String>> {
+    let added = Vec::from_iter(changes.iter().filter_map(|it| match it {
+        HostChange::Suffix(suffix) => Some(suffix.clone()),
+        _ => None,
+    }));
+    let all = || site.suffixes_of(host).into_iter().chain(added.iter().cloned());
+    (!added.is_empty()).then(|| unique_in_order(all().map(|it| it.to_string())))
+}
+
+/// Returns the servers on which a record of `zone` is added.
+pub(super) fn servers_of(site: &Site, zone: &str) -> Vec<String> {
+    let zones =
+        site.zones.iter().filter(|it| zone == GLOBAL_NAMES || it.zone.name.as_str() == zone);
+    unique_in_order(zones.flat_map(|it| it.servers.iter().cloned()))
+}
+
+/// Returns the overrides that make the scenario of `site` carry out `changes`.
+pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<String> {
+    let mut all = client_overrides(site, changes);
+    let mut steps: Vec<(SimDuration, String)> = Vec::new();
+    let mut for_hosts: SortedMap<&HostChange, Vec<&str>> = SortedMap::new();
+    let mut leases = SortedSet::new();
+    for change in changes {
+        let mut set_zone = |after, zone: &str, what: String| {
+            let (servers, zone) = (quoted_list(servers_of(site, zone)), quoted(zone));
+            steps.push((
+                after,
+                format!("set_zone = {{ server = {servers}, zone = {zone}, {what} }}"),
+            ));
+        };
+        match change {
+            Change::Record { zone, label, data } => {
+                let data = match data {
+                    RecordData::Addresses(all) => quoted_list(all),
+                    RecordData::Alias(to) => quoted(to),
+                };
+                set_zone(
+                    SimDuration::ZERO,
+                    zone,
+                    format!("records.{} = {data}", quoted_key(label)),
+                );
+            }
+            Change::ZoneWins(zone, servers) => {
+                set_zone(HOSTS_AFTER, zone, format!("wins = {}", quoted_list(servers)));
+            }
+            Change::Scope(subnet, change) => {
+                let (after, option) = match change {
+                    ScopeChange::DnsServers(all) => {
+                        (SimDuration::ZERO, format!("dns = {}", quoted_list(all)))
+                    }
+                    ScopeChange::Domain(name) => {
+                        (SimDuration::ZERO, format!("domain = {}", quoted(name.as_str())))
+                    }
+                    ScopeChange::Wins(all) => {
+                        (OPTIONS_AFTER, format!("wins = {}", quoted_list(all)))
+                    }
+                    ScopeChange::NetbiosOff => (OPTIONS_AFTER, "netbios = false".into()),
+                };
+                for scope in site.scopes.iter().filter(|it| it.subnet == *subnet) {
+                    let mut target = format!("server = {}", quoted(&scope.server));
+                    target.extend(
+                        (!scope.is_clustered).then(|| format!(", subnet = {}", quoted(subnet))),
+                    );
+                    steps.push((after, format!("set_dhcp_options = {{ {target}, {option} }}")));
+                    // The step of a clustered server waits for the leases of all its scopes.
+                    let affected = site.scopes.iter().filter(|it| {
+                        it.server == scope.server && (it.is_clustered || it.number == scope.number)
+                    });
+                    leases.extend(
+                        affected.filter(|it| it.lease > LEASE).map(|it| (&it.server, it.number)),
+                    );
+                }
+            }
+            Change::Host(id, change) if site.hosts.contains_key(id) => {
+                for_hosts.entry(change).or_default().push(id);
+            }
+            Change::StopServer(id) => {
+                steps.push((STOP_AFTER, format!("stop_wins = {}", quoted(id))))
+            }
+            Change::Host(..) | Change::KeepServer(_) => {}
+        }
+    }
+    for (change, mut hosts) in for_hosts {
+        // The simulator cannot disable NetBIOS on a WINS server, so a stopped server keeps it.
+        hosts
+            .retain(|id| *change != HostChange::NetbiosOff || !site.wins_servers.contains_key(*id));
+        let list = quoted_list(&hosts);
+        let step = match change {
+            _ if hosts.is_empty() => continue,
+            HostChange::Wins(servers) => {
+                let after = if servers.is_empty() { HOSTS_AFTER } else { SimDuration::ZERO };
+                let servers = quoted_list(servers);
+                (after, format!("set_wins_servers = {{ hosts = {list}, servers = {servers} }}"))
+            }
+            HostChange::NetbiosOff => (STOP_AFTER, format!("netbios_off = {list}")),
+            HostChange::LlmnrOff => (STOP_AFTER, format!("llmnr_off = {list}")),
+            _ => continue,
+        };
+        steps.push(step);
+    }
+    winstorm_base::sort_by_key(&mut steps, |it| it.0);
+    let new = steps
+        .iter()
+        .map(|(after, it)| format!("{{ at = {}, {it} }}", time_text(goal.since + *after)));
+    let old = site.plan.source.get("step").map_or(&[][..], Item::items).iter().filter(|step| {
+        let at = step.keys().text("at").and_then(|it| parse_moment(it).ok());
+        at.is_some_and(|at| at < goal.since)
+            || REPLACED_STEPS.iter().all(|it| step.keys().get(it).is_none())
+    });
+    all.push(format!("step=[{}]", Vec::from_iter(old.map(write_value).chain(new)).join(", ")));
+    all.extend(leases.into_iter().map(|(server, number)| {
+        let path = host_path(server, &format!("dhcp_server.scopes.{number}.lease"));
+        format!("{path}={}", quoted(&LEASE.to_exact_string()))
+    }));
+    let end = (SimTime::ZERO + site.plan.duration).max(goal.since + END_AFTER);
+    all.push(format!("duration={}", time_text(end)));
+    all
+}
+
+/// Returns the overrides for the settings of clients. A setting that all hosts of a template share
+/// is written once.
+fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
+    let mut settings: SortedMap<_, Vec<&str>> = SortedMap::new();
+    for (id, own) in by_host(changes) {
+        let Some(host) = site.hosts.get(id) else { continue };
+        for setting in client_settings(site, id, host, &own) {
+            settings.entry((site.plan.source.entry_of_host(id), setting)).or_default().push(id);
+        }
+    }
+    let (mut shared, mut single) = (Vec::new(), Vec::new());
+    for ((entry, (key, value)), hosts) in settings {
+        let line = |id: &str| format!("{}={value}", host_path(id, key));
+        match entry.filter(|it| expand(it).is_ok_and(|all| all.len() == hosts.len())) {
+            Some(entry) => shared.push(line(&entry)),
+            None => single.extend(hosts.into_iter().map(line)),
+        }
+    }
+    [shared, single].concat()
+}
+
+fn client_settings(
+    site: &Site,
+    id: &str,
+    host: &Host,
+    changes: &[&HostChange],
+) -> Vec<(&'static str, String)> {
+    let mut settings = Vec::new();
+    settings.extend(search_list(site, host, changes).map(|it| ("dns.search", quoted_list(it))));
+    let (mut lmhosts, mut hosts) = (Vec::new(), Vec::new());
+    let old_order =
+        host.resolver.as_ref().filter(|_| host.is_samba()).map(|it| &it.profile.smb_order);
+    let mut order = old_order.cloned().unwrap_or_default();
+    for change in changes {
+        match change {
+            HostChange::DnsServers(all) => settings.push(("dns.servers", quoted_list(all))),
+            HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
+            HostChange::Lmhosts(_, lines) => lmhosts.extend(lines.iter().cloned()),
+            HostChange::HostsLine(name, address) => hosts.push(format!("{address} {name}")),
+            _ => {}
+        }
+    }
+    if !lmhosts.is_empty() {
+        // The checklist makes Samba read lmhosts first, as it does by default.
+        let first = ResolverProfile::musl().smb_order.remove(0);
+        if order.first() != Some(&first) {
+            order.insert(0, first);
+        }
+        if site.setting(id, "nbt.uses_lmhosts").is_some() {
+            settings.push(("nbt.uses_lmhosts", "true".into()));
+        }
+    }
+    if old_order.is_some_and(|old| *old != order) {
+        let stages = order.into_iter().map(|stage| quoted_list(stage.into_iter().map(keyword_of)));
+        settings.push(("dns.smb_order", format!("[{}]", Vec::from_iter(stages).join(", "))));
+    }
+    for (key, lines) in [("nbt.lmhosts", lmhosts), ("dns.hosts_file", hosts)] {
+        if lines.is_empty() {
+            continue;
+        }
+        let old = match site.setting(id, key) {
+            Some(Item { value: Toml::Text(file), .. }) if key == "nbt.lmhosts" => {
+                vec![format!("#INCLUDE {file}")]
+            }
+            Some(list) => list.items().iter().filter_map(Item::text).map(String::from).collect(),
+            None => Vec::new(),
+        };
+        settings.push((key, quoted_list([old, lines].concat())));
+    }
+    settings
+}
+
+/// Formats the document of a fixed scenario as a TOML file.
+pub fn scenario_text(document: &Table) -> String {
+    let mut text =
+        "# The network with the steps of checklist.md, as `winstorm retire` verified it.\n\
+                    # Client settings apply from the start, and DHCP leases are shortened.\n"
+            .to_string();
+    write_table(&mut text, &[], document);
+    text
+}
+
+fn write_table(text: &mut String, path: &[String], table: &Table) {
+    let is_section = |item: &Item| path.len() < 2 && item.table().is_some();
+    let values = Vec::from_iter(table.entries.iter().filter(|it| !is_section(&it.node)));
+    if !path.is_empty() && (!values.is_empty() || table.entries.is_empty()) {
+        *text += &format!("\n[{}]\n", path.join("."));
+    }
+    for entry in values {
+        let value = match &entry.node.value {
+            Toml::List(items) if items.iter().any(|it| it.table().is_some()) => {
+                let lines = items.iter().map(|it| format!("    {},\n", write_value(it)));
+                format!("[\n{}]", String::from_iter(lines))
+            }
+            _ => write_value(&entry.node),
+        };
+        *text += &format!("{} = {value}\n", quoted_key(&entry.key));
+    }
+    for entry in table.entries.iter().filter(|it| is_section(&it.node)) {
+        write_table(text, &[path, &[quoted_key(&entry.key)]].concat(), entry.node.keys());
+    }
+}

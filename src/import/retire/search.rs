@@ -1,0 +1,334 @@
+//! Searches for a small set of changes after which every lookup has its old result.
+//!
+//! Each round gives every failing pair its next remedy and simulates all remedies together. The
+//! search then leaves changes out to show that each is needed. Changes that concern different
+//! pairs are left out in the same run, so the number of runs hardly depends on the number of hosts.
+
+use super::changes::{Change, Changes, HostChange};
+use super::remedies::{Advisor, Baseline, Pair, Remedy, overlap};
+use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
+use super::site::{Goal, Site};
+use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
+use winstorm_scenario::metrics::impact::PairOutcome;
+use winstorm_scenario::{ImpactGuess, Plan};
+use winstorm_wire::{CodePage, NetbiosName};
+
+/// The outcome of each host's lookups of each name in one run.
+pub type Pairs = SortedMap<(String, NetbiosName), PairOutcome>;
+/// Runs a plan to its end, or until the given time, and returns its pairs or an error message.
+pub type Simulate<'a> = dyn FnMut(Plan, Option<SimTime>) -> Result<Pairs, String> + 'a;
+
+/// The maximum number of rounds of remedies. No pair has more than five remedies, but a remedy may
+/// cause another pair to fail.
+const ROUNDS_MAX: usize = 8;
+/// The parts of a scenario that the fixed scenario omits, because they may refer to replaced steps.
+pub(super) const OMITTED: [&str; 4] = ["vary", "small", "expect", "kb"];
+
+/// The scenario under one set of assumptions, with the results that a fix must preserve.
+pub(super) struct Variant {
+    pub site: Site,
+    pub baseline: Baseline,
+}
+
+/// The result of simulating a set of changes.
+pub(super) struct Trial {
+    pub changes: Changes,
+    pub pairs: Pairs,
+    /// The pairs that were looked up and did not get their old result.
+    pub failing: SortedSet<Pair>,
+}
+
+/// The result of a search.
+pub(super) struct Outcome {
+    pub variant: Variant,
+    pub trial: Trial,
+    /// The changes that only an alternative needs, each with the guess that it belongs to.
+    pub for_guess: SortedMap<Change, usize>,
+    /// The pairs that fail only under an alternative, each with the guess that it belongs to.
+    pub uncertain: SortedMap<Pair, usize>,
+    /// The guesses with an alternative under which the final changes were not simulated.
+    pub unchecked: SortedSet<usize>,
+    /// The number of changes that were not shown to be needed.
+    pub unproven: usize,
+    pub runs: usize,
+}
+
+struct Search<'a, 'b> {
+    goal: &'a Goal,
+    simulate: &'a mut Simulate<'b>,
+    runs: usize,
+    runs_max: usize,
+    unproven: usize,
+}
+
+/// Searches for a fix of the scenario `base`, in which no plan is selected. `original` has the
+/// results of the plan without a fix.
+///
+/// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
+///
+/// # Errors
+///
+/// Fails if the scenario cannot be loaded or simulated with the changes.
+pub(super) fn search(
+    base: &Plan,
+    goal: &Goal,
+    original: &Pairs,
+    runs_max: usize,
+    simulate: &mut Simulate<'_>,
+) -> Result<Outcome, String> {
+    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0 };
+    let site = Site::new(search.prepared(base, &[])?);
+    let variant = Variant { site, baseline: baseline(original) };
+    let start = search.trial(&variant, Changes::new())?;
+    let trial = search.repair(&variant, start, &variant.baseline, false)?;
+    // Keep half of the remaining runs for the guesses.
+    let reserved =
+        if base.impact_guesses.is_empty() { 0 } else { runs_max.saturating_sub(search.runs) / 2 };
+    search.runs_max -= reserved;
+    let trial = search.prune(&variant, trial, &Changes::new())?;
+    search.runs_max = runs_max;
+    let (for_guess, uncertain, unchecked) = Default::default();
+    let mut outcome =
+        Outcome { variant, trial, for_guess, uncertain, unchecked, unproven: 0, runs: 0 };
+    search.cover_guesses(base, &base.impact_guesses, &mut outcome);
+    Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
+}
+
+fn baseline(pairs: &Pairs) -> Baseline {
+    let worked = pairs.iter().filter(|(_, it)| !it.before.is_empty());
+    worked.map(|(pair, it)| (pair.clone(), sorted_by_key(it.before.clone(), |it| *it))).collect()
+}
+
+impl Search<'_, '_> {
+    fn has_runs(&self, count: usize) -> bool {
+        self.runs + count <= self.runs_max
+    }
+
+    /// Loads `base` with `alternative`, and without the parts that only slow the search down.
+    fn prepared(&self, base: &Plan, alternative: &[String]) -> Result<Plan, String> {
+        let omitted = OMITTED.iter().chain(&["impact.guess"]);
+        let mut all = alternative.to_vec();
+        all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
+        all.push(format!("impact.since={}", time_text(self.goal.since)));
+        base.with_overrides(&all).map_err(|errors| errors.to_string())
+    }
+
+    fn trial(
+        &mut self,
+        Variant { site, baseline }: &Variant,
+        changes: Changes,
+    ) -> Result<Trial, String> {
+        let mut all = overrides(site, self.goal, &complete(site, self.goal, &changes));
+        // Only a lookup after the last step shows that a name is still found.
+        all.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
+        let plan = site.plan.with_overrides(&all).map_err(|errors| errors.to_string())?;
+        self.runs += 1;
+        let pairs = (self.simulate)(plan, None)?;
+        let failing = baseline.iter().filter(|(pair, wanted)| {
+            let after = pairs.get(*pair).and_then(|it| it.after.as_ref());
+            after.is_some_and(|after| !overlap(after, wanted))
+        });
+        Ok(Trial { failing: failing.map(|it| it.0.clone()).collect(), changes, pairs })
+    }
+
+    /// Adds remedies to the changes of `start` until no failing pair has another one. A pair that
+    /// expects a different answer than in `likeliest` gets none, because one fix cannot give both.
+    fn repair(
+        &mut self,
+        variant: &Variant,
+        start: Trial,
+        likeliest: &Baseline,
+        is_limited: bool,
+    ) -> Result<Trial, String> {
+        let lost = Vec::from_iter(start.failing.iter().cloned());
+        let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &lost);
+        let given = start.changes.clone();
+        let is_compatible = |remedy: &Remedy| remedy.iter().all(|it| !conflicts(it, &given));
+        // The remedies of each pair that have not failed yet, with the current one last.
+        let mut untried: SortedMap<Pair, Vec<Remedy>> = SortedMap::new();
+        let mut trial = start;
+        for _ in 0..ROUNDS_MAX {
+            let mut has_advanced = false;
+            for pair in &trial.failing {
+                let wanted = &variant.baseline[pair];
+                if let Some(remedies) = untried.get_mut(pair) {
+                    has_advanced |= remedies.pop().is_some();
+                } else if likeliest.get(pair).is_none_or(|it| overlap(it, wanted)) {
+                    let remedies = advisor.remedies(pair, wanted).into_iter().rev();
+                    untried.insert(pair.clone(), remedies.filter(is_compatible).collect());
+                    has_advanced = true;
+                }
+            }
+            let current = untried.values().filter_map(|it| it.last()).flatten();
+            let changes = Changes::from_iter(given.iter().chain(current).cloned());
+            if !has_advanced || is_limited && !self.has_runs(2) {
+                break;
+            }
+            if changes != trial.changes {
+                trial = self.trial(variant, changes)?;
+            }
+        }
+        Ok(trial)
+    }
+
+    /// Removes the changes of `trial`, other than `given`, without which no further pair fails.
+    fn prune(
+        &mut self,
+        variant: &Variant,
+        mut trial: Trial,
+        given: &Changes,
+    ) -> Result<Trial, String> {
+        let page = variant.site.plan.code_page;
+        let own = trial.changes.iter().filter(|it| !given.contains(*it));
+        let mut untested = sorted_by_key(own.map(|it| (reach(it, page), it.clone())), |it| it.0.0);
+        while let Some(&((kind, _), _)) = untested.first().filter(|_| self.has_runs(2)) {
+            let mut keys = SortedSet::new();
+            let batch =
+                untested.extract_if(.., |((own, key), _)| *own == kind && keys.insert(key.clone()));
+            let mut batch = SortedMap::from_iter(batch.map(|((_, key), change)| (change, key)));
+            let without = |batch: &SortedMap<Change, String>| {
+                Changes::from_iter(
+                    trial.changes.iter().filter(|it| !batch.contains_key(*it)).cloned(),
+                )
+            };
+            let mut next = self.trial(variant, without(&batch))?;
+            let broken = next.failing.iter().filter(|it| !trial.failing.contains(*it));
+            let needed = SortedSet::from_iter(broken.map(|pair| kind.key_of(pair, page)));
+            batch.retain(|_, key| !needed.contains(key));
+            if batch.is_empty() {
+                continue;
+            }
+            if !needed.is_empty() {
+                next = self.trial(variant, without(&batch))?;
+            }
+            match next.failing.iter().all(|it| trial.failing.contains(it)) {
+                true => trial = next,
+                false => self.unproven += batch.len(),
+            }
+        }
+        self.unproven += untested.len();
+        Ok(trial)
+    }
+
+    /// Extends the fix to each alternative of `guesses`, one at a time.
+    fn cover_guesses(&mut self, base: &Plan, guesses: &[ImpactGuess], outcome: &mut Outcome) {
+        let mut checked = Vec::new();
+        for (index, guess) in guesses.iter().enumerate() {
+            for alternative in &guess.alternatives {
+                match self.cover(base, alternative, index, outcome) {
+                    Some((variant, trial)) => checked.push((index, variant, trial)),
+                    None => _ = outcome.unchecked.insert(index),
+                }
+            }
+        }
+        for (index, variant, mut trial) in checked {
+            // Changes for a later alternative may affect this one.
+            if trial.changes != outcome.trial.changes {
+                let again =
+                    self.has_runs(1).then(|| self.trial(&variant, outcome.trial.changes.clone()));
+                match again {
+                    Some(Ok(again)) => trial = again,
+                    _ => _ = outcome.unchecked.insert(index),
+                }
+            }
+            for pair in trial.failing.into_iter().filter(|it| !outcome.trial.failing.contains(it)) {
+                outcome.uncertain.entry(pair).or_insert(index);
+            }
+        }
+    }
+
+    /// Extends the fix to one alternative. Returns `None` if the alternative was not simulated.
+    fn cover(
+        &mut self,
+        base: &Plan,
+        alternative: &[String],
+        guess: usize,
+        outcome: &mut Outcome,
+    ) -> Option<(Variant, Trial)> {
+        if !self.has_runs(2) {
+            return None;
+        }
+        let site = Site::new(self.prepared(base, alternative).ok()?);
+        self.runs += 1;
+        let before = (self.simulate)(site.plan.with_overrides(&[]).ok()?, Some(self.goal.since));
+        let variant = Variant { site, baseline: baseline(&before.ok()?) };
+        let given = outcome.trial.changes.clone();
+        let start = self.trial(&variant, given.clone()).ok()?;
+        let unrepaired =
+            Trial { changes: given.clone(), pairs: Pairs::new(), failing: start.failing.clone() };
+        let repaired = self.repair(&variant, start, &outcome.variant.baseline, true).ok()?;
+        let unproven = self.unproven;
+        let repaired = self.prune(&variant, repaired, &given).ok()?;
+        if repaired.changes == given {
+            return Some((variant, repaired));
+        }
+        // The added changes must do no harm if the guess is right.
+        match self.trial(&outcome.variant, repaired.changes.clone()) {
+            Ok(both) if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
+                let added = both.changes.iter().filter(|it| !given.contains(*it));
+                outcome.for_guess.extend(added.map(|it| (it.clone(), guess)));
+                outcome.trial = both;
+                Some((variant, repaired))
+            }
+            _ => {
+                self.unproven = unproven;
+                Some((variant, unrepaired))
+            }
+        }
+    }
+}
+
+/// Returns whether `change` adds a record for a name that has another one in `changes`.
+fn conflicts(change: &Change, changes: &Changes) -> bool {
+    let Change::Record { zone, label, data } = change else { return false };
+    let mut records = changes.iter().map_while(|it| match it {
+        Change::Record { zone, label, data } => Some((zone, label, data)),
+        _ => None,
+    });
+    records.any(|other| (other.0, other.1) == (zone, label) && other.2 != data)
+}
+
+/// The pairs that a kind of change can affect. Local changes come first, so that they are left out
+/// before the central changes that might replace them.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    OneHostAndName,
+    OneHost,
+    OneName,
+    Everything,
+}
+
+impl Reach {
+    fn key(self, host: &str, name: &str) -> String {
+        // An alias with an underscore and its target belong together.
+        let name = name.to_lowercase().replace('_', "-");
+        match self {
+            Reach::OneHostAndName => format!("{host} {name}"),
+            Reach::OneHost => host.into(),
+            Reach::OneName => name.trim_matches('-').into(),
+            Reach::Everything => String::new(),
+        }
+    }
+
+    fn key_of(self, (host, name): &Pair, page: CodePage) -> String {
+        self.key(host, &name.text_in(page))
+    }
+}
+
+/// Returns the reach of `change`, and the key of the pairs that it can affect.
+fn reach(change: &Change, page: CodePage) -> (Reach, String) {
+    let (kind, host, name) = match change {
+        Change::Record { label, .. } => (Reach::OneName, "", label.clone()),
+        Change::Host(id, HostChange::Lmhosts(name, _)) => {
+            (Reach::OneHostAndName, &**id, name.text_in(page).to_string())
+        }
+        Change::Host(id, HostChange::HostsLine(name, _)) => {
+            (Reach::OneHostAndName, &**id, name.to_string())
+        }
+        Change::Host(id, change) if *change != HostChange::Exempt => {
+            (Reach::OneHost, &**id, String::new())
+        }
+        _ => (Reach::Everything, "", String::new()),
+    };
+    (kind, kind.key(host, &name))
+}

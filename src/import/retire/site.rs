@@ -1,0 +1,301 @@
+//! The settings of a scenario that a fix may change, and the goal of a retirement plan.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap};
+use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dns::{CallerKind, DnsName, ResolverConfig, Zone, ZoneData};
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_scenario::document::Item;
+use winstorm_scenario::expand::{expand, matches};
+use winstorm_scenario::{HostProfile, HostRef, NamesWanted, Plan, parse_interval, path_of};
+use winstorm_wire::{NetbiosName, Suffix};
+
+/// The lease duration that is assumed if a scenario gives none: the default since Windows 2000.
+const DEFAULT_LEASE: SimDuration = SimDuration::from_days(8);
+
+/// What a retirement plan switches off.
+pub(super) struct Goal {
+    /// The time at which the plan begins.
+    pub since: SimTime,
+    /// The WINS servers that are stopped at the end of the plan.
+    pub stopped: Vec<String>,
+    pub disables_netbios: bool,
+    pub disables_llmnr: bool,
+}
+
+impl Goal {
+    /// Reads the goal from the steps of `plan`. Returns `None` if the plan switches nothing off.
+    pub(super) fn of(plan: &Plan) -> Option<Goal> {
+        let steps = plan.source.get("step").map_or(&[][..], Item::items);
+        let last = |action: &str, id: &str| {
+            let selects = |text: &str| {
+                matches(text, id)
+                    || ["servers", "all"].contains(&text)
+                    || expand(text).is_ok_and(|all| all.iter().any(|it| it.name == id))
+            };
+            steps.iter().rposition(|step| {
+                step.keys().items(action).iter().filter_map(Item::text).any(selects)
+            })
+        };
+        let has = |action| steps.iter().any(|step| step.keys().get(action).is_some());
+        let servers = plan.wins_servers().map(|it| plan.name_of(it).to_string());
+        let goal = Goal {
+            since: plan.impact_since?,
+            stopped: servers.filter(|id| last("stop_wins", id) > last("start_wins", id)).collect(),
+            disables_netbios: has("netbios_off"),
+            disables_llmnr: has("llmnr_off"),
+        };
+        (!goal.stopped.is_empty() || goal.disables_netbios || goal.disables_llmnr).then_some(goal)
+    }
+}
+
+pub(super) struct Host {
+    pub index: HostRef,
+    pub profile: HostProfile,
+    pub subnet: String,
+    /// The static address, or `None` if the host uses DHCP.
+    pub address: Option<Ipv4Addr>,
+    pub resolver: Option<Arc<ResolverConfig>>,
+    pub has_netbios: bool,
+    /// The manually configured WINS servers.
+    pub wins: Vec<Ipv4Addr>,
+}
+
+impl Host {
+    pub(super) fn is_samba(&self) -> bool {
+        self.profile == HostProfile::Samba
+    }
+
+    /// Returns `true` for systems before Windows 2000, which cannot share files without NetBIOS.
+    pub(super) fn needs_netbios(&self) -> bool {
+        use HostProfile::*;
+        matches!(self.profile, Wfw | W95 | W98 | Nt35 { .. } | Nt351 { .. } | Nt40 { .. })
+    }
+}
+
+pub(super) struct Scope {
+    pub server: String,
+    /// The position among the server's scopes, counted from 1.
+    pub number: usize,
+    pub software: String,
+    pub is_clustered: bool,
+    pub subnet: String,
+    pub prefix: Prefix,
+    pub lease: SimDuration,
+    pub wins: Vec<Ipv4Addr>,
+    pub dns: Vec<Ipv4Addr>,
+    pub domain: Option<DnsName>,
+}
+
+/// A DNS zone, as its first server has it.
+pub(super) struct HostedZone {
+    pub zone: Zone,
+    pub servers: Vec<String>,
+    pub software: String,
+}
+
+pub(super) struct Site {
+    pub plan: Plan,
+    pub hosts: SortedMap<String, Host>,
+    pub scopes: Vec<Scope>,
+    pub zones: Vec<HostedZone>,
+    /// The addresses of the WINS servers, by host.
+    pub wins_servers: SortedMap<String, Ipv4Addr>,
+    by_computer: SortedMap<String, HostRef>,
+    by_address: SortedMap<Ipv4Addr, HostRef>,
+    /// The workloads that name a kind of program other than the default for a name's suffix.
+    callers: Vec<(usize, CallerKind)>,
+}
+
+/// Returns the path of `key` in the entry of the host `id`, as an override writes it.
+pub(super) fn host_path(id: &str, key: &str) -> String {
+    format!("{}.{key}", path_of(&["host".into(), id.into()]))
+}
+
+impl Site {
+    pub(super) fn new(plan: Plan) -> Site {
+        let (hosts, by_computer, by_address) = Default::default();
+        let server = |it| (plan.name_of(it).to_string(), plan.server_address(it));
+        let mut site = Site {
+            wins_servers: plan.wins_servers().map(server).collect(),
+            scopes: plan.by_group().flat_map(|(host, _)| scopes_of(&plan, host)).collect(),
+            zones: zones_of(&plan),
+            callers: callers_of(&plan),
+            plan,
+            hosts,
+            by_computer,
+            by_address,
+        };
+        let plan = &site.plan;
+        for (index, own) in plan.host_refs().zip(&plan.hosts) {
+            if own.computer.is_empty() {
+                continue;
+            }
+            let nbt = plan.nbt_of(index);
+            let host = Host {
+                index,
+                profile: plan.group_of(index).profile,
+                subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
+                address: Some(own.address).filter(|_| !own.obtains_address),
+                resolver: plan.resolver_of(index).cloned(),
+                has_netbios: nbt.is_some(),
+                wins: nbt.map(|it| it.server_addresses.clone()).unwrap_or_default(),
+            };
+            site.by_computer.insert(own.computer.clone(), index);
+            site.by_address.extend(own.adapters().map(|(_, address)| (address, index)));
+            site.hosts.insert(own.name.clone(), host);
+        }
+        site
+    }
+
+    pub(super) fn setting(&self, id: &str, key: &str) -> Option<&Item> {
+        self.plan.source.get(&host_path(id, key))
+    }
+
+    /// Returns the scope from which `host` gets its lease, if it uses DHCP.
+    pub(super) fn scope_of(&self, host: &Host) -> Option<&Scope> {
+        self.scopes.iter().find(|it| host.address.is_none() && it.subnet == host.subnet)
+    }
+
+    pub(super) fn zone(&self, name: &str) -> Option<&HostedZone> {
+        self.zones.iter().find(|it| it.zone.name.as_str() == name)
+    }
+
+    /// Returns the host that has the static address `address`.
+    pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostRef> {
+        self.by_address.get(&address).copied()
+    }
+
+    /// Returns the host whose computer name is `name`, in any case.
+    pub(super) fn host_called(&self, name: &str) -> Option<HostRef> {
+        self.by_computer.get(&name.to_uppercase()).copied()
+    }
+
+    /// Returns whether DHCP may give `address` to another computer later.
+    pub(super) fn is_leased(&self, name: &str, address: Ipv4Addr) -> bool {
+        let owner = self.host_called(name).map(|it| &self.plan.hosts[it.index()]);
+        self.host_at(address).is_none() && owner.is_some_and(|it| it.obtains_address)
+    }
+
+    pub(super) fn dns_servers_of<'a>(&'a self, host: &'a Host) -> &'a [Ipv4Addr] {
+        match (&host.resolver, self.scope_of(host)) {
+            (Some(own), Some(scope)) if own.servers.is_empty() => &scope.dns,
+            (Some(own), _) => &own.servers,
+            (None, _) => &[],
+        }
+    }
+
+    /// Returns the suffixes that `host` appends to a short name, in order.
+    pub(super) fn suffixes_of(&self, host: &Host) -> Vec<DnsName> {
+        let leased = self.scope_of(host).and_then(|it| it.domain.as_ref());
+        host.resolver.as_ref().map(|it| it.suffixes(leased)).unwrap_or_default()
+    }
+
+    /// Returns the kind of program with which `host` looks up `name`. If there are several, a kind
+    /// that a workload names explicitly is preferred, because it uses fewer sources.
+    pub(super) fn caller(&self, host: &Host, name: NetbiosName) -> CallerKind {
+        let named = self.callers.iter().find(|(index, _)| {
+            let workload = &self.plan.workloads[*index].workload;
+            workload.hosts.binary_search(&host.index).is_ok()
+                && workload.facts.of::<NamesWanted>().any(|it| it.0.contains(&name))
+        });
+        match (named, name.suffix()) {
+            (Some(&(_, caller)), _) => caller,
+            (None, Suffix::SERVER) => CallerKind::Smb,
+            (None, Suffix::WORKSTATION) => CallerKind::Sockets,
+            (None, _) => CallerKind::Netbios,
+        }
+    }
+
+    /// Returns the addresses that the zones have for the fully qualified `name`, following aliases.
+    /// Returns `None` if the name has no record.
+    pub(super) fn addresses_in_dns(&self, name: &DnsName) -> Option<&[Ipv4Addr]> {
+        const ALIASES_MAX: usize = 8;
+        let find = |name: &DnsName| self.zones.iter().find_map(|it| it.zone.records.get(name));
+        let chain = std::iter::successors(find(name), |data| match data {
+            ZoneData::Alias(to) => find(to),
+            _ => None,
+        });
+        Some(match chain.take(ALIASES_MAX).last()? {
+            ZoneData::Addresses(all) | ZoneData::Registered(all, _) => all,
+            ZoneData::Alias(_) => &[],
+        })
+    }
+}
+
+fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
+    let id = plan.name_of(host);
+    let is_static = !plan.hosts[host.index()].obtains_address;
+    let server = is_static.then(|| plan.source.get(&host_path(id, "dhcp_server"))).flatten();
+    let Some(server) = server.map(Item::keys) else { return Vec::new() };
+    let address = |text: &str| {
+        let wins = plan.wins_servers().find(|&it| plan.server_name(it) == text);
+        (text.parse().ok())
+            .or_else(|| wins.map(|it| plan.server_address(it)))
+            .or_else(|| Some(plan.hosts[plan.host(text)?.index()].address))
+    };
+    let scope = |(number, scope): (usize, &Item)| {
+        let option = |key| scope.keys().get(key).or(server.get(key));
+        let addresses = |key| {
+            let items = option(key).map_or(&[][..], Item::items);
+            Vec::from_iter(items.iter().filter_map(|it| address(it.text()?)))
+        };
+        let text = |key| option(key).and_then(Item::text);
+        let subnet = plan.subnets.iter().find(|it| Some(&*it.name) == text("subnet"))?;
+        Some(Scope {
+            server: id.into(),
+            number,
+            software: text("software").unwrap_or("other").into(),
+            is_clustered: server.is_on("clustered"),
+            subnet: subnet.name.clone(),
+            prefix: subnet.prefix,
+            lease: text("lease").and_then(|it| parse_interval(it).ok()).unwrap_or(DEFAULT_LEASE),
+            wins: addresses("wins"),
+            dns: addresses("dns"),
+            domain: text("domain").and_then(|it| it.parse().ok()),
+        })
+    };
+    (1..).zip(server.items("scopes")).filter_map(scope).collect()
+}
+
+fn zones_of(plan: &Plan) -> Vec<HostedZone> {
+    let mut all: Vec<HostedZone> = Vec::new();
+    for (host, config) in plan.dns_servers() {
+        let id = plan.name_of(host);
+        let software = plan.source.get(&host_path(id, "dns_server.software")).and_then(Item::text);
+        let is_samba = plan.group_of(host).profile == HostProfile::Samba;
+        let software = software.unwrap_or(if is_samba { "other" } else { "windows" });
+        for zone in config.zones.iter().filter(|it| it.forwarders.is_empty()) {
+            match all.iter_mut().find(|it| it.zone.name == zone.name) {
+                Some(known) => {
+                    known.servers.push(id.into());
+                    if known.zone.wins.servers.is_empty() {
+                        known.zone.wins = zone.wins.clone();
+                    }
+                }
+                None => all.push(HostedZone {
+                    zone: zone.clone(),
+                    servers: vec![id.into()],
+                    software: software.into(),
+                }),
+            }
+        }
+    }
+    all
+}
+
+fn callers_of(plan: &Plan) -> Vec<(usize, CallerKind)> {
+    let caller = |name: &str| {
+        let path = path_of(&["workload", name, "lookups", "by"].map(String::from));
+        Some(match plan.source.get(&path)?.text()? {
+            "sockets" => CallerKind::Sockets,
+            "smb" => CallerKind::Smb,
+            "locator" => CallerKind::Locator,
+            _ => CallerKind::Netbios,
+        })
+    };
+    let workloads = plan.workloads.iter().enumerate();
+    workloads.filter_map(|(index, it)| Some((index, caller(&it.name)?))).collect()
+}
