@@ -10,7 +10,7 @@ pub(super) const GLOBAL_NAMES: &str = "GlobalNames";
 
 pub(super) type Changes = SortedSet<Change>;
 
-/// One change. Hosts and subnets are identified by their names in the scenario.
+/// A change to a zone, a scope or a host. Hosts and subnets have their names in the scenario.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Change {
     /// Adds a record to a zone.

@@ -4,10 +4,11 @@ use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, Scop
 use super::commands::dns::Record;
 use super::commands::{Script, Shell, dhcp, dns, hosts, join};
 use super::rollout::{by_host, search_list, servers_of};
-use super::site::{Scope, Site};
+use super::site::{Host, Scope, Site};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
+use winstorm_scenario::HostProfile;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
@@ -60,14 +61,16 @@ impl Step {
 }
 
 /// Returns the steps that make `changes`. `guess_of` names the guess that a change is needed for.
+/// `profiles` has the changes that are meant for another operating system than the scenario's.
 pub(super) fn steps(
     site: &Site,
     changes: &Changes,
+    profiles: &SortedMap<Change, HostProfile>,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut all = record_steps(site, changes, guess_of);
     all.extend(scope_steps(site, changes, guess_of));
-    all.extend(host_steps(site, changes, guess_of));
+    all.extend(host_steps(site, changes, profiles, guess_of));
     for change in changes {
         match change {
             Change::ZoneWins(name, servers) => {
@@ -215,6 +218,7 @@ fn scope_steps(
 fn host_steps(
     site: &Site,
     changes: &Changes,
+    profiles: &SortedMap<Change, HostProfile>,
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut shared: SortedMap<_, Vec<String>> = SortedMap::new();
@@ -227,15 +231,17 @@ fn host_steps(
         let mut files: SortedMap<_, (Vec<String>, Vec<String>)> = SortedMap::new();
         for &change in &own {
             let guess = guess_of(change);
+            let profile = profiles.get(&Change::Host(id.into(), change.clone()));
+            let host = &Host { profile: *profile.unwrap_or(&host.profile), ..host.clone() };
             let (phase, title, script) = match change {
                 HostChange::Lmhosts(name, added) => {
-                    let (names, lines) = files.entry((true, guess)).or_default();
+                    let (names, lines) = files.entry((true, guess, host.profile)).or_default();
                     names.push(name.text_in(site.plan.code_page).to_string());
                     lines.extend(added.iter().cloned());
                     continue;
                 }
                 HostChange::HostsLine(name, address) => {
-                    let (names, lines) = files.entry((false, guess)).or_default();
+                    let (names, lines) = files.entry((false, guess, host.profile)).or_default();
                     names.push(name.to_string());
                     lines.push(format!("{address} {name}"));
                     continue;
@@ -268,7 +274,8 @@ fn host_steps(
             };
             add(phase, guess, title, script);
         }
-        for ((is_lmhosts, guess), (names, lines)) in files {
+        for ((is_lmhosts, guess, profile), (names, lines)) in files {
+            let host = &Host { profile, ..host.clone() };
             let (file, script) = match is_lmhosts {
                 true => ("LMHOSTS", hosts::add_lmhosts(host, &lines)),
                 false => ("hosts", hosts::add_hosts_lines(host, &lines)),

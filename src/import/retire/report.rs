@@ -6,7 +6,7 @@ use super::commands::{Script, Shell, join};
 use super::remedies::{Pair, overlap};
 use super::rollout::{complete, overrides, time_text};
 use super::search::{OMITTED, Outcome, Pairs, Simulate, search};
-use super::site::Goal;
+use super::site::{Goal, Host};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -33,7 +33,7 @@ pub struct Fix {
     remaining: Vec<Remaining>,
     /// The guesses with an alternative under which the fix was not simulated.
     unchecked_guesses: Vec<String>,
-    /// What the fix leaves switched on.
+    /// Descriptions of the servers and hosts that keep WINS or NetBIOS.
     exceptions: Vec<String>,
     #[serde(skip)]
     verified_pairs: usize,
@@ -120,7 +120,9 @@ impl Fix {
             changes: touched(fix.iter()),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
-            steps: steps(site, &all, &|change| outcome.for_guess.get(change).map(guess)),
+            steps: steps(site, &all, &outcome.profiles, &|change| {
+                outcome.for_guess.get(change).map(guess)
+            }),
             unchecked_guesses: outcome.unchecked.iter().map(guess).collect(),
             exceptions: exceptions(&outcome, &goal, &guess),
             caveats: impact.caveats.clone(),
@@ -275,8 +277,11 @@ fn outcomes(
         let reason = match &after_fix {
             _ if own.before.is_empty() => None,
             None => Some(Reason::Untested),
-            Some(after) if after.is_empty() => Some(Reason::NotFound),
-            Some(after) => (!overlap(after, &own.before)).then_some(Reason::Elsewhere),
+            Some(_) if !outcome.trial.failing.contains(pair) => None,
+            Some(after) if after.is_empty() || overlap(after, &own.before) => {
+                Some(Reason::NotFound)
+            }
+            Some(_) => Some(Reason::Elsewhere),
         };
         rows.push(PairRow {
             host: pair.0.clone(),
@@ -313,9 +318,8 @@ fn exceptions(outcome: &Outcome, goal: &Goal, guess: &dyn Fn(&usize) -> String) 
         line.extend(only_if.map(|it| format!(". It is needed only if this guess is wrong: {it}")));
         all.push(line + ".");
     }
-    let keeps = |(id, host): &(&String, &super::site::Host)| {
-        host.has_netbios && (host.needs_netbios() || is_exempt(id))
-    };
+    let keeps =
+        |(id, host): &(&String, &Host)| host.has_netbios && (host.needs_netbios() || is_exempt(id));
     let with_netbios = Vec::from_iter(site.hosts.iter().filter(keeps).map(|it| it.0));
     if goal.disables_netbios && !with_netbios.is_empty() {
         all.push(format!(

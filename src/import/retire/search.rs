@@ -9,8 +9,8 @@ use super::remedies::{Advisor, Baseline, Pair, Remedy, overlap};
 use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
 use super::site::{Goal, Site};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
-use winstorm_scenario::metrics::impact::PairOutcome;
-use winstorm_scenario::{ImpactGuess, Plan};
+use winstorm_scenario::metrics::impact::{ImpactKind, PairOutcome};
+use winstorm_scenario::{HostProfile, ImpactGuess, Plan};
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// The outcome of each host's lookups of each name in one run.
@@ -44,6 +44,8 @@ pub(super) struct Outcome {
     pub trial: Trial,
     /// The changes that only an alternative needs, each with the guess that it belongs to.
     pub for_guess: SortedMap<Change, usize>,
+    /// The operating system for which each of those changes to a host is meant.
+    pub profiles: SortedMap<Change, HostProfile>,
     /// The pairs that fail only under an alternative, each with the guess that it belongs to.
     pub uncertain: SortedMap<Pair, usize>,
     /// The guesses with an alternative under which the final changes were not simulated.
@@ -87,9 +89,9 @@ pub(super) fn search(
     search.runs_max -= reserved;
     let trial = search.prune(&variant, trial, &Changes::new())?;
     search.runs_max = runs_max;
-    let (for_guess, uncertain, unchecked) = Default::default();
+    let (for_guess, profiles, uncertain, unchecked) = Default::default();
     let mut outcome =
-        Outcome { variant, trial, for_guess, uncertain, unchecked, unproven: 0, runs: 0 };
+        Outcome { variant, trial, for_guess, profiles, uncertain, unchecked, unproven: 0, runs: 0 };
     search.cover_guesses(base, &base.impact_guesses, &mut outcome);
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
 }
@@ -125,8 +127,11 @@ impl Search<'_, '_> {
         self.runs += 1;
         let pairs = (self.simulate)(plan, None)?;
         let failing = baseline.iter().filter(|(pair, wanted)| {
-            let after = pairs.get(*pair).and_then(|it| it.after.as_ref());
-            after.is_some_and(|after| !overlap(after, wanted))
+            pairs.get(*pair).is_some_and(|it| {
+                // If two programs look a name up in different ways, only one of them may fail.
+                it.harm == Some(ImpactKind::Interrupted)
+                    || it.after.as_ref().is_some_and(|after| !overlap(after, wanted))
+            })
         });
         Ok(Trial { failing: failing.map(|it| it.0.clone()).collect(), changes, pairs })
     }
@@ -265,8 +270,12 @@ impl Search<'_, '_> {
         // The added changes must do no harm if the guess is right.
         match self.trial(&outcome.variant, repaired.changes.clone()) {
             Ok(both) if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
-                let added = both.changes.iter().filter(|it| !given.contains(*it));
-                outcome.for_guess.extend(added.map(|it| (it.clone(), guess)));
+                for change in both.changes.iter().filter(|it| !given.contains(*it)) {
+                    outcome.for_guess.insert(change.clone(), guess);
+                    if let Change::Host(id, _) = change {
+                        outcome.profiles.insert(change.clone(), variant.site.hosts[id].profile);
+                    }
+                }
                 outcome.trial = both;
                 Some((variant, repaired))
             }

@@ -15,7 +15,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The lease duration that is assumed if a scenario gives none: the default since Windows 2000.
 const DEFAULT_LEASE: SimDuration = SimDuration::from_days(8);
 
-/// What a retirement plan switches off.
+/// The services that a retirement plan switches off.
 pub(super) struct Goal {
     /// The time at which the plan begins.
     pub since: SimTime,
@@ -51,6 +51,7 @@ impl Goal {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Host {
     pub index: HostRef,
     pub profile: HostProfile,

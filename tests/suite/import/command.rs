@@ -27,7 +27,7 @@ fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
         &[&windows, &format!("objectClass: wreplPartner address: {stranger}")],
     );
     assert!(!out.exists());
-    assert_contains_all(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
+    assert_contains_all(&import(0, partner, ""), &["winstorm retire"]);
     assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [client].into()));
     assert_contains_all(&import(2, partner, ""), &["already exists"]);
     let shown = import(0, partner, "--force --anonymous") + &written();

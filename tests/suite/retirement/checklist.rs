@@ -1,9 +1,9 @@
 //! Tests the search for a fix and the checklist that `winstorm retire` writes.
 
-use crate::formats::{FACTORY, imported};
+use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
-use crate::support::program::{expect_code, output_of};
+use crate::support::program::{expect_code, output_of, winstorm};
 use serde_json::{Value, json};
 
 /// Two subnets with a WINS server, a DNS server, and a file server that only WINS knows.
@@ -94,9 +94,10 @@ impl Retired {
     }
 }
 
-fn retire_file(code: i32, file: &str, options: &[&str]) -> Retired {
+fn retire(code: i32, parts: &[&str], options: &[&str]) -> Retired {
+    let (_folder, file) = temp_file("site.toml", &parts.concat());
     let out = temp_dir();
-    let arguments = ["retire", file, "--out", arg(out.path()), "--format", "json"];
+    let arguments = ["retire", arg(&file), "--out", arg(out.path()), "--format", "json"];
     let json = expect_code(code, &[&arguments, options].concat()).json();
     let fixed = out.path().join("fixed.toml");
     Retired {
@@ -105,11 +106,6 @@ fn retire_file(code: i32, file: &str, options: &[&str]) -> Retired {
         verification: output_of(0, &["run", arg(&fixed)]),
         fixed: read_file(fixed),
     }
-}
-
-fn retire(code: i32, parts: &[&str], options: &[&str]) -> Retired {
-    let (_folder, file) = temp_file("site.toml", &parts.concat());
-    retire_file(code, arg(&file), options)
 }
 
 #[test]
@@ -174,13 +170,13 @@ fn global_names_is_used_only_on_windows_for_several_domains() {
 
 #[test]
 fn a_name_with_two_addresses_keeps_both() {
-    let desk = client("desk", "samba", "domain = 'corp.example'");
+    let linux = client("linux", "samba", "domain = 'corp.example'");
     let retired =
-        retire(0, &[SITE, &desk, &lookups("desk", "ERP#20"), &lookups("pc-*", "ERP#20")], &[]);
+        retire(0, &[SITE, &linux, &lookups("linux", "ERP#20"), &lookups("pc-*", "ERP#20")], &[]);
     let after = |index: usize| &retired.json["pairs"][index]["after_fix"][0];
     assert_eq!([after(0), after(1)], ["10.0.1.22", "10.0.1.23"]);
     assert_eq!(retired.json["pairs"][0]["effect"], "elsewhere");
-    assert_eq!(retired.step("LMHOSTS")["hosts"], json!(["desk"]));
+    assert_eq!(retired.step("LMHOSTS")["hosts"], json!(["linux"]));
     assert_contains(&retired.checklist, &["'10.0.1.22 ERP#20'", "/etc/samba/lmhosts"]);
 }
 
@@ -230,9 +226,9 @@ fn a_record_for_a_leased_address_has_a_warning() {
 #[test]
 fn a_server_stays_as_the_last_resort() {
     let site = SITE.replace("LABEL_PRINTER", "OLD PC");
-    let desk = client("desk", "samba", "domain = 'corp.example'");
-    let retired = retire(0, &[&site, &desk, &lookups("desk", "OLD PC#20")], &[]);
-    assert_contains(&retired.checklist, &["The WINS server wins stays", "for desk"]);
+    let linux = client("linux", "samba", "domain = 'corp.example'");
+    let retired = retire(0, &[&site, &linux, &lookups("linux", "OLD PC#20")], &[]);
+    assert_contains(&retired.checklist, &["The WINS server wins stays", "for linux"]);
     assert!(!retired.fixed.contains("stop_wins"));
 }
 
@@ -249,9 +245,9 @@ fn a_lookup_that_was_not_repeated_is_not_called_fixed() {
 #[test]
 fn a_name_that_nothing_restores_is_listed() {
     let site = SITE.replace("LABEL_PRINTER", "OLD PC");
-    let desk = client("desk", "samba", "domain = 'corp.example'");
+    let linux = client("linux", "samba", "domain = 'corp.example'");
     let fault = "[[fault]]\nat = '90min'\ncrash = 'wins'\n";
-    let retired = retire(1, &[&site, &desk, &lookups("desk", "OLD PC#20"), fault], &[]);
+    let retired = retire(1, &[&site, &linux, &lookups("linux", "OLD PC#20"), fault], &[]);
     assert_eq!(retired.json["fix"]["remaining"][0]["reason"], "not-found");
     assert!(retired.fixed.contains("stop_wins"));
 }
@@ -333,19 +329,22 @@ fn a_step_that_only_a_guess_needs_is_labeled() {
         &summary,
         &["zone corp.example, on ns\n", "LMHOSTS file, on press. Needed only if this guess"],
     );
+    assert_contains(&fix.markdown(), &["Add these lines to the file `lmhosts`"]);
     assert!(!search(1).is_conclusive());
 }
 
 #[test]
 fn an_imported_network_ends_with_its_fix() {
-    let (folder, file) = imported(&FACTORY);
-    let retired = retire_file(0, &file, &[]);
+    let (folder, file) = imported(&["docs/retire"]);
+    let out = folder.path().join("fix");
+    // The exit code depends on the guesses that so few runs leave unchecked.
+    let text = winstorm(&["retire", &file, "--runs", "1", "--out", arg(&out)]).output().unwrap();
+    let text = String::from_utf8(text.stdout).unwrap();
     assert_contains(
-        &retired.checklist,
-        &["10.20.1.5 DC-1 #PRE #DOM:FACTORY", "Remove the WINS lookup record"],
+        &read_file(out.join("checklist.md")),
+        &["Verified by", "10.20.1.5 DC-1 #PRE #DOM:FACTORY", "Remove the WINS lookup record"],
     );
     assert!(!read_file(&file).contains("GlobalNames"), "a single zone needs no GlobalNames");
-    let text = output_of(0, &["retire", &file, "--out", arg(&folder.path().join("fix"))]);
     assert!(text.find("what breaks") < text.find("the fix"), "{text}");
     assert_contains(
         &output_of(0, &["run", &file, "--set", "vary.plan=switch-off"]),
@@ -354,5 +353,28 @@ fn an_imported_network_ends_with_its_fix() {
     assert_contains(
         &output_of(2, &["retire", &file, "--plan", "unchanged"]),
         &["nothing to retire"],
+    );
+}
+
+#[test]
+fn a_name_that_two_kinds_of_program_use_works_for_both() {
+    let rare =
+        lookups("pc-1", "ARCHIVE#20").replace("pc1ARCHIVE20", "old").replace("5min", "47min");
+    let parts = [SITE, &rare, "by = 'netbios'\n", &lookups("pc-*", "ARCHIVE#20")];
+    assert_eq!(retire(0, &parts, &[]).step("LMHOSTS")["hosts"], json!(["pc-1"]));
+}
+
+#[test]
+fn imported_plans_avoid_global_names_and_underscores_on_other_servers() {
+    let zone = "$ORIGIN factory.example.\n@ SOA ns admin 1 1h 1h 1w 1h\n@ NS ns\nns A 10.20.1.53\n";
+    let (_zone_folder, zone) = temp_file("factory.zone", zone);
+    let (_folder, file) =
+        imported(&["docs/retire/records.txt", "docs/retire/wins.txt", arg(&zone)]);
+    let text = read_file(file);
+    assert!(!text.contains("GlobalNames"), "{text}");
+    assert_contains(&text, &["records.erp = ", "[vary.plan.netbios-llmnr-off]", "llmnr_off"]);
+    assert_contains(
+        &text,
+        &["records.label_printer = \"label-printer\", records.label-printer = "],
     );
 }

@@ -92,9 +92,9 @@ pub(in crate::retire) fn change_scopes(
         script.undo.push(set_option(scope, option, &new, &old));
     }
     if software == "windows" && ends_wins {
-        script.commands.extend([
-            "Remove-DhcpServerv4OptionValue -OptionId 44 -ErrorAction SilentlyContinue".into(),
-        ]);
+        // The scopes may inherit the option from the server.
+        let inherited = "Remove-DhcpServerv4OptionValue -OptionId 44 -ErrorAction SilentlyContinue";
+        script.commands.push(inherited.into());
     }
     script
 }
@@ -142,7 +142,8 @@ fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]
         "cisco-ios" => {
             let line = if is_removal { format!("no {ios}") } else { format!("{ios} {spaced}") };
             format!(
-                "! Replace POOL with the pool of {subnet}.\nconfigure terminal\nip dhcp pool POOL\n{line}\nend\nwrite memory"
+                "! Replace POOL with the pool of {subnet}.\n\
+                 configure terminal\nip dhcp pool POOL\n{line}\nend\nwrite memory"
             )
         }
         "cisco-asa" => {
@@ -165,7 +166,8 @@ fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]
                 (code == DNS.code && !is_removal).then(|| "set dns-service specify".to_string());
             let lines = join(service.into_iter().chain(lines), "\n");
             format!(
-                "# Replace ID with the number of the server for {subnet}.\nconfig system dhcp server\nedit ID\n{lines}\nnext\nend"
+                "# Replace ID with the number of the server for {subnet}.\n\
+                 config system dhcp server\nedit ID\n{lines}\nnext\nend"
             )
         }
         "mikrotik" => {

@@ -5,7 +5,7 @@ use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
 use winstorm_dns::WinsLookup;
 
-/// One resource record. The names are valid DNS names without a trailing dot.
+/// A resource record. The names are valid DNS names without a trailing dot.
 pub(in crate::retire) struct Record<'a> {
     label: &'a str,
     is_alias: bool,
