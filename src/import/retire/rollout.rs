@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
 use winstorm_dns::{NameSource, ResolverProfile};
 use winstorm_scenario::document::{
-    Item, Table, Toml, quoted, quoted_key, quoted_list, write_value,
+    Entry, Item, Table, Toml, override_value, quoted, quoted_key, quoted_list, write_value,
 };
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::parse_moment;
@@ -23,6 +23,10 @@ const STOP_AFTER: SimDuration = SimDuration::from_mins(35);
 pub(super) const SETTLED_AFTER: SimDuration = SimDuration::from_mins(60);
 /// The least time from the start of the plan to the end of the run.
 const END_AFTER: SimDuration = SimDuration::from_mins(160);
+
+/// The number of client settings above which the whole `host` table is replaced at once. Each
+/// override takes time in proportion to the size of the scenario.
+const OVERRIDES_MAX: usize = 20;
 
 /// The steps of a plan that the checklist replaces.
 const REPLACED_STEPS: [&str; 7] = [
@@ -250,15 +254,40 @@ fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
             settings.entry((site.plan.source.entry_of_host(id), setting)).or_default().push(id);
         }
     }
-    let (mut shared, mut single) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
     for ((entry, (key, value)), hosts) in settings {
-        let line = |id: &str| format!("{}={value}", host_path(id, key));
         match entry.filter(|it| expand(it).is_ok_and(|all| all.len() == hosts.len())) {
-            Some(entry) => shared.push(line(&entry)),
-            None => single.extend(hosts.into_iter().map(line)),
+            Some(entry) => all.push((entry, key, value)),
+            None => all.extend(hosts.into_iter().map(|id| (id.to_string(), key, value.clone()))),
         }
     }
-    [shared, single].concat()
+    let Some(hosts) = site.plan.source.get("host").filter(|_| all.len() > OVERRIDES_MAX) else {
+        return all
+            .iter()
+            .map(|(id, key, value)| format!("{}={value}", host_path(id, key)))
+            .collect();
+    };
+    let mut hosts = hosts.clone();
+    for (id, key, value) in &all {
+        let path = [&**id].into_iter().chain(key.split('.'));
+        *path.fold(&mut hosts, child) = override_value(0, 0, value);
+    }
+    vec![format!("host={}", write_value(&hosts))]
+}
+
+/// Returns the value of `key` in `parent`, and creates it if necessary. A `parent` such as
+/// `dns = true` becomes a table.
+fn child<'a>(parent: &'a mut Item, key: &str) -> &'a mut Item {
+    let empty = Item { span: parent.span, value: Toml::Table(Table::default()) };
+    if parent.table().is_none() {
+        *parent = empty.clone();
+    }
+    let Toml::Table(Table { entries }) = &mut parent.value else { unreachable!("set above") };
+    let index = entries.iter().position(|it| it.key == key).unwrap_or(entries.len());
+    if index == entries.len() {
+        entries.push(Entry { key: key.into(), key_span: empty.span, node: empty });
+    }
+    &mut entries[index].node
 }
 
 fn client_settings(

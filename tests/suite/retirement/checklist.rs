@@ -378,3 +378,10 @@ fn imported_plans_avoid_global_names_and_underscores_on_other_servers() {
         &["records.label_printer = \"label-printer\", records.label-printer = "],
     );
 }
+
+#[test]
+fn many_members_of_a_template_get_their_own_settings() {
+    let site = SITE.replace("pc-{1..3}", "pc-{1..30}");
+    let parts = [&site, &lookups("pc-{1..25}", "ARCHIVE#20"), "by = 'netbios'\n"];
+    assert_eq!(retire(0, &parts, &[]).fixed.matches("ARCHIVE #PRE").count(), 25);
+}
