@@ -4,8 +4,9 @@ use super::evidence::Sample;
 use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
 use super::{
-    adapter_csv, collector, dns_records, nbtstat, translations, browse_dat, console, dhcp_xml, dhcpd, dnsmasq, host_files, ipconfig, kea, ldb, lmhosts,
-    named_conf, netsh, samba_dns, smb_conf, tdb, udhcpd, wins_dat, winsdmp, zone,
+    adapter_csv, browse_dat, collector, console, dhcp_xml, dhcpd, dns_records, dnsmasq, host_files,
+    ipconfig, kea, ldb, lmhosts, named_conf, nbtstat, netsh, samba_dns, smb_conf, tdb,
+    translations, udhcpd, wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use flate2::read::MultiGzDecoder;
