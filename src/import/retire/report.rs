@@ -73,6 +73,8 @@ struct PairRow {
     /// The result of the plan without the fix.
     after: Option<Vec<Ipv4Addr>>,
     effect: Option<ImpactKind>,
+    /// Whether the effect depends on a guess.
+    is_uncertain: bool,
     after_fix: Option<Vec<Ipv4Addr>>,
     /// Whether the pair worked before, and has the same result after the checklist under every
     /// alternative that was simulated.
@@ -289,6 +291,7 @@ fn outcomes(
             before: own.before.clone(),
             after: own.after.clone(),
             effect: own.harm,
+            is_uncertain: !own.uncertain.is_empty(),
             after_fix,
             is_fixed: !own.before.is_empty()
                 && reason.is_none()
