@@ -89,12 +89,12 @@ def execute(site, hosts, steps, key):
     """Executes the `commands` or the `undo` commands of checklist steps. Renews the leases instead of waiting."""
     for step in steps:
         for host in step["hosts"] if step[key] else []:
-            if step["shell"] != "sh":
-                print(f"  not executed on {host}: {step['title']}", file=sys.stderr)
-                continue
             table = hosts.get(host, {})
             name = "gateway" if "dhcp_server" in table else "dns" if "dns_server" in table else host
-            site[name].run("\n".join(step[key]))
+            if step["shell"] == "sh" and name in site:
+                site[name].run("\n".join(step[key]))
+            else:
+                print(f"  not executed on {host}: {step['title']}", file=sys.stderr)
         for computer in site.values() if step.get("wait_s") else []:
             if computer.is_leased:
                 computer.renew_lease()

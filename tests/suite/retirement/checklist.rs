@@ -305,6 +305,8 @@ fn a_step_that_only_a_guess_needs_is_labeled() {
         unknown: "the system of PRESS".into(),
         settled_by: "winver".into(),
         alternatives: vec![vec!["host.press.profile=nt40".into()]],
+        conditions: vec!["PRESS runs NT 4.0".into()],
+        ..Default::default()
     }];
     let simulate = |plan, until| {
         let options = winstorm_explore::RunOptions { until, ..Default::default() };

@@ -137,10 +137,22 @@ fn with_order(order: &str) -> String {
 
 #[test]
 fn the_recorded_rehearsal_is_predicted() {
-    let impact = impact(&recorded_scenario(), "switch-off");
+    let plan = try_load(&recorded_scenario(), &["vary.plan=switch-off"]).unwrap();
+    let mut result = run_default(&plan);
+    winstorm_explore::weigh_guesses(&plan, &mut result, &|| false).unwrap();
+    let impact = result.impact.unwrap();
     let (count, wrong) =
         compare_with_live(&impact, &read_file("tests/rehearsal/recorded/live.csv"));
     assert!(count == 51 && wrong.len() <= 3, "{count} pairs, of which are wrong: {wrong:#?}");
+    let uncertain = impact.pairs.iter().filter(|(_, outcome)| !outcome.uncertain.is_empty());
+    let uncertain = Vec::from_iter(uncertain.map(|((host, name), _)| (host.clone(), name.text())));
+    assert!(uncertain.len() <= 8, "{uncertain:?}");
+    for WrongPair { host, name, live, .. } in wrong {
+        // No source shows the hosts file that saves one of the pairs.
+        let has_caveat =
+            live == Fine && impact.caveats.concat().contains("hosts and LMHOSTS files");
+        assert!(has_caveat || uncertain.contains(&(host.clone(), name.clone())), "{host}, {name}");
+    }
     for host in ["backup", "desk1", "desk3", "scan"] {
         assert_eq!(predicted(&impact, host, "ERP"), Misdirected, "{host}");
     }
