@@ -49,9 +49,9 @@ impl Sample {
             let key = line.split_once('=').map_or("", |it| it.0.trim());
             key.contains(' ') || is_among(key, "interfaces security realm include")
         };
-        if self.is_script || typical.is_empty() {
-            return 0;
-        } else if typical == ["[global]"] && !others.is_empty() && !others.iter().any(is_of_samba) {
+        let is_other_ini =
+            typical == ["[global]"] && !others.is_empty() && !others.iter().any(is_of_samba);
+        if self.is_script || typical.is_empty() || is_other_ini {
             return 0;
         }
         let foreign = others.iter().filter(|it| is_foreign(it)).count();

@@ -70,9 +70,11 @@ pub(super) fn read(text: &str, export: &mut Export) {
             section.is_remote = true;
         } else if line.text.ends_with(':') {
             heading = line;
-        } else if !(line.is_indented || is_prompt(line.text) || is_rule(&line))
-            && !contains_any(&line.text.to_lowercase(), &["netbios", "nbtstat"])
-            && !all.peek().is_some_and(is_rule)
+        } else if !(line.is_indented
+            || is_prompt(line.text)
+            || is_rule(&line)
+            || contains_any(&line.text.to_lowercase(), &["netbios", "nbtstat"])
+            || all.peek().is_some_and(is_rule))
         {
             outcome = Err("not a line of nbtstat output".into());
         }
