@@ -33,6 +33,11 @@ pub(super) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeErro
         Ok(number) => User::from_uid(Uid::from_raw(number)),
         Err(_) => User::from_name(name),
     };
+    // Some name service modules, such as winbind's, report an unknown user as an error (getpwnam(3)).
+    let found = found.or_else(|error| match error {
+        nix::Error::ENOENT | nix::Error::ESRCH => Ok(None),
+        _ => Err(error),
+    });
     let user = found.map_err(|error| ServeError::System("cannot look up --user", error.into()))?;
     let unknown = || ServeError::Settings(vec![format!("--user {name}: no such user")]);
     user.map(Some).ok_or_else(unknown)

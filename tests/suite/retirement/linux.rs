@@ -82,7 +82,7 @@ pub(super) fn recorded_scenario() -> String {
     for path in files_in(&["tests/rehearsal/recorded/sources"], &[""]) {
         let (name, bytes) = (path.display().to_string(), std::fs::read(&path).unwrap());
         match name.ends_with(".pcap") {
-            true => _ = digest.capture(&name, &mut &bytes[..]).unwrap(),
+            true => digest.capture(&name, &mut &bytes[..]).unwrap(),
             false => exports.push(formats::read(&name, &bytes, PAGE).unwrap()),
         }
     }
