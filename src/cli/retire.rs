@@ -10,9 +10,8 @@ use super::signals::Signals;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::SimTime;
-use winstorm_explore::{RunOptions, explain_impact, run, threads, weigh_guesses};
-use winstorm_import::retire::{Fix, scenario_text};
+use winstorm_explore::{RunOptions, explain_impact, run, threads, weigh_guesses_with};
+use winstorm_import::retire::{Alternative, Fix, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
 
@@ -26,8 +25,8 @@ const RUNS: std::ops::RangeInclusive<usize> = 30..=300;
 #[command(
     after_help = "Example:\n  winstorm retire ours.toml\n\nThe command only writes files. It \
                         never changes a network.\n\nExit codes: 0 the fix is verified; 1 some \
-                        lookups cannot be fixed; 2 usage or scenario error; 5 some lookups are \
-                        untested, or the fix may fail if a guess is wrong."
+                        lookups cannot be fixed; 2 usage or scenario error; 5 the result is \
+                        inconclusive, because something is guessed, unread or untested."
 )]
 pub(super) struct RetireArguments {
     /// The scenario file, from `winstorm import` or written by hand.
@@ -75,21 +74,25 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let runs = (HOST_RUNS / base.hosts.len().max(1)).clamp(*RUNS.start(), *RUNS.end());
     let runs = arguments.runs.unwrap_or(runs);
     let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
-    let simulate = |plan: &Arc<Plan>, until: Option<SimTime>| {
+    let simulate = |plan: &Arc<Plan>| {
         let mut progress = |_| !stopped();
         let (progress, has_spare_core) = (Some(&mut progress as _), threads() > 1);
-        let options = RunOptions { until, progress, has_spare_core, ..RunOptions::default() };
+        let options = RunOptions { progress, has_spare_core, ..RunOptions::default() };
         let result = run(&file.display().to_string(), plan, options);
         bar.inc(1);
         if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
     };
     let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
-    let mut result = simulate(&plan, None).map_err(fail)?;
+    let mut result = simulate(&plan).map_err(fail)?;
     explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
-    weigh_guesses(&plan, &mut result, &stopped).map_err(report_fatal)?;
+    let mut alternatives = Vec::new();
+    weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
+        alternatives.push(Alternative::new(&plan, &chosen, &impact));
+    })
+    .map_err(report_fatal)?;
     let impact = result.impact.as_ref().expect("the plan has `impact.since`");
-    let fix = Fix::search(&base, &plan, impact, runs, &mut |plan, until| {
-        Ok(simulate(&Arc::new(plan), until)?.impact.map(|it| it.pairs).unwrap_or_default())
+    let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
+        Ok(simulate(&Arc::new(plan))?.impact.map(|it| it.pairs).unwrap_or_default())
     });
     bar.finish_and_clear();
     signals.received().map_or(Ok(()), Err)?;
@@ -117,7 +120,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
             "\ncommands  {checklist} (nothing has been applied)\nverify    {verify}\n"
         ))?;
     }
-    Ok(match (fix.leaves_failures(), fix.is_conclusive()) {
+    Ok(match (fix.leaves_failures(), fix.is_verified) {
         (true, _) => Exit::Failed,
         (false, true) => Exit::Success,
         (false, false) => Exit::Inconclusive,

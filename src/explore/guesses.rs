@@ -14,7 +14,7 @@ use winstorm_scenario::metrics::impact::ImpactKind::{Elsewhere, FailedBefore, Un
 use winstorm_scenario::metrics::impact::{
     CUT_OFF, Impact, ImpactKind, NameNeed, PairOutcome, Uncertainty, Unread,
 };
-use winstorm_scenario::{HostRef, Plan};
+use winstorm_scenario::{FaultPlan, FaultSchedule, HostRef, Plan};
 
 /// The caveat of the number of hosts that lose a name, if guesses or unread input may change it.
 const INCONCLUSIVE: &str = "inconclusive";
@@ -33,12 +33,28 @@ pub fn weigh_guesses(
     result: &mut RunResult,
     stopped: &dyn Fn() -> bool,
 ) -> Result<(), BuildError> {
+    weigh_guesses_with(plan, result, stopped, &mut |_, _| {})
+}
+
+/// Like [`weigh_guesses`], but also passes the impact of each run to `keep`, together with the run's
+/// alternatives in the form that [`Plan::with_alternatives`] takes.
+///
+/// # Errors
+///
+/// Fails under the same conditions as [`run`].
+pub fn weigh_guesses_with(
+    plan: &Arc<Plan>,
+    result: &mut RunResult,
+    stopped: &dyn Fn() -> bool,
+    keep: &mut dyn FnMut(Vec<(usize, usize)>, Impact),
+) -> Result<(), BuildError> {
     let Some(impact) = &mut result.impact else { return Ok(()) };
     let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
     // The pairs that one guess changes by itself, for which the combination adds nothing.
     let mut changed = SortedSet::new();
     for chosen in trials(plan) {
         let other = match plan.with_alternatives(&chosen) {
+            Ok(other) if !has_change(&other, impact.since_ns) => continue,
             Ok(other) => Arc::new(other),
             Err(errors) => {
                 let why = errors.sorted().first().map(|it| it.message.clone()).unwrap_or_default();
@@ -54,12 +70,12 @@ pub fn weigh_guesses(
             progress: Some(&mut |_| !stopped()),
             ..RunOptions::default()
         };
-        let others = run(&result.scenario, &other, options)?.impact.unwrap_or_default().pairs;
+        let others = run(&result.scenario, &other, options)?.impact.unwrap_or_default();
         if stopped() {
             return Ok(());
         }
         for (pair, outcome) in &mut impact.pairs {
-            let Some(other) = others.get(pair).and_then(|it| difference(outcome, it)) else {
+            let Some(other) = others.pairs.get(pair).and_then(|it| difference(outcome, it)) else {
                 continue;
             };
             let is_new = changed.insert(pair.clone());
@@ -70,6 +86,7 @@ pub fn weigh_guesses(
                 outcome.uncertain.push(Uncertainty { other, condition, settled_by });
             }
         }
+        keep(chosen, others);
     }
     impact.has_unweighed_guesses = false;
     mark_rows(plan, impact, &hosts);
@@ -77,6 +94,18 @@ pub fn weigh_guesses(
         mark_metric(plan, result);
     }
     Ok(())
+}
+
+/// Returns `false` if `plan` has no step, and no fault that begins or ends at or after `since_ns`.
+/// Such a plan has no effect that a guess could alter.
+fn has_change(plan: &Plan, since_ns: u64) -> bool {
+    let is_earlier = |fault: &FaultPlan| match fault.schedule {
+        FaultSchedule::At(at) => {
+            at == SimTime::ZERO && fault.lasts.is_none_or(|it| it.high.nanos() < since_ns)
+        }
+        _ => false,
+    };
+    !plan.steps.is_empty() || plan.swarm.is_some() || !plan.faults.iter().all(is_earlier)
 }
 
 /// Returns the alternatives of each run, in the form that [`Plan::with_alternatives`] takes.

@@ -47,7 +47,7 @@ pub use diagnosis::{Diagnosis, DiagnosisError, ExcerptRecorder, explain_impact};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
 pub use formatting::describe_packet;
-pub use guesses::weigh_guesses;
+pub use guesses::{weigh_guesses, weigh_guesses_with};
 pub use investigation::Investigation;
 pub use name_history::NameHistory;
 pub use pool::{on_threads, threads};

@@ -387,6 +387,11 @@ pub(crate) const NEVER_ANSWERED: &str =
 /// only counted.
 pub(crate) const NOT_RELEVANT: &str = "not relevant to name resolution";
 
+/// The warning about a zone's WINS record. Unlike other warnings, it describes something that the
+/// scenario simulates.
+pub(crate) const ZONE_USES_WINS: &str =
+    "this zone looks up missing names in WINS, so DNS clients also depend on WINS";
+
 /// The way in which an importer treated a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ExportWarningKind {

@@ -2,7 +2,7 @@
 //! depend on guesses, unread input, and the health of the network before the change.
 
 use super::format::{grouped, pluralize, unique_in_order};
-use winstorm_scenario::metrics::impact::{Evidence, Impact, ImpactKind, NameNeed};
+use winstorm_scenario::metrics::impact::{Evidence, Impact, ImpactKind, NameNeed, Uncertainty};
 
 /// The source that shows whether hosts really look up a name.
 const CAPTURE: &str = "a packet capture";
@@ -43,19 +43,23 @@ pub(super) fn settled_by(need: &NameNeed) -> Option<String> {
     }
 }
 
-/// Returns the note that follows the cause of a row: its basis, and what would settle it.
-pub(super) fn note(need: &NameNeed) -> String {
-    let others = need
-        .uncertain
-        .iter()
-        .map(|it| format!("{} if {}; check {}", effect(it.other), it.condition, it.settled_by));
-    match &need.evidence {
-        _ if !need.uncertain.is_empty() => {
+/// Returns the note that follows the cause of a row: its basis, and what would settle it. A brief
+/// note omits the names of captures, and all alternatives but the worst.
+pub(super) fn note(need: &NameNeed, is_brief: bool) -> String {
+    let other = |it: &Uncertainty| format!("{} if {}", effect(it.other), it.condition);
+    match (&need.uncertain[..], &need.evidence) {
+        ([], Evidence::Observed(_)) if is_brief => "observed".into(),
+        ([], Evidence::Observed(source)) => format!("lookup observed in {source}"),
+        ([], Evidence::Configuration) => "from configuration".into(),
+        ([], Evidence::Guessed) => format!("guessed lookup; check {CAPTURE}"),
+        ([worst, _, ..], _) if is_brief => {
+            let sources = settled_by(need).unwrap_or_default();
+            format!("guessed: {}, among other cases; check {sources}", other(worst))
+        }
+        (all, _) => {
+            let others = all.iter().map(|it| format!("{}; check {}", other(it), it.settled_by));
             format!("guessed: {}", Vec::from_iter(others).join(". Or "))
         }
-        Evidence::Observed(source) => format!("lookup observed in {source}"),
-        Evidence::Configuration => "from configuration".into(),
-        Evidence::Guessed => format!("guessed lookup; check {CAPTURE}"),
     }
 }
 

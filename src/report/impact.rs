@@ -2,14 +2,15 @@
 //! is written to the terminal, the page, CSV and JSON.
 
 use super::certainty::{self, basis, gaps, settled_by};
-use super::format::{clock, duration, escape, grouped, pluralize, sorted_by_key, unique_in_order};
+use super::format::{clock, escape, grouped, pluralize, sorted_by_key, unique_in_order};
 use super::html::{Html, Markup, td};
 use super::limits::Limits;
+use super::rows::{self, Row, affected_hosts, explanation, listed, root_cause, seconds};
 use super::summary::{Paint, Style, heading, more, table_line};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::text::{Column, column_widths, columns, hanging, one_line, table_row, wrap};
-use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, NameNeed, Unread};
+use winstorm_scenario::metrics::impact::{Impact, ImpactCause, ImpactKind, Unread};
 
 /// The maximum number of rows per setting on the page. `impact.csv` has all rows.
 const PAGE_ROWS_MAX: usize = 300;
@@ -19,9 +20,8 @@ const PAGE_LISTED_MAX: usize = 40;
 /// The maximum number of host entries or names in one sentence of the short summary.
 const NAMED_MAX: usize = 3;
 
-/// The number of nanoseconds in a minute. The impact table shows times in whole minutes, with
-/// starts rounded down and ends rounded up.
-const MINUTE_NS: u64 = 60_000_000_000;
+/// The number of rows up to which the short summary gives the full cause of each.
+const DETAILED_ROWS_MAX: usize = 3;
 
 const HEAD: [&str; 6] = ["effect", "name", "hosts", "starts", "lookup time (before)", "cause"];
 const OVERVIEW: [&str; 4] =
@@ -69,10 +69,6 @@ pub(super) struct ImpactLine {
     /// The investigated cause, as data.
     #[serde(skip_serializing_if = "Option::is_none")]
     root_cause: Option<ImpactCause>,
-}
-
-fn seconds(nanos: u64) -> f64 {
-    nanos as f64 / 1e9
 }
 
 /// Returns the rows of the impact table for CSV and JSON output. The rows are grouped by setting,
@@ -162,125 +158,6 @@ pub(super) fn cells(all: &Impacts) -> Vec<[String; 16]> {
     [head.map(String::from)].into_iter().chain(rows).collect()
 }
 
-fn affected_hosts(need: &NameNeed) -> String {
-    match &need.worst {
-        Some(worst) if worst.hosts < need.of && worst.named.is_empty() => {
-            format!("{} of {}", worst.hosts, need.who)
-        }
-        Some(worst) if worst.hosts < need.of => worst.named.join(", "),
-        _ => need.who.clone(),
-    }
-}
-
-fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
-    let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
-    let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
-    let ways = found.map(|it| it.before.way.as_str());
-    let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
-        ways if ways.is_empty() => "not resolved before the change".into(),
-        ways => format!("was resolved by {ways}"),
-    };
-    match kind {
-        ImpactKind::NotAsked => {
-            "only caches were asked since the last change, or the name owner is down".into()
-        }
-        ImpactKind::Unaffected => "most likely resolves as before".into(),
-        ImpactKind::FailedBefore => format!("no answer or a wrong answer ({now})"),
-        ImpactKind::Slower if needs[0].before.always_failed() => {
-            "never resolved, and now takes longer to fail".into()
-        }
-        ImpactKind::Slower if was.ends_with(&format!("by {now}")) => {
-            format!("still resolved by {now}, but after a timeout")
-        }
-        ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
-        ImpactKind::NotFound if needs[0].is_of_domain && needs[0].skips_dns() => {
-            format!("{was}; now {now}, because the client does not use DNS to find a domain")
-        }
-        ImpactKind::NotFound | ImpactKind::Interrupted => format!("{was}; now {now}"),
-    }
-}
-
-/// Returns the sentences that follow the [`explanation`] of `needs`, which share a kind of cause.
-fn root_cause(needs: &[&NameNeed]) -> String {
-    let Some(cause) = needs[0].cause() else { return String::new() };
-    match needs.iter().all(|need| need.cause().is_some_and(|it| it.summary == cause.summary)) {
-        true => format!(". {}", cause.summary),
-        false => format!(". For example: {}", cause.summary),
-    }
-}
-
-/// Joins about `most` items. The omitted items are not counted, because an item may stand for
-/// several hosts.
-fn listed(items: Vec<String>, most: usize) -> String {
-    match items.split_at_checked(most) {
-        Some((shown, [_, _, ..])) => format!("{} and others", shown.join(", ")),
-        _ => items.join(", "),
-    }
-}
-
-/// Returns the table's rows, with the columns of [`HEAD`]. A cell lists about `most` items.
-///
-/// Names that the same hosts cannot resolve for the same reason
-/// share a row.
-fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
-    let mut places = winstorm_base::SortedMap::new();
-    let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
-    for (kind, needs) in impact.findings() {
-        let hosts = Vec::from_iter(needs.iter().map(|it| affected_hosts(it)));
-        let code = needs[0].cause().map(|it| &it.code);
-        let key = (
-            kind,
-            needs[0].is_of_domain,
-            hosts,
-            explanation(kind, &needs),
-            code,
-            certainty::note(needs[0]),
-        );
-        match *places.entry(key).or_insert(joined.len()) {
-            place if place < joined.len() => joined[place].1.push(needs),
-            _ => joined.push((kind, vec![needs])),
-        }
-    }
-    let rows = joined.into_iter();
-    rows.map(|(kind, names)| (kind, row(kind, &names, impact.since_ns, most))).collect()
-}
-
-fn row(kind: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -> [String; 6] {
-    let (needs, all) = (&names[0], || names.iter().flatten());
-    let what = match (certainty::effect(kind), needs[0].uncertain.is_empty()) {
-        (effect, true) => effect.into(),
-        _ if kind == ImpactKind::Unaffected => "uncertain".into(),
-        (effect, false) => format!("uncertain (likely {effect})"),
-    };
-    let after = |at: u64| match seconds(at.saturating_sub(since_ns)) {
-        ..60.0 => "immediately".into(),
-        time => format!("+{}", duration(time - time % 60.0)),
-    };
-    let harms =
-        || all().filter_map(|need| need.worst.as_ref()).filter(|_| kind <= ImpactKind::Slower);
-    let mut since = harms().map(|it| it.first_ns).min().map_or("-".into(), after);
-    let last = harms().map(|it| it.last_ns).max().filter(|_| kind == ImpactKind::Interrupted);
-    since.extend(last.map(|at| format!(", until {}", after(at.saturating_add(MINUTE_NS)))));
-    let time = |nanos: Option<u64>| nanos.map_or("-".into(), |nanos| duration(seconds(nanos)));
-    let now = all().filter_map(|it| it.after.took_ns).max();
-    let before = all().filter_map(|it| it.before.took_ns).max();
-    let hosts = listed(needs.iter().map(|it| affected_hosts(it)).collect(), most);
-    let count: u64 = needs.iter().map(|it| it.hosts()).sum();
-    [
-        what,
-        listed(names.iter().map(|needs| needs[0].name.clone()).collect(), most),
-        if needs.len() > 1 { format!("{} ({hosts})", pluralize(count, "host")) } else { hosts },
-        since,
-        format!("{} ({})", time(now), time(before)),
-        format!(
-            "{}{} [{}]",
-            explanation(kind, needs),
-            root_cause(&names.concat()),
-            certainty::note(needs[0])
-        ),
-    ]
-}
-
 fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     let figure = |n: u64| match n {
         _ if impact.lookups == 0 => "inconclusive".into(),
@@ -345,11 +222,17 @@ fn outcome(impact: &Impact, has_names: bool) -> String {
             format!("{} {verb} {names}{}", count_hosts(n, lost), others.unwrap_or_default())
         }
     };
-    for (kind, what) in
-        [(&[ImpactKind::FailedBefore], "already failing"), (&[ImpactKind::NotAsked], "untested")]
-    {
-        let n = names(kind).len() as u64;
-        text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n, "name"))));
+    // A name that never resolved has the effect "slower" under a plan that delays the failure.
+    let failing = impact.needs.iter();
+    let failing = failing
+        .filter(|it| it.harm() == Some(ImpactKind::FailedBefore) || it.before.always_failed());
+    let misdirected = if has_names { names(&[ImpactKind::Elsewhere]).len() } else { 0 };
+    for (n, what) in [
+        (misdirected, "misdirected"),
+        (unique_in_order(failing.map(|it| &it.name)).len(), "already failing"),
+        (names(&[ImpactKind::NotAsked]).len(), "untested"),
+    ] {
+        text.extend((n > 0).then(|| format!("; {} {what}", pluralize(n as u64, "name"))));
     }
     text + &gaps(impact) + estimate_mark(impact)
 }
@@ -402,6 +285,8 @@ fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         title += &format!(" after {}", clock(seconds(first.since_ns)));
     }
     heading(out, &(title + if all.len() > 1 { ", worst plan first" } else { "" }), style);
+    // The result of a single setting always has a row for each effect.
+    let has_rows = limits.findings > 0 || all.len() == 1;
     let mut shown = Vec::from_iter(all);
     shown.truncate(limits.settings);
     let label = |plan: &str| if plan.is_empty() { String::new() } else { one_line(plan) + "  " };
@@ -413,16 +298,23 @@ fn sentences(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
             true => format!("{}\n{:indent$}", label.trim_end(), ""),
             false => format!("{label:column$}"),
         };
-        let text = hanging(&outcome(impact, limits.findings == 0), indent, style.width);
+        let text = hanging(&outcome(impact, !has_rows), indent, style.width);
         *out += &format!("  {}{text}\n", style.paint(Paint::Strong, &label));
-        let rows = if limits.findings == 0 { Vec::new() } else { rows(impact, NAMED_MAX) };
-        for (_, [effect, names, hosts, _, _, cause]) in rows.iter().take(limits.findings) {
+        if !has_rows {
+            continue;
+        }
+        let mut rows = rows::all(impact, NAMED_MAX, false);
+        if rows.len() > DETAILED_ROWS_MAX {
+            rows = rows::all(impact, NAMED_MAX, true);
+        }
+        let (rows, rest) = rows::shown(&rows, limits.findings, NAMED_MAX);
+        for Row { cells: [effect, names, hosts, _, _, cause], .. } in rows {
             let text =
                 hanging(&format!("{names} {effect} for {hosts}: {cause}"), indent + 2, style.width);
             *out += &format!("{:indent$}- {text}\n", "");
         }
-        if rows.len() > limits.findings {
-            *out += &format!("{:indent$}  and {} more\n", "", rows.len() - limits.findings);
+        if let Some(rest) = rest {
+            *out += &format!("{:indent$}  {}\n", "", hanging(&rest, indent + 2, style.width));
         }
     }
     more(out, all.len(), shown.len(), " with no greater impact");
@@ -435,16 +327,16 @@ fn tables(out: &mut String, all: &Impacts, limits: Limits, style: Style) {
         *out +=
             &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
         // Report a failure that predates the change only once, since no plan caused it.
-        let mut rows = rows(&one.1, LISTED_MAX);
-        rows.retain(|(kind, row)| {
-            *kind != ImpactKind::FailedBefore || !reported.contains(&row[1..3].concat())
+        let mut rows = rows::all(&one.1, LISTED_MAX, false);
+        rows.retain(|row| {
+            row.kind != ImpactKind::FailedBefore || !reported.contains(&row.cells[1..3].concat())
         });
-        let shown = &rows[..rows.len().min(limits.findings)];
-        let earlier = shown.iter().filter(|it| it.0 == ImpactKind::FailedBefore);
-        reported.extend(earlier.map(|(_, row)| row[1..3].concat()));
-        let cells = shown.iter().map(|(_, row)| row.to_vec());
+        let (shown, _) = rows::shown(&rows, limits.findings, LISTED_MAX);
+        let earlier = shown.iter().filter(|it| it.kind == ImpactKind::FailedBefore);
+        reported.extend(earlier.map(|row| row.cells[1..3].concat()));
+        let cells = shown.iter().map(|row| row.cells.to_vec());
         table(out, &HEAD[..HEAD.len() - 1], cells.collect(), style);
-        more(out, rows.len(), limits.findings, " in report.html and impact.csv");
+        more(out, rows.len(), shown.len(), " in report.html and impact.csv");
     }
     if all.iter().any(|(_, impact)| !impact.needs.is_empty()) {
         heading(out, &hanging(LEGEND, 0, style.width), style);
@@ -504,9 +396,9 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
     page.paragraph("soft", LEGEND);
     for one in all {
         page.markup(&format!("<h3>{}</h3>", escape(&title(one))));
-        let rows = rows(&one.1, PAGE_LISTED_MAX);
-        let cells = rows.iter().take(PAGE_ROWS_MAX).map(|(kind, row)| {
-            let [what, names, who, since, takes, why] = row;
+        let rows = rows::all(&one.1, PAGE_LISTED_MAX, false);
+        let cells = rows.iter().take(PAGE_ROWS_MAX).map(|Row { kind, cells, .. }| {
+            let [what, names, who, since, takes, why] = cells;
             let class = match kind {
                 ImpactKind::NotFound | ImpactKind::Elsewhere => "t fail",
                 ImpactKind::Interrupted
@@ -516,7 +408,16 @@ pub(super) fn section(page: &mut Html, all: &Impacts) {
                 ImpactKind::FailedBefore => "t soft",
             };
             let names = Markup(format!("<td><code class=\"names\">{}</code></td>", escape(names)));
-            td(class, what) + names + td("", who) + td("t", since) + td("t", takes) + td("", why)
+            // A long label would take the width that the cause needs.
+            let what = match what.split_once(" (") {
+                Some((label, rest)) => Markup(format!(
+                    "<td class=\"{class}\">{}<br>({}</td>",
+                    escape(label),
+                    escape(rest)
+                )),
+                None => td(class, what),
+            };
+            what + names + td("", who) + td("t", since) + td("t", takes) + td("", why)
         });
         if !rows.is_empty() {
             page.table(&HEAD, cells);

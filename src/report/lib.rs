@@ -29,6 +29,7 @@ mod panels;
 mod parquet;
 pub mod pcapng;
 mod perfetto;
+mod rows;
 mod share;
 mod shell;
 mod state;

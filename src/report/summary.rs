@@ -56,8 +56,9 @@ pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String 
 pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     fit(verbose, |limits| {
-        let mut out = String::new();
-        super::impact::text(&mut out, &result.impacts(), limits, style);
+        let (mut out, impacts) = (String::new(), result.impacts());
+        super::impact::health(&mut out, &impacts, style);
+        super::impact::text(&mut out, &impacts, limits, style);
         out
     })
 }

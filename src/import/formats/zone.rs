@@ -222,9 +222,7 @@ impl ZoneParser {
             ("wins" | "type65281", _) if is_top => {
                 let record = parse_wins_record(at, data);
                 zone.wins = Some(record.ok_or("the WINS record has no usable servers")?);
-                return Err(LineIssue::warning(
-                    "this zone looks up missing names in WINS, so DNS clients also depend on WINS",
-                ));
+                return Err(LineIssue::warning(crate::facts::ZONE_USES_WINS));
             }
             ("wins", _) => {
                 return Err(LineIssue::warning("a WINS record takes effect only at the zone root"));

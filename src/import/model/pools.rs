@@ -65,6 +65,7 @@ impl ImportedNetwork {
                 scope.ranges = subtract_ranges(&scope.ranges, &std::mem::take(&mut scope.excluded));
                 let server =
                     *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
+                self.dhcp_software.extend(fact.software.map(|it| (server, it)));
                 let (prefix, at, dhcp) =
                     (scope.subnet, Some(scope.at.clone()), Some((server, scope)));
                 let subnet = ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp };

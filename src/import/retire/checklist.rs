@@ -8,7 +8,9 @@ use super::site::{Host, Scope, Site};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
+use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_scenario::HostProfile;
+use winstorm_scenario::document::Toml;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
@@ -143,6 +145,16 @@ fn record_steps(
                 ),
             });
         }
+        let holders = servers_of(site, zone);
+        let forwarders = site.plan.dns_servers().map(|it| site.plan.name_of(it.0));
+        let forwarders = Vec::from_iter(forwarders.filter(|id| holders.iter().all(|it| it != id)));
+        if !forwarders.is_empty() {
+            step.notes.push(format!(
+                "Check with `nslookup` that these DNS servers resolve the new names too: {}. If one \
+                 of them is the zone's primary server, add the records there instead.",
+                forwarders.join(", ")
+            ));
+        }
         for (label, data) in added {
             match data {
                 RecordData::Addresses(all) if all.iter().any(|&it| site.is_leased(label, it)) => {
@@ -207,7 +219,8 @@ fn scope_steps(
         let step = Step::new(phase, title, vec![server.clone()], script);
         all.push(Step { guess, notes: vec![note.into()], ..step });
     }
-    let note = "Running clients renew after half of this time. `ipconfig /renew` renews at once.";
+    let note = "Running clients renew after half of this time. `ipconfig /renew` renews at once. \
+                VPN clients get the new settings when they reconnect.";
     all.extend(
         lease.map(|time| Step::wait(Phase::Leases, time, "until every lease is renewed", note)),
     );
@@ -281,6 +294,18 @@ fn host_steps(
                 false => ("hosts", hosts::add_hosts_lines(host, &lines)),
             };
             let names = abbreviate_list(unique_in_order(names.into_iter()));
+            let uses = site.setting(id, "nbt.uses_lmhosts");
+            if is_lmhosts
+                && !host.is_samba()
+                && uses.is_some_and(|it| matches!(it.value, Toml::Switch(false)))
+            {
+                add(
+                    Phase::Clients,
+                    guess.clone(),
+                    "Enable LMHOSTS lookup".into(),
+                    hosts::enable_lmhosts(host),
+                );
+            }
             add(Phase::Clients, guess, format!("Add {names} to the {file} file"), script);
         }
         if let Some(list) = search_list(site, host, &own) {

@@ -6,6 +6,7 @@
 //!
 //! This module runs no simulation itself and applies nothing.
 
+mod alternatives;
 mod changes;
 mod checklist;
 mod commands;
@@ -15,6 +16,7 @@ mod rollout;
 mod search;
 mod site;
 
+pub use alternatives::Alternative;
 pub use report::Fix;
 pub use rollout::scenario_text;
 pub use search::{Pairs, Simulate};

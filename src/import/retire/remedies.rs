@@ -3,7 +3,7 @@
 //! A prediction may be wrong, because the search verifies it. An existing DNS record is never
 //! changed: clients that the scenario does not show may rely on it.
 
-use super::changes::{Change, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
 use super::site::{Goal, Host, HostedZone, Site};
 use crate::audit::fits_dns;
 use crate::text::fits_microsoft_dns;
@@ -88,6 +88,27 @@ impl<'a> Advisor<'a> {
             all.push(remedy);
         }
         all.push(self.exemption(id, *name, wanted));
+        all
+    }
+
+    /// Returns records for the static mappings and file servers that no zone knows. They go into the
+    /// zones of all clients, because it is unknown which clients need them.
+    pub(super) fn precautions(&self) -> Changes {
+        let site = self.site;
+        let zones = site.hosts.values().filter_map(|it| self.own_zone(it));
+        let zones = SortedMap::from_iter(zones.map(|it| (it.zone.name.as_str(), it)));
+        let mut all = Changes::new();
+        for (label, addresses) in site.fixed_names(&self.goal.stopped) {
+            if fits_microsoft_dns(label.as_bytes())
+                && !self.expected.contains_key(&label)
+                && self.zone_that_has(&label, &addresses).is_none()
+                && site.zones.iter().all(|it| self.in_zone(&label, &it.zone.name).is_none())
+            {
+                let records =
+                    zones.values().filter_map(|it| self.records(it, &label, None, &addresses));
+                all.extend(records.flatten());
+            }
+        }
         all
     }
 

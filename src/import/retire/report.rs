@@ -1,5 +1,6 @@
 //! A fix, and its presentation as a summary, a Markdown checklist and JSON.
 
+use super::alternatives::{Alternative, guesses_override};
 use super::changes::{Change, HostChange, touched};
 use super::checklist::{Step, steps};
 use super::commands::{Script, Shell, join};
@@ -10,20 +11,25 @@ use super::site::{Goal, Host};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::text::{hanging, one_line};
+use winstorm_base::{SortedMap, unique_in_order};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
 
 /// The maximum number of steps or unfixed names in the summary. The checklist has all of them.
 const SUMMARY_ITEMS_MAX: usize = 20;
+/// The guess under which a record for a name that no workload looks up is unnecessary.
+const UNUSED_NAMES: &str = "that no client needs these names (to settle it: a packet capture)";
 
 /// The changes that make a retirement plan safe, as far as the search found them.
 #[derive(Debug, Serialize)]
 pub struct Fix {
-    /// Whether every lookup that worked before had the same result in the final simulation.
+    /// Whether every lookup that worked before had the same result in the final simulation and under
+    /// every alternative, and nothing limits that result.
     pub is_verified: bool,
+    /// What the simulation could not show: guessed lookups, unread input, and the like.
+    limits: Vec<String>,
     /// The number of records, scopes and hosts that are changed to preserve lookups.
     changes: usize,
     /// Whether each of the changes was shown to be needed.
@@ -77,7 +83,7 @@ struct PairRow {
     is_uncertain: bool,
     after_fix: Option<Vec<Ipv4Addr>>,
     /// Whether the pair worked before, and has the same result after the checklist under every
-    /// alternative that was simulated.
+    /// alternative that concerns it.
     is_fixed: bool,
 }
 
@@ -89,7 +95,8 @@ impl Fix {
     }
 
     /// Searches for the fix of `plan`, which had `impact`. `base` is the same scenario without a
-    /// selected plan. `runs_max` limits the runs that minimize the fix and check it against guesses.
+    /// selected plan. `runs_max` limits the runs that minimize the fix and check it against
+    /// `alternatives`.
     ///
     /// # Errors
     ///
@@ -99,34 +106,39 @@ impl Fix {
         base: &Plan,
         plan: &Plan,
         impact: &Impact,
+        alternatives: &[Alternative],
         runs_max: usize,
         simulate: &mut Simulate<'_>,
     ) -> Result<Fix, String> {
         let goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
-        let outcome = search(base, &goal, &impact.pairs, runs_max, simulate)?;
+        let outcome = search(base, &goal, impact, alternatives, runs_max, simulate)?;
         let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
-        let guess = |&index: &usize| {
-            let guess = &base.impact_guesses[index];
-            format!("{} (to settle it: {})", guess.unknown, guess.settled_by)
-        };
         let all = complete(site, &goal, fix);
-        let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &guess);
+        let (pairs, remaining) = outcomes(&outcome, &impact.pairs);
         let mut settings =
             Vec::from_iter(OMITTED.iter().filter_map(|it| base.source.removal_of(it)));
         settings.extend(overrides(site, &goal, &all));
         settings.push(format!("impact.since={}", time_text(goal.since)));
-        let is_certain = |it: &Remaining| !matches!(it.reason, Reason::Guess(_));
+        settings.extend(guesses_override(base, site, &outcome.sites, &all));
+        let limits = limits(impact);
         let verified_pairs = pairs.iter().filter(|it| it.is_fixed).count();
         Ok(Fix {
-            is_verified: !outcome.variant.baseline.is_empty() && !remaining.iter().any(is_certain),
-            changes: touched(fix.iter()),
+            is_verified: verified_pairs > 0
+                && remaining.is_empty()
+                && limits.is_empty()
+                && outcome.unchecked.is_empty(),
+            limits,
+            changes: touched(fix.iter().filter(|it| !outcome.precautions.contains(*it))),
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
             steps: steps(site, &all, &outcome.profiles, &|change| {
-                outcome.for_guess.get(change).map(guess)
+                let guess = outcome.for_guess.get(change).map(|it| it.description.clone());
+                guess.or(outcome.precautions.contains(change).then(|| UNUSED_NAMES.into()))
             }),
-            unchecked_guesses: outcome.unchecked.iter().map(guess).collect(),
-            exceptions: exceptions(&outcome, &goal, &guess),
+            unchecked_guesses: unique_in_order(
+                outcome.unchecked.iter().map(|it| it.description.clone()),
+            ),
+            exceptions: exceptions(&outcome, &goal),
             caveats: impact.caveats.clone(),
             overrides: settings,
             remaining,
@@ -138,11 +150,6 @@ impl Fix {
     /// Returns `true` if a lookup is known to fail after the checklist.
     pub fn leaves_failures(&self) -> bool {
         self.remaining.iter().any(|it| it.reason <= Reason::Elsewhere)
-    }
-
-    /// Returns `true` if the fix is verified under every alternative of every guess.
-    pub fn is_conclusive(&self) -> bool {
-        self.is_verified && self.remaining.is_empty() && self.unchecked_guesses.is_empty()
     }
 
     /// Returns the JSON document of `winstorm retire`, with the rows of the impact in `findings`.
@@ -185,8 +192,9 @@ impl Fix {
     pub fn markdown(&self) -> String {
         let mut text = String::from(
             "# Checklist\n\nwinstorm has applied nothing. Read each command before you run it, and \
-             follow the steps in order. Hosts are named as in the scenario. To see the \
-             verification, run `winstorm run fixed.toml` in this folder.\n\n",
+             follow the steps in order. Hosts are named as in the scenario. An undo command \
+             restores the scenario's value, so note the current settings first. To repeat the \
+             simulation, run `winstorm run fixed.toml` in this folder.\n\n",
         );
         let caveats = self.caveats.iter().map(|it| format!("Warning: {it}"));
         for line in self.verdict(usize::MAX).into_iter().chain(caveats) {
@@ -214,10 +222,15 @@ impl Fix {
         let kept = format!("{pairs} of host and name resolve to the same address as before");
         let mut lines = vec![match self.is_verified {
             true => format!("Verified by simulation: after these steps, {kept}."),
-            false if self.remaining.is_empty() => {
+            false if self.pairs.iter().all(|it| it.before.is_empty()) => {
                 "NOT VERIFIED: no lookup worked before the change.".into()
             }
-            false => format!("NOT VERIFIED: after these steps, only {kept}."),
+            false if self.remaining.iter().any(|it| it.reason <= Reason::Untested) => {
+                format!("NOT VERIFIED: after these steps, only {kept}.")
+            }
+            false => {
+                format!("INCONCLUSIVE: after these steps, {kept}, but that is not a complete test.")
+            }
         }];
         lines.extend(self.remaining.iter().take(most).map(|Remaining { name, hosts, reason }| {
             let hosts = if most == usize::MAX { join(hosts, ", ") } else { abbreviate_list(hosts) };
@@ -241,6 +254,7 @@ impl Fix {
                 "Not checked against these guesses (try a higher --runs): {guesses}."
             ));
         }
+        lines.extend(self.limits.iter().cloned());
         lines.extend(self.exceptions.iter().cloned());
         let (changes, runs) = (self.changes, pluralize(self.runs as u64, "run"));
         let size = format!("Records, scopes and hosts changed to preserve lookups: {changes}.");
@@ -256,20 +270,28 @@ impl Fix {
     }
 }
 
-fn outcomes(
-    outcome: &Outcome,
-    original: &Pairs,
-    guess: &dyn Fn(&usize) -> String,
-) -> (Vec<PairRow>, Vec<Remaining>) {
+/// Describes what keeps `impact` from covering the real network.
+fn limits(impact: &Impact) -> Vec<String> {
+    let unhealthy = "The network is unhealthy before the change, and lookups that already fail are \
+                     not tested. Correct the scenario first.";
+    let guessed = "Some or all lookups are guessed, so clients may need other names. Import a \
+                   packet capture.";
+    let all = [(!impact.health.is_good(), unhealthy), (impact.is_estimated, guessed)];
+    let all = all.into_iter().filter(|it| it.0).map(|it| it.1.to_string());
+    all.chain(impact.unread.iter().map(|it| format!("Not checked: {}; {}.", it.what, it.remedy)))
+        .collect()
+}
+
+fn outcomes(outcome: &Outcome<'_>, original: &Pairs) -> (Vec<PairRow>, Vec<Remaining>) {
     let name_of = |(_, name): &Pair| {
         let mut text = name.to_string();
         outcome.variant.site.plan.code_page.decode_escapes(&mut text);
         text
     };
     let mut remaining: SortedMap<_, Vec<String>> = SortedMap::new();
-    for (pair, index) in &outcome.uncertain {
+    for (pair, alternative) in &outcome.uncertain {
         remaining
-            .entry((Reason::Guess(guess(index)), name_of(pair)))
+            .entry((Reason::Guess(alternative.description.clone()), name_of(pair)))
             .or_default()
             .push(pair.0.clone());
     }
@@ -295,7 +317,8 @@ fn outcomes(
             after_fix,
             is_fixed: !own.before.is_empty()
                 && reason.is_none()
-                && !outcome.uncertain.contains_key(pair),
+                && !outcome.uncertain.contains_key(pair)
+                && outcome.unchecked.iter().all(|it| !it.baseline.contains_key(pair)),
         });
         if let Some(reason) = reason {
             remaining.entry((reason, name_of(pair))).or_default().push(pair.0.clone());
@@ -307,7 +330,7 @@ fn outcomes(
 }
 
 /// Describes what stays switched on, although the plan switches it off.
-fn exceptions(outcome: &Outcome, goal: &Goal, guess: &dyn Fn(&usize) -> String) -> Vec<String> {
+fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
     let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
     let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
     let exempt = Vec::from_iter(site.hosts.keys().filter(|id| is_exempt(id)));
@@ -317,7 +340,7 @@ fn exceptions(outcome: &Outcome, goal: &Goal, guess: &dyn Fn(&usize) -> String) 
         let mut line =
             format!("The WINS server {id} stays, because nothing else was found to replace it");
         line.extend((!exempt.is_empty()).then(|| format!(" for {}", abbreviate_list(&exempt))));
-        let only_if = outcome.for_guess.get(change).map(guess);
+        let only_if = outcome.for_guess.get(change).map(|it| &it.description);
         line.extend(only_if.map(|it| format!(". It is needed only if this guess is wrong: {it}")));
         all.push(line + ".");
     }
@@ -329,6 +352,9 @@ fn exceptions(outcome: &Outcome, goal: &Goal, guess: &dyn Fn(&usize) -> String) 
             "These hosts need NetBIOS and keep it: {}.",
             abbreviate_list(with_netbios)
         ));
+    }
+    if goal.disables_llmnr && !exempt.is_empty() {
+        all.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));
     }
     all
 }

@@ -244,13 +244,16 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
     all
 }
 
-/// Returns the overrides for the settings of clients. A setting that all hosts of a template share
-/// is written once.
-fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
+/// Returns the host entry, the key and the value of each setting of a client. A setting that all
+/// hosts of a template share is listed once.
+pub(super) fn client_settings(
+    site: &Site,
+    changes: &Changes,
+) -> Vec<(String, &'static str, String)> {
     let mut settings: SortedMap<_, Vec<&str>> = SortedMap::new();
     for (id, own) in by_host(changes) {
         let Some(host) = site.hosts.get(id) else { continue };
-        for setting in client_settings(site, id, host, &own) {
+        for setting in host_settings(site, id, host, &own) {
             settings.entry((site.plan.source.entry_of_host(id), setting)).or_default().push(id);
         }
     }
@@ -261,6 +264,11 @@ fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
             None => all.extend(hosts.into_iter().map(|id| (id.to_string(), key, value.clone()))),
         }
     }
+    all
+}
+
+fn client_overrides(site: &Site, changes: &Changes) -> Vec<String> {
+    let all = client_settings(site, changes);
     let Some(hosts) = site.plan.source.get("host").filter(|_| all.len() > OVERRIDES_MAX) else {
         return all
             .iter()
@@ -290,7 +298,7 @@ fn child<'a>(parent: &'a mut Item, key: &str) -> &'a mut Item {
     &mut entries[index].node
 }
 
-fn client_settings(
+fn host_settings(
     site: &Site,
     id: &str,
     host: &Host,

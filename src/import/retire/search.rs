@@ -4,19 +4,20 @@
 //! search then leaves changes out to show that each is needed. Changes that concern different
 //! pairs are left out in the same run, so the number of runs hardly depends on the number of hosts.
 
+use super::alternatives::Alternative;
 use super::changes::{Change, Changes, HostChange};
 use super::remedies::{Advisor, Baseline, Pair, Remedy, overlap};
 use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
 use super::site::{Goal, Site};
-use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
-use winstorm_scenario::metrics::impact::{ImpactKind, PairOutcome};
-use winstorm_scenario::{HostProfile, ImpactGuess, Plan};
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
+use winstorm_scenario::{HostProfile, Plan};
 use winstorm_wire::{CodePage, NetbiosName};
 
 /// The outcome of each host's lookups of each name in one run.
 pub type Pairs = SortedMap<(String, NetbiosName), PairOutcome>;
-/// Runs a plan to its end, or until the given time, and returns its pairs or an error message.
-pub type Simulate<'a> = dyn FnMut(Plan, Option<SimTime>) -> Result<Pairs, String> + 'a;
+/// Runs a plan, and returns its pairs or an error message.
+pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Pairs, String> + 'a;
 
 /// The maximum number of rounds of remedies. No pair has more than five remedies, but a remedy may
 /// cause another pair to fail.
@@ -39,17 +40,21 @@ pub(super) struct Trial {
 }
 
 /// The result of a search.
-pub(super) struct Outcome {
+pub(super) struct Outcome<'a> {
     pub variant: Variant,
     pub trial: Trial,
-    /// The changes that only an alternative needs, each with the guess that it belongs to.
-    pub for_guess: SortedMap<Change, usize>,
+    /// The records for names that only WINS knows and that no workload looks up.
+    pub precautions: Changes,
+    /// The changes that only an alternative needs.
+    pub for_guess: SortedMap<Change, &'a Alternative>,
     /// The operating system for which each of those changes to a host is meant.
     pub profiles: SortedMap<Change, HostProfile>,
-    /// The pairs that fail only under an alternative, each with the guess that it belongs to.
-    pub uncertain: SortedMap<Pair, usize>,
-    /// The guesses with an alternative under which the final changes were not simulated.
-    pub unchecked: SortedSet<usize>,
+    /// The pairs that fail only under an alternative.
+    pub uncertain: SortedMap<Pair, &'a Alternative>,
+    /// The site under each alternative that was simulated.
+    pub sites: Vec<(&'a Alternative, Site)>,
+    /// The alternatives under which the final changes were not simulated.
+    pub unchecked: Vec<&'a Alternative>,
     /// The number of changes that were not shown to be needed.
     pub unproven: usize,
     pub runs: usize,
@@ -63,40 +68,63 @@ struct Search<'a, 'b> {
     unproven: usize,
 }
 
-/// Searches for a fix of the scenario `base`, in which no plan is selected. `original` has the
-/// results of the plan without a fix.
+/// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
+/// impact of the plan without a fix.
 ///
 /// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
 ///
 /// # Errors
 ///
 /// Fails if the scenario cannot be loaded or simulated with the changes.
-pub(super) fn search(
+pub(super) fn search<'a>(
     base: &Plan,
     goal: &Goal,
-    original: &Pairs,
+    original: &Impact,
+    alternatives: &'a [Alternative],
     runs_max: usize,
     simulate: &mut Simulate<'_>,
-) -> Result<Outcome, String> {
+) -> Result<Outcome<'a>, String> {
     let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0 };
     let site = Site::new(search.prepared(base, &[])?);
-    let variant = Variant { site, baseline: baseline(original) };
+    let variant = Variant { site, baseline: baseline(&original.pairs) };
     let start = search.trial(&variant, Changes::new())?;
     let trial = search.repair(&variant, start, &variant.baseline, false)?;
     // Keep half of the remaining runs for the guesses.
     let reserved =
-        if base.impact_guesses.is_empty() { 0 } else { runs_max.saturating_sub(search.runs) / 2 };
+        if alternatives.is_empty() { 0 } else { runs_max.saturating_sub(search.runs) / 2 };
     search.runs_max -= reserved;
-    let trial = search.prune(&variant, trial, &Changes::new())?;
+    let mut trial = search.prune(&variant, trial, &Changes::new())?;
     search.runs_max = runs_max;
-    let (for_guess, profiles, uncertain, unchecked) = Default::default();
-    let mut outcome =
-        Outcome { variant, trial, for_guess, profiles, uncertain, unchecked, unproven: 0, runs: 0 };
-    search.cover_guesses(base, &base.impact_guesses, &mut outcome);
+    let mut precautions = Changes::new();
+    if original.is_estimated {
+        precautions = Advisor::new(&variant.site, goal, &variant.baseline, &[]).precautions();
+        precautions.retain(|it| !trial.changes.contains(it) && !conflicts(it, &trial.changes));
+    }
+    if !precautions.is_empty() {
+        let all = Changes::from_iter(trial.changes.iter().chain(&precautions).cloned());
+        match search.trial(&variant, all) {
+            Ok(next) if next.failing.iter().all(|it| trial.failing.contains(it)) => trial = next,
+            _ => precautions.clear(),
+        }
+    }
+    let (for_guess, profiles, uncertain, sites, unchecked, unproven, runs) = Default::default();
+    let mut outcome = Outcome {
+        variant,
+        trial,
+        precautions,
+        for_guess,
+        profiles,
+        uncertain,
+        sites,
+        unchecked,
+        unproven,
+        runs,
+    };
+    search.cover_guesses(base, alternatives, &mut outcome);
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
 }
 
-fn baseline(pairs: &Pairs) -> Baseline {
+pub(super) fn baseline(pairs: &Pairs) -> Baseline {
     let worked = pairs.iter().filter(|(_, it)| !it.before.is_empty());
     worked.map(|(pair, it)| (pair.clone(), sorted_by_key(it.before.clone(), |it| *it))).collect()
 }
@@ -125,7 +153,7 @@ impl Search<'_, '_> {
         all.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
         let plan = site.plan.with_overrides(&all).map_err(|errors| errors.to_string())?;
         self.runs += 1;
-        let pairs = (self.simulate)(plan, None)?;
+        let pairs = (self.simulate)(plan)?;
         let failing = baseline.iter().filter(|(pair, wanted)| {
             pairs.get(*pair).is_some_and(|it| {
                 // If two programs look a name up in different ways, only one of them may fail.
@@ -215,48 +243,49 @@ impl Search<'_, '_> {
         Ok(trial)
     }
 
-    /// Extends the fix to each alternative of `guesses`, one at a time.
-    fn cover_guesses(&mut self, base: &Plan, guesses: &[ImpactGuess], outcome: &mut Outcome) {
+    /// Extends the fix to each of `alternatives`, one at a time.
+    fn cover_guesses<'a>(
+        &mut self,
+        base: &Plan,
+        alternatives: &'a [Alternative],
+        outcome: &mut Outcome<'a>,
+    ) {
         let mut checked = Vec::new();
-        for (index, guess) in guesses.iter().enumerate() {
-            for alternative in &guess.alternatives {
-                match self.cover(base, alternative, index, outcome) {
-                    Some((variant, trial)) => checked.push((index, variant, trial)),
-                    None => _ = outcome.unchecked.insert(index),
-                }
+        for alternative in alternatives.iter().filter(|it| !it.baseline.is_empty()) {
+            match self.cover(base, alternative, outcome) {
+                Some((variant, trial)) => checked.push((alternative, variant, trial)),
+                None => outcome.unchecked.push(alternative),
             }
         }
-        for (index, variant, mut trial) in checked {
+        for (alternative, variant, mut trial) in checked {
             // Changes for a later alternative may affect this one.
             if trial.changes != outcome.trial.changes {
                 let again =
                     self.has_runs(1).then(|| self.trial(&variant, outcome.trial.changes.clone()));
                 match again {
                     Some(Ok(again)) => trial = again,
-                    _ => _ = outcome.unchecked.insert(index),
+                    _ => outcome.unchecked.push(alternative),
                 }
             }
             for pair in trial.failing.into_iter().filter(|it| !outcome.trial.failing.contains(it)) {
-                outcome.uncertain.entry(pair).or_insert(index);
+                outcome.uncertain.entry(pair).or_insert(alternative);
             }
+            outcome.sites.push((alternative, variant.site));
         }
     }
 
     /// Extends the fix to one alternative. Returns `None` if the alternative was not simulated.
-    fn cover(
+    fn cover<'a>(
         &mut self,
         base: &Plan,
-        alternative: &[String],
-        guess: usize,
-        outcome: &mut Outcome,
+        alternative: &'a Alternative,
+        outcome: &mut Outcome<'a>,
     ) -> Option<(Variant, Trial)> {
-        if !self.has_runs(2) {
+        if !self.has_runs(1) {
             return None;
         }
-        let site = Site::new(self.prepared(base, alternative).ok()?);
-        self.runs += 1;
-        let before = (self.simulate)(site.plan.with_overrides(&[]).ok()?, Some(self.goal.since));
-        let variant = Variant { site, baseline: baseline(&before.ok()?) };
+        let site = Site::new(self.prepared(base, &alternative.overrides).ok()?);
+        let variant = Variant { site, baseline: alternative.baseline.clone() };
         let given = outcome.trial.changes.clone();
         let start = self.trial(&variant, given.clone()).ok()?;
         let unrepaired =
@@ -271,7 +300,7 @@ impl Search<'_, '_> {
         match self.trial(&outcome.variant, repaired.changes.clone()) {
             Ok(both) if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
                 for change in both.changes.iter().filter(|it| !given.contains(*it)) {
-                    outcome.for_guess.insert(change.clone(), guess);
+                    outcome.for_guess.insert(change.clone(), alternative);
                     if let Change::Host(id, _) = change {
                         outcome.profiles.insert(change.clone(), variant.site.hosts[id].profile);
                     }

@@ -1,5 +1,6 @@
 //! The settings of a scenario that a fix may change, and the goal of a retirement plan.
 
+use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap};
@@ -90,6 +91,22 @@ pub(super) struct Scope {
     pub domain: Option<DnsName>,
 }
 
+impl Scope {
+    /// Returns `true` for the pool of a VPN server, which an import names `vpn` or `vpn-NAME`.
+    pub(super) fn is_vpn(&self) -> bool {
+        self.subnet == "vpn" || self.subnet.starts_with("vpn-")
+    }
+
+    /// Returns how an administrator knows the scope. An import invents a subnet in the shared address
+    /// space (RFC 6598) for a pool that has none of its own.
+    pub(super) fn title(&self) -> String {
+        match self.prefix.network().octets() {
+            [100, 64..128, ..] => format!("the pool {}", self.subnet),
+            _ => self.prefix.to_string(),
+        }
+    }
+}
+
 /// A DNS zone, as its first server has it.
 pub(super) struct HostedZone {
     pub zone: Zone,
@@ -172,6 +189,38 @@ impl Site {
     /// Returns the host whose computer name is `name`, in any case.
     pub(super) fn host_called(&self, name: &str) -> Option<HostRef> {
         self.by_computer.get(&name.to_uppercase()).copied()
+    }
+
+    /// Returns the names that have a fixed address, in lowercase: static mappings, and file servers
+    /// other than `retired`. Hosts count only if DHCP scopes are known, because an import cannot
+    /// otherwise tell a leased address from a fixed one.
+    pub(super) fn fixed_names(&self, retired: &[String]) -> SortedMap<String, Vec<Ipv4Addr>> {
+        let mut all = SortedMap::new();
+        let with_dhcp = !self.scopes.is_empty();
+        for (id, host) in self.hosts.iter().filter(|it| with_dhcp && !retired.contains(it.0)) {
+            let suffixes = self.setting(id, "nbt.suffixes").map(Item::items);
+            let shares = suffixes.is_none_or(|all| all.iter().any(|it| it.text() == Some("20")));
+            // RFC 2544 addresses stand for unknown ones.
+            let address = host.address.filter(|it| !matches!(it.octets(), [198, 18 | 19, ..]));
+            if let Some(address) = address.filter(|_| shares && host.has_netbios) {
+                all.insert(
+                    self.plan.hosts[host.index.index()].computer.to_lowercase(),
+                    vec![address],
+                );
+            }
+        }
+        let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, "wins.statics"));
+        for mapping in statics.flat_map(Item::items).map(Item::keys) {
+            let name = mapping.text("name").unwrap_or_default();
+            let name = NetbiosName::parse_in(name, self.plan.code_page).ok().filter(is_host_name);
+            let addresses = mapping.items("addresses").iter();
+            let addresses = Vec::from_iter(addresses.filter_map(|it| it.text()?.parse().ok()));
+            let is_unique = matches!(mapping.text("kind"), None | Some("unique" | "multihomed"));
+            if let Some(name) = name.filter(|_| is_unique && !addresses.is_empty()) {
+                all.insert(name.text_in(self.plan.code_page).to_lowercase(), addresses);
+            }
+        }
+        all
     }
 
     /// Returns whether DHCP may give `address` to another computer later.

@@ -3,8 +3,8 @@
 
 use super::guesses::{OPTION_ALTERNATIVES_MAX, by_kind};
 use super::page::{TomlWriter, toml_string};
-use crate::facts::Export;
 use crate::facts::ExportWarningKind::{NotUnderstood, Warning};
+use crate::facts::{Export, ZONE_USES_WINS};
 use crate::model::ImportedNetwork;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedSet, unique_in_order};
@@ -18,7 +18,8 @@ impl ImportedNetwork {
     pub(super) fn write_unread(&self, exports: &[Export], notes: &[String], page: &mut TomlWriter) {
         let (unknown, known): (Vec<_>, Vec<_>) =
             exports.iter().partition(|it| it.format == Export::UNKNOWN);
-        let warnings = || known.iter().flat_map(|it| &it.warnings);
+        let warnings =
+            || known.iter().flat_map(|it| &it.warnings).filter(|it| it.why != ZONE_USES_WINS);
         let places = |kind| {
             unique_in_order(warnings().filter(|it| it.kind == kind).map(|it| it.at.to_string()))
         };

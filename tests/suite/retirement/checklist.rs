@@ -3,7 +3,7 @@
 use crate::formats::imported;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
-use crate::support::program::{expect_code, output_of, winstorm};
+use crate::support::program::{expect_code, output_of};
 use serde_json::{Value, json};
 
 /// Two subnets with a WINS server, a DNS server, and a file server that only WINS knows.
@@ -131,7 +131,7 @@ fn one_record_fixes_all_clients_and_the_steps_are_in_order() {
         retired.json["pairs"][0],
         json!({
             "host": "pc-1", "name": "ARCHIVE<20>", "before": ["10.0.1.21"], "after": [],
-            "effect": "not-found", "after_fix": ["10.0.1.21"], "is_fixed": true,
+            "effect": "not-found", "is_uncertain": false, "after_fix": ["10.0.1.21"], "is_fixed": true,
         })
     );
     assert_contains(
@@ -295,56 +295,128 @@ fn names_on_the_same_subnet_are_lost_only_when_both_protocols_are_off() {
     assert_eq!(effect(&without_step), (false, false));
 }
 
+/// Returns a guess about `press` with one alternative.
+fn guess(unknown: &str, alternative: &str) -> String {
+    format!(
+        "[[impact.guess]]\nunknown = '{unknown}'\nsettled_by = 'a visit'\nhosts = 'press'\n\
+         alternatives.'{unknown} differs' = {{ {alternative} }}\n"
+    )
+}
+
+fn press() -> String {
+    client("press", "w10", "domain = 'corp.example'") + &lookups("press", "ARCHIVE#20")
+}
+
 #[test]
 fn a_step_that_only_a_guess_needs_is_labeled() {
-    let press = client("press", "w10", "domain = 'corp.example'");
-    let (_folder, file) =
-        temp_file("site.toml", &[SITE, &press, &lookups("press", "ARCHIVE#20")].concat());
-    let mut base = winstorm_scenario::load_file(&winstorm::plugins(), &file, &[]).unwrap();
-    base.impact_guesses = vec![winstorm_scenario::ImpactGuess {
-        unknown: "the system of PRESS".into(),
-        settled_by: "winver".into(),
-        alternatives: vec![vec!["host.press.profile=nt40".into()]],
-        conditions: vec!["PRESS runs NT 4.0".into()],
-        ..Default::default()
-    }];
-    let simulate = |plan, until| {
-        let options = winstorm_explore::RunOptions { until, ..Default::default() };
-        crate::support::runs::run_plan(&std::sync::Arc::new(plan), options).impact.unwrap()
-    };
-    let plan = || base.with_overrides(&["vary.plan=switch-off".into()]).unwrap();
-    let search = |runs| {
-        let mut pairs = |plan, until| Ok(simulate(plan, until).pairs);
-        winstorm_import::retire::Fix::search(
-            &base,
-            &plan(),
-            &simulate(plan(), None),
-            runs,
-            &mut pairs,
-        )
-        .unwrap()
-    };
-    let fix = search(50);
-    assert!(fix.is_conclusive());
-    let summary = fix.summary(500);
-    assert_contains(
-        &summary,
-        &["zone corp.example, on ns\n", "LMHOSTS file, on press. Needed only if this guess"],
+    let parts = [SITE, &press(), &guess("the system", "'host.press.profile' = 'nt40'")];
+    let retired = retire(0, &parts, &[]);
+    assert!(retired.step("zone corp.example")["guess"].is_null());
+    assert_eq!(retired.step("LMHOSTS")["guess"], "the system (to settle it: a visit)");
+    assert_contains(&retired.checklist, &["Add these lines to the file `lmhosts`"]);
+    assert_eq!(retire(5, &parts, &["--runs", "1"]).json["pairs"][0]["is_fixed"], false);
+}
+
+#[test]
+fn an_alternative_does_not_undo_the_fix_in_the_fixed_scenario() {
+    let other = guess("the suffix", "'host.press.dns.search' = ['other.invalid']");
+    let retired = retire(0, &[SITE, &press(), &other], &[]);
+    assert_contains(&retired.verification, &["nothing breaks"]);
+    assert_contains(&retired.checklist, &["$own + @('corp.example')", "SearchListBeforeWinstorm"]);
+}
+
+#[test]
+fn an_alternative_adds_steps_only_for_the_hosts_that_it_concerns() {
+    let both = guess("the system", "'host.press.profile' = 'nt40', 'host.oven.profile' = 'nt40'");
+    let oven = press().replace("press", "oven");
+    assert_eq!(
+        retire(0, &[SITE, &press(), &oven, &both], &[]).step("LMHOSTS")["hosts"],
+        json!(["press"])
     );
-    assert_contains(&fix.markdown(), &["Add these lines to the file `lmhosts`"]);
-    assert!(!search(1).is_conclusive());
+}
+
+#[test]
+fn the_fix_covers_guesses_that_matter_only_together() {
+    let site = SITE.replace("records.erp = \"10.0.1.23\"", "records.near = '10.0.2.9'");
+    let near = "[host.near]\non = 'office'\naddress = '10.0.2.9'\nnbt.servers = ['wins']\n";
+    let silent = "'fault.silent' = { at = '0s', block = { to = 'near', only_broadcasts = true } }";
+    let guesses =
+        guess("the system", "'host.press.profile' = 'nt40'") + &guess("the device", silent);
+    let retired = retire(0, &[&site, near, &press().replace("ARCHIVE", "NEAR"), &guesses], &[]);
+    assert_contains(retired.step("LMHOSTS")["guess"].as_str().unwrap(), &["several guesses"]);
+}
+
+#[test]
+fn nothing_is_verified_while_something_is_guessed_unread_or_unhealthy() {
+    let unread = "impact.unread = [{ what = 'a.txt', remedy = 'convert it' }]\n";
+    let lost = "[host.lost]\non = 'core'\ndhcp = true\n".to_string() + &lookups("lost", "ERP#20");
+    for (before, after, limit) in [
+        (unread, "", "Not checked: a.txt; convert it."),
+        ("", "[workload.pressARCHIVE20]\nestimated = true\n", "lookups are guessed"),
+        ("", &lost, "unhealthy before the change"),
+    ] {
+        let retired = retire(5, &[before, SITE, &press(), after], &[]);
+        assert_eq!(retired.json["fix"]["is_verified"], false);
+        assert_contains(&retired.checklist, &["INCONCLUSIVE", limit]);
+        assert!(!retired.checklist.contains("Verified"), "{}", retired.checklist);
+    }
+    let (folder, file) = temp_file("site.toml", &[SITE, &press(), &lost].concat());
+    let text = output_of(5, &["retire", arg(&file), "--out", arg(&folder.path().join("fix"))]);
+    assert_contains(text.lines().nth(1).unwrap(), &["unhealthy before the change"]);
+}
+
+#[test]
+fn without_a_capture_the_names_that_only_wins_knows_are_added_too() {
+    let estimated = "[workload.pc1PC220]\nestimated = true\n";
+    let site = SITE.replace("\"bind\"", "\"windows\"");
+    let retired = retire(5, &[&site, &lookups("pc-1", "PC-2#20"), estimated], &[]);
+    let step = retired.step("Add archive, label_printer, ns to the zone corp.example");
+    assert_contains(step["guess"].as_str().unwrap(), &["no client needs these names"]);
+}
+
+#[test]
+fn a_host_that_ignores_lmhosts_gets_the_command_that_enables_it() {
+    let old = press().replace("dns = ", "nbt.uses_lmhosts = false\ndns = ") + "by = 'netbios'\n";
+    assert_eq!(retire(0, &[SITE, &old], &[]).step("Enable LMHOSTS")["hosts"], json!(["press"]));
+}
+
+#[test]
+fn each_dhcp_server_gets_its_lines_and_its_check() {
+    let site = SITE.replace("dns = [\"ns\"]\ndomain = \"corp.example\"\n", "");
+    for (software, expected) in [
+        ("kea", [r#"{ "name": "netbios-name-servers", "data": "10.0.1.2" }"#, "kea-dhcp4 -t"]),
+        ("dhcpd", ["    option domain-name \"corp.example\";\nThen run", "dhcpd -t"]),
+        ("dnsmasq", ["option:dns-server,10.0.1.53\nThen run", "dnsmasq --test"]),
+        ("windows", ["-OptionId 44 -Value @(Get-Content", "Get-DhcpServerv4Scope |"]),
+    ] {
+        let site = site.replace("\"windows\"", &format!("'{software}'"));
+        assert_contains(
+            &retire(0, &[&site, &lookups("pc-1", "ARCHIVE#20")], &[]).checklist,
+            &expected,
+        );
+    }
+}
+
+#[test]
+fn a_vpn_pool_gets_the_commands_of_the_vpn_server() {
+    let (_folder, file) = imported(&["tests/exports/cisco-asa.txt", "tests/exports/openvpn.conf"]);
+    let checklist = retire(5, &[&read_file(file)], &["--runs", "1"]).checklist;
+    assert_contains(
+        &checklist,
+        &["attributes\nwins-server none", "push \"dhcp-option WINS 10.7.9.1\""],
+    );
+    assert!(!checklist.contains("100.64."), "{checklist}");
 }
 
 #[test]
 fn an_imported_network_ends_with_its_fix() {
     let (folder, file) = imported(&["docs/retire"]);
     let out = folder.path().join("fix");
-    // The exit code depends on the guesses that so few runs leave unchecked.
-    let text = winstorm(&["retire", &file, "--runs", "1", "--out", arg(&out)]).output().unwrap();
-    let text = String::from_utf8(text.stdout).unwrap();
+    let text = output_of(5, &["retire", &file, "--runs", "1", "--out", arg(&out)]);
+    assert!(!text.contains("zone.txt"), "the zone's WINS record is simulated: {text}");
     assert_contains(
         &read_file(out.join("checklist.md")),
-        &["Verified by", "10.20.1.5 DC-1 #PRE #DOM:FACTORY", "Remove the WINS lookup record"],
+        &["INCONCLUSIVE", "10.20.1.5 DC-1 #PRE #DOM:FACTORY", "Remove the WINS lookup record"],
     );
     assert!(!read_file(&file).contains("GlobalNames"), "a single zone needs no GlobalNames");
     assert!(text.find("what breaks") < text.find("the fix"), "{text}");

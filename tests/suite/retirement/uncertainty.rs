@@ -1,11 +1,11 @@
 //! Tests how guesses and unread sources appear in a prediction.
 
 use crate::support::assert_contains;
-use crate::support::files::{read_file, temp_dir};
+use crate::support::files::{arg, read_file, temp_dir};
 use crate::support::program::{CommandExt, winstorm};
 use crate::support::runs::{errors_of, run_default, summary_of, try_load};
 use crate::synthetic::SyntheticCapture;
-use winstorm_explore::weigh_guesses;
+use winstorm_explore::{weigh_guesses, weigh_guesses_with};
 use winstorm_import::facts::{AlternativeOptions, Export, OptionFacts};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
@@ -268,6 +268,56 @@ fn unsettled_options_and_unknown_zones_are_simulated() {
         &words(&switch_off(&[records, dhcp, zone])),
         &["not found if other options apply; check the lease file"],
     );
+}
+
+#[test]
+fn a_dns_server_that_the_zone_does_not_list_may_have_other_data() {
+    let dhcp = "option netbios-name-servers 10.9.0.1; option domain-name \"corp.example\";
+        subnet 10.1.0.0 netmask 255.255.255.0 {
+            range 10.1.0.100 10.1.0.199; option domain-name-servers 10.9.0.53; }
+        subnet 10.3.0.0 netmask 255.255.255.0 {
+            range 10.3.0.100 10.3.0.199; option domain-name-servers 10.9.0.54; }";
+    let is_uncertain = |more: &str| {
+        let zone = file("corp.zone", &format!("{ZONE}files IN A 10.2.0.5\n{more}"));
+        let exports = [database(&[("FILES", "10.2.0.5")]), file("dhcpd.conf", dhcp), zone];
+        words(&switch_off(&exports)).contains("DNS server cannot resolve the zone; check `nslookup")
+    };
+    assert!(is_uncertain("") && !is_uncertain("@ IN NS ns2\nns2 IN A 10.9.0.54\n"));
+}
+
+#[test]
+fn a_plan_without_a_change_needs_no_alternatives() {
+    let runs = |overrides: &[&str]| {
+        let (plan, mut runs) = (try_load(&[OFFICE, OLD, SILENT].concat(), overrides).unwrap(), 0);
+        let mut result = run_default(&plan);
+        weigh_guesses_with(&plan, &mut result, &|| false, &mut |_, _| runs += 1).unwrap();
+        runs
+    };
+    assert_eq!([runs(&[]), runs(&["step="])], [3, 0]);
+}
+
+#[test]
+fn the_short_summary_shows_every_effect() {
+    let folder = temp_dir();
+    let file = folder.path().join("site.toml");
+    std::fs::write(&file, super::linux::recorded_scenario()).unwrap();
+    let says = |plan: &str| {
+        let output = winstorm(&["run", arg(&file), "--set", plan]).finish().expect_code(0).stdout;
+        Vec::from_iter(output.split_whitespace()).join(" ")
+    };
+    // Under this plan, names that never resolved take longer to fail.
+    let failing = "4 names already failing";
+    assert_contains(
+        &says("vary.plan=switch-off"),
+        &[
+            " not found for ",
+            "ERP<20> misdirected for",
+            " slower for ",
+            "; check /etc/nss",
+            failing,
+        ],
+    );
+    assert_contains(&says("vary.plan=unchanged"), &[failing]);
 }
 
 #[test]

@@ -5,6 +5,9 @@ use crate::retire::changes::ScopeChange;
 use crate::retire::site::Scope;
 
 pub(super) const RESTART_DNSMASQ: &str = "dnsmasq --test && systemctl restart dnsmasq";
+const RESTART_DHCPD: &str = "dhcpd -t -q && systemctl restart isc-dhcp-server";
+const RESTART_KEA: &str =
+    "kea-dhcp4 -t /etc/kea/kea-dhcp4.conf && systemctl restart kea-dhcp4-server";
 
 /// A DHCP option, with the names that the servers have for it.
 struct DhcpOption {
@@ -61,8 +64,7 @@ pub(in crate::retire) fn change_scopes(
         "dhcpd" if ends_wins => {
             // The statement may share its line with others, so the old line is kept as a comment.
             let edit = r"s/^([^#]*)option\s+netbios-name-servers\s[^;#]*;(.*)$/\1\2#winstorm# &/I";
-            let restart = "dhcpd -t -q && systemctl restart isc-dhcp-server";
-            return edit_files("/etc/dhcp/dhcpd.conf", edit).then(restart);
+            return edit_files("/etc/dhcp/dhcpd.conf", edit).then(RESTART_DHCPD);
         }
         _ => {}
     }
@@ -92,11 +94,30 @@ pub(in crate::retire) fn change_scopes(
         script.undo.push(set_option(scope, option, &new, &old));
     }
     if software == "windows" && ends_wins {
-        // The scopes may inherit the option from the server.
-        let inherited = "Remove-DhcpServerv4OptionValue -OptionId 44 -ErrorAction SilentlyContinue";
-        script.commands.push(inherited.into());
+        // The scopes may inherit the option from the server, whose value the scenario does not have.
+        let saved = r#""$env:ProgramData\winstorm-option-44.txt""#;
+        let get = "Get-DhcpServerv4OptionValue -OptionId 44 -ErrorAction SilentlyContinue";
+        script.commands.push(format!(
+            "{get} | ForEach-Object {{ Set-Content -Path {saved} -Value $_.Value -ErrorAction Stop; \
+             Remove-DhcpServerv4OptionValue -OptionId 44 }}"
+        ));
+        script.commands.push(format!(
+            "# This lists the scopes that still have the option.\n\
+             Get-DhcpServerv4Scope | Where-Object {{ {get} -ScopeId $_.ScopeId }}"
+        ));
+        script.undo.push(format!(
+            "if (Test-Path {saved}) {{ Set-DhcpServerv4OptionValue -OptionId 44 -Value @(Get-Content {saved}) }}"
+        ));
     }
-    script
+    let restart = match software {
+        "dhcpd" => RESTART_DHCPD,
+        "dnsmasq" => RESTART_DNSMASQ,
+        "kea" => RESTART_KEA,
+        "udhcpd" => "systemctl restart udhcpd",
+        "openvpn" => return script.then("Restart OpenVPN, which disconnects its clients."),
+        _ => return script,
+    };
+    script.then(&format!("Then run:\n    {restart}"))
 }
 
 fn shell_of(software: &str) -> Shell {
@@ -121,18 +142,41 @@ fn edit_files(files: &str, edit: &str) -> Script {
 fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]) -> String {
     let DhcpOption { code, isc, dnsmasq, ios, short, router } = *option;
     let (id, is_removal) = (scope.prefix.network(), new.is_empty());
-    let subnet = format!("{id}/{}", scope.prefix.bits());
-    let (spaced, commas) = (new.join(" "), new.join(","));
-    let in_file = |place: &str, line: String, service: &str| match is_removal {
-        true => format!(
-            "In {place}, delete the setting for option {code} that applies to {subnet}. Restart {service}."
-        ),
-        false => format!("In {place}, set `{line}` for {subnet}. Restart {service}."),
+    let (subnet, spaced, commas) = (scope.title(), new.join(" "), new.join(","));
+    // `line` formats the setting for a list of values.
+    let in_file = |place: String, line: &dyn Fn(&[String]) -> String| {
+        let action = match (old.is_empty(), is_removal) {
+            (true, _) => format!("add:\n    {}", line(new)),
+            (_, true) => {
+                format!("delete this setting, which may also be global:\n    {}", line(old))
+            }
+            _ => format!("replace or override\n    {}\nwith\n    {}", line(old), line(new)),
+        };
+        format!("In {place}, {action}")
     };
     match &*scope.software {
-        "windows" if is_removal => {
+        "cisco-asa" if scope.is_vpn() => {
+            let key = if code == DOMAIN.code { "default-domain" } else { router };
+            let line =
+                if is_removal { format!("{key} none") } else { format!("{key} value {spaced}") };
             format!(
-                "Remove-DhcpServerv4OptionValue -ScopeId {id} -OptionId {code} -ErrorAction SilentlyContinue"
+                "! Replace POLICY with the group policy of {subnet}.\n\
+                 configure terminal\ngroup-policy POLICY attributes\n{line}\nend\nwrite memory"
+            )
+        }
+        // The settings of VPN clients are not those of the router's DHCP server.
+        software if shell_of(software) == Shell::Cli && scope.is_vpn() => {
+            let comment = if software == "cisco-ios" { '!' } else { '#' };
+            let action = if is_removal { "remove".into() } else { format!("set {commas} as") };
+            format!(
+                "{comment} By hand: in the VPN settings for {subnet}, {action} the {router} value."
+            )
+        }
+        "windows" if is_removal => {
+            let option = format!("-ScopeId {id} -OptionId {code}");
+            format!(
+                "if (Get-DhcpServerv4OptionValue {option} -ErrorAction SilentlyContinue) {{ \
+                 Remove-DhcpServerv4OptionValue {option} }}"
             )
         }
         "windows" => {
@@ -188,29 +232,28 @@ fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]
                 join(lines, "\n")
             )
         }
-        "dhcpd" => {
-            let value = if code == DOMAIN.code { format!("\"{commas}\"") } else { new.join(", ") };
-            in_file("/etc/dhcp/dhcpd.conf", format!("option {isc} {value};"), "isc-dhcp-server")
-        }
+        "dhcpd" => in_file(format!("the block for {subnet} in /etc/dhcp/dhcpd.conf"), &|values| {
+            let quote = if code == DOMAIN.code { "\"" } else { "" };
+            format!("option {isc} {quote}{}{quote};", values.join(", "))
+        }),
         "dnsmasq" => in_file(
-            "/etc/dnsmasq.conf or /etc/dnsmasq.d, with the TAG of the subnet's `dhcp-range`",
-            format!("dhcp-option=tag:TAG,option:{dnsmasq},{commas}"),
-            "dnsmasq",
+            format!(
+                "/etc/dnsmasq.conf or /etc/dnsmasq.d, where the range of {subnet} starts with \
+                 `dhcp-range=set:TAG,` (add a tag if it has none)"
+            ),
+            &|values| format!("dhcp-option=tag:TAG,option:{dnsmasq},{}", values.join(",")),
         ),
         "kea" => in_file(
-            &format!("the `option-data` lists of /etc/kea/kea-dhcp4.conf (option name `{isc}`)"),
-            format!("{{ \"name\": \"{isc}\", \"data\": \"{}\" }}", new.join(", ")),
-            "kea-dhcp4-server after `kea-dhcp4 -t /etc/kea/kea-dhcp4.conf` has accepted the file",
+            format!("the `option-data` list for {subnet} in /etc/kea/kea-dhcp4.conf"),
+            &|values| format!(r#"{{ "name": "{isc}", "data": "{}" }}"#, values.join(", ")),
         ),
-        "udhcpd" => in_file("/etc/udhcpd.conf", format!("option {short} {spaced}"), "udhcpd"),
-        "openvpn" => {
+        "udhcpd" => in_file("/etc/udhcpd.conf".into(), &|values| {
+            format!("option {short} {}", values.join(" "))
+        }),
+        "openvpn" => in_file(format!("the server's configuration for {subnet}"), &|values| {
             let word = short.to_uppercase();
-            let lines =
-                join(new.iter().map(|it| format!("push \"dhcp-option {word} {it}\"")), "` and `");
-            let place =
-                format!("the `push \"dhcp-option {word}\"` lines of the server's configuration");
-            in_file(&place, lines, "OpenVPN, which disconnects its clients")
-        }
+            join(values.iter().map(|it| format!("push \"dhcp-option {word} {it}\"")), "\n    ")
+        }),
         software => {
             let place = match software {
                 "opnsense" | "pfsense" => "Under Services, open the DHCP settings",

@@ -10,6 +10,8 @@ const FLUSH_SAMBA: &str = "net cache flush";
 /// A host need not run any of Samba's daemons.
 const RELOAD_SAMBA: &str = "smbcontrol all reload-config 2>/dev/null || true";
 const TCPIP_KEY: &str = r"'HKLM:\SYSTEM\CurrentControlSet\Services\Tcpip\Parameters'";
+/// The registry value that keeps the previous search list for the undo command.
+const SAVED_LIST: &str = "SearchListBeforeWinstorm";
 const POLICY_KEY: &str = r"'HKLM:\SOFTWARE\Policies\Microsoft\Windows NT\DNSClient'";
 
 /// Returns `powershell`, or an instruction for a Windows version that has no PowerShell.
@@ -77,6 +79,14 @@ pub(in crate::retire) fn add_lmhosts(host: &Host, lines: &[String]) -> Script {
     script.then(RELOAD_SAMBA).then(FLUSH_SAMBA)
 }
 
+pub(in crate::retire) fn enable_lmhosts(host: &Host) -> Script {
+    let [set, undo] = ["$true", "$false"].map(|value| {
+        format!("([wmiclass]'Win32_NetworkAdapterConfiguration').EnableWINS($false, {value}).ReturnValue")
+    });
+    let instruction = "In the WINS settings of TCP/IP, select \"Enable LMHOSTS lookup\".";
+    windows(host, Script::single(Shell::Powershell, set, undo), instruction.into())
+}
+
 pub(in crate::retire) fn add_hosts_lines(host: &Host, lines: &[String]) -> Script {
     match host.is_samba() {
         true => append("/etc/hosts", lines).then(FLUSH_SAMBA),
@@ -107,17 +117,35 @@ pub(in crate::retire) fn set_search_list(host: &Host, suffixes: &[String]) -> Sc
     if host.is_samba() {
         return append("/etc/resolv.conf", &[format!("search {}", suffixes.join(" "))]);
     }
-    let old = host.resolver.iter().flat_map(|it| &it.search);
-    let [set, undo] = [suffixes.join(","), join(old, ",")].map(|list| {
-        format!("Set-ItemProperty -Path {TCPIP_KEY} -Name SearchList -Value {}", ps(list))
-    });
-    let script = Script::single(Shell::Powershell, set, undo).then("ipconfig /registerdns");
-    let list = suffixes.join(", ");
-    windows(
-        host,
-        script,
-        format!("In the TCP/IP properties, set the DNS suffix search order to {list}."),
-    )
+    // A search list replaces the host's other suffixes, which the scenario may only have guessed.
+    let commands = vec![
+        format!("$tcpip = Get-ItemProperty -Path {TCPIP_KEY}"),
+        "$own = @(\"$($tcpip.SearchList)\" -split '[, ]' | Where-Object { $_ })".into(),
+        "if (-not $own) { $own = @($tcpip.Domain) + @(Get-WmiObject \
+         Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true' | ForEach-Object { $_.DNSDomain }) }"
+            .into(),
+        format!(
+            "if ($null -eq $tcpip.{SAVED_LIST}) {{ Set-ItemProperty -Path {TCPIP_KEY} -Name \
+             {SAVED_LIST} -Value \"$($tcpip.SearchList)\" }}"
+        ),
+        format!(
+            "Set-ItemProperty -Path {TCPIP_KEY} -Name SearchList -Value (($own + @({}) | \
+             Where-Object {{ $_ }} | Select-Object -Unique) -join ',')",
+            join(suffixes.iter().map(ps), ",")
+        ),
+    ];
+    let undo = format!(
+        "$saved = (Get-ItemProperty -Path {TCPIP_KEY}).{SAVED_LIST}; if ($null -ne $saved) {{ \
+         Set-ItemProperty -Path {TCPIP_KEY} -Name SearchList -Value $saved; Remove-ItemProperty \
+         -Path {TCPIP_KEY} -Name {SAVED_LIST} }}"
+    );
+    let script = Script::new(Shell::Powershell, commands, vec![undo]).then("ipconfig /registerdns");
+    let instruction = format!(
+        "In the TCP/IP properties, make the DNS suffix search order include the computer's own \
+         domain, the suffixes that are already listed, and {}.",
+        suffixes.join(", ")
+    );
+    windows(host, script, instruction)
 }
 
 pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {

@@ -4,6 +4,7 @@
 //! alternative changes all of them in the same direction, so that the change of one host cannot hide
 //! the effect of another. The first alternative of a guess is the pessimistic one, if there is one.
 
+mod dns_servers;
 mod options;
 
 pub(super) use options::{OPTION_ALTERNATIVES_MAX, by_kind};
@@ -95,6 +96,7 @@ impl ImportedNetwork {
             guesser.static_settings(),
             guesser.wins_servers(),
             guesser.dns_software(),
+            guesser.dns_data(exports),
             guesser.dynamic_updates(exports),
             guesser.programs(),
         ];

@@ -1,0 +1,86 @@
+//! The alternatives of a scenario's guesses, under which a fix must work too.
+
+use super::changes::Changes;
+use super::remedies::{Baseline, Pair};
+use super::rollout::client_settings;
+use super::search::baseline;
+use super::site::{Site, host_path};
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_scenario::Plan;
+use winstorm_scenario::document::{Entry, Item, Toml, override_value, write_value};
+use winstorm_scenario::metrics::impact::Impact;
+
+/// One alternative of a guess, or a combination of alternatives.
+pub struct Alternative {
+    /// The indices of the guesses, each with the index of its alternative.
+    chosen: Vec<(usize, usize)>,
+    pub(super) overrides: Vec<String>,
+    /// The guess and what would settle it.
+    pub(super) description: String,
+    /// The results before the change, of the pairs that the guess concerns. An alternative may alter
+    /// other lookups as a side effect of the way in which it is simulated.
+    pub(super) baseline: Baseline,
+}
+
+impl Alternative {
+    /// Describes the alternatives `chosen`, under which `plan` had `impact`. `chosen` has the form
+    /// that [`Plan::with_alternatives`] takes.
+    pub fn new(plan: &Plan, chosen: &[(usize, usize)], impact: &Impact) -> Alternative {
+        let guesses = || chosen.iter().map(|&(guess, index)| (&plan.impact_guesses[guess], index));
+        let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
+        let mut baseline = baseline(&impact.pairs);
+        baseline.retain(|(id, name): &Pair, _| {
+            hosts.get(&**id).is_some_and(|&host| guesses().any(|it| it.0.concerns(host, *name)))
+        });
+        let sources = unique_in_order(guesses().map(|it| &*it.0.settled_by)).join("; ");
+        let unknown = match chosen {
+            [(guess, _)] => &plan.impact_guesses[*guess].unknown,
+            _ => "several guesses at once",
+        };
+        Alternative {
+            chosen: chosen.to_vec(),
+            overrides: guesses().flat_map(|(it, index)| it.alternatives[index].clone()).collect(),
+            description: format!("{unknown} (to settle it: {sources})"),
+            baseline,
+        }
+    }
+}
+
+/// Returns the override that adds the client settings of `changes` to the guesses of `base`.
+/// Without it, an alternative that sets the same key as the fix would undo the fix.
+///
+/// `likeliest` is the site without alternatives, and `others` has the site under each alternative.
+pub(super) fn guesses_override(
+    base: &Plan,
+    likeliest: &Site,
+    others: &[(&Alternative, Site)],
+    changes: &Changes,
+) -> Option<String> {
+    let mut guesses = base.source.get("impact.guess")?.clone();
+    let common = SortedSet::from_iter(client_settings(likeliest, changes));
+    for (alternative, site) in others {
+        let &[(guess, index)] = &alternative.chosen[..] else { continue };
+        let entries = entries_of(&mut guesses, guess, index)?;
+        let mentioned = alternative.overrides.join("\n");
+        let mut settings = client_settings(site, changes);
+        settings.retain(|it| mentioned.contains(&format!("{}=", it.1)) || !common.contains(it));
+        let settings = settings.iter().map(|(id, key, value)| (host_path(id, key), value));
+        let settings = SortedMap::from_iter(settings);
+        entries.retain(|it| !settings.contains_key(&it.key));
+        entries.extend(settings.into_iter().map(|(key, value)| {
+            let node = override_value(0, 0, value);
+            Entry { key, key_span: node.span, node }
+        }));
+    }
+    Some(format!("impact.guess={}", write_value(&guesses)))
+}
+
+/// Returns the paths and values of one alternative in the list `guesses`.
+fn entries_of(guesses: &mut Item, guess: usize, index: usize) -> Option<&mut Vec<Entry>> {
+    fn entries(item: &mut Item) -> Option<&mut Vec<Entry>> {
+        if let Toml::Table(table) = &mut item.value { Some(&mut table.entries) } else { None }
+    }
+    let Toml::List(all) = &mut guesses.value else { return None };
+    let alternatives = entries(all.get_mut(guess)?)?.iter_mut().find(|it| it.key == "alternatives");
+    entries(&mut entries(&mut alternatives?.node)?.get_mut(index)?.node)
+}
