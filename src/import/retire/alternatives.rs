@@ -10,7 +10,7 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::document::{Entry, Item, Toml, override_value, write_value};
 use winstorm_scenario::metrics::impact::Impact;
 
-/// One alternative of a guess, or a combination of alternatives.
+/// An alternative of a guess, or a combination of alternatives.
 pub struct Alternative {
     /// The indices of the guesses, each with the index of its alternative.
     chosen: Vec<(usize, usize)>,

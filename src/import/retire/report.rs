@@ -19,6 +19,7 @@ use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
 
 /// The maximum number of steps or unfixed names in the summary. The checklist has all of them.
 const SUMMARY_ITEMS_MAX: usize = 20;
+const UNREAD: &str = "Not checked:";
 /// The guess under which a record for a name that no workload looks up is unnecessary.
 const UNUSED_NAMES: &str = "that no client needs these names (to settle it: a packet capture)";
 
@@ -28,7 +29,7 @@ pub struct Fix {
     /// Whether every lookup that worked before had the same result in the final simulation and under
     /// every alternative, and nothing limits that result.
     pub is_verified: bool,
-    /// What the simulation could not show: guessed lookups, unread input, and the like.
+    /// The limits of the simulation, such as guessed lookups and unread input.
     limits: Vec<String>,
     /// The number of records, scopes and hosts that are changed to preserve lookups.
     changes: usize,
@@ -254,7 +255,14 @@ impl Fix {
                 "Not checked against these guesses (try a higher --runs): {guesses}."
             ));
         }
-        lines.extend(self.limits.iter().cloned());
+        // On a terminal, the unread items have just been printed with the impact.
+        let limits = self.limits.iter().map(|it| match most {
+            ..usize::MAX if it.starts_with(UNREAD) => {
+                "The items above that were not checked may need further steps."
+            }
+            _ => it,
+        });
+        lines.extend(unique_in_order(limits).into_iter().map(String::from));
         lines.extend(self.exceptions.iter().cloned());
         let (changes, runs) = (self.changes, pluralize(self.runs as u64, "run"));
         let size = format!("Records, scopes and hosts changed to preserve lookups: {changes}.");
@@ -278,7 +286,7 @@ fn limits(impact: &Impact) -> Vec<String> {
                    packet capture.";
     let all = [(!impact.health.is_good(), unhealthy), (impact.is_estimated, guessed)];
     let all = all.into_iter().filter(|it| it.0).map(|it| it.1.to_string());
-    all.chain(impact.unread.iter().map(|it| format!("Not checked: {}; {}.", it.what, it.remedy)))
+    all.chain(impact.unread.iter().map(|it| format!("{UNREAD} {}; {}.", it.what, it.remedy)))
         .collect()
 }
 

@@ -259,7 +259,16 @@ impl Search<'_, '_> {
         }
         for (alternative, variant, mut trial) in checked {
             // Changes for a later alternative may affect this one.
-            if trial.changes != outcome.trial.changes {
+            let clients = SortedSet::from_iter(variant.baseline.keys().map(|it| &it.0));
+            let may_affect = |change: &Change| match change {
+                Change::Host(
+                    id,
+                    HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
+                ) => clients.contains(&id),
+                _ => true,
+            };
+            if outcome.trial.changes.iter().any(|it| !trial.changes.contains(it) && may_affect(it))
+            {
                 let again =
                     self.has_runs(1).then(|| self.trial(&variant, outcome.trial.changes.clone()));
                 match again {

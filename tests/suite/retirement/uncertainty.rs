@@ -1,8 +1,8 @@
 //! Tests how guesses and unread sources appear in a prediction.
 
 use crate::support::assert_contains;
-use crate::support::files::{arg, read_file, temp_dir};
-use crate::support::program::{CommandExt, winstorm};
+use crate::support::files::{arg, read_file, temp_dir, temp_file};
+use crate::support::program::{CommandExt, output_of, winstorm};
 use crate::support::runs::{errors_of, run_default, summary_of, try_load};
 use crate::synthetic::SyntheticCapture;
 use winstorm_explore::{weigh_guesses, weigh_guesses_with};
@@ -298,26 +298,31 @@ fn a_plan_without_a_change_needs_no_alternatives() {
 
 #[test]
 fn the_short_summary_shows_every_effect() {
-    let folder = temp_dir();
-    let file = folder.path().join("site.toml");
-    std::fs::write(&file, super::linux::recorded_scenario()).unwrap();
-    let says = |plan: &str| {
-        let output = winstorm(&["run", arg(&file), "--set", plan]).finish().expect_code(0).stdout;
+    let lost = |n| {
+        format!(
+            "host.old{n} = {{ on = 'servers', nbt.servers = ['wins'] }}
+            host.user{n} = {{ on = 'office', nbt.servers = ['wins'] }}
+            workload.w{n}.lookups = {{ hosts = 'user{n}', names = ['old{n}', 'GHOST#20'], \
+            every = '1min', from = '5min' }}\n"
+        )
+    };
+    let linux = "host.linux = { on = 'office', profile = 'samba', nbt.servers = ['wins'],
+        dns = { servers = ['dns'], domain = 'c.example' } }
+        workload.linux.lookups = { hosts = 'linux', names = ['OLD0#20'], every = '1min', from = '5min' }\n";
+    let office = OFFICE.replace("records = {", "records = { old0 = '10.9.0.9',");
+    let text = [&office, &String::from_iter((0..12).map(lost)), linux, OLD].concat();
+    let (_folder, file) = temp_file("site.toml", &text);
+    let says = |more: &[&str]| {
+        let output = output_of(0, &[&["run", arg(&file)], more].concat());
         Vec::from_iter(output.split_whitespace()).join(" ")
     };
-    // Under this plan, names that never resolved take longer to fail.
-    let failing = "4 names already failing";
+    // Without WINS, a name that never resolved takes longer to fail.
+    let failing = "1 name already failing";
     assert_contains(
-        &says("vary.plan=switch-off"),
-        &[
-            " not found for ",
-            "ERP<20> misdirected for",
-            " slower for ",
-            "; check /etc/nss",
-            failing,
-        ],
+        &says(&[]),
+        &[" not found for ", "OLD0<20> misdirected for", " slower for ", "check `ver`", failing],
     );
-    assert_contains(&says("vary.plan=unchanged"), &[failing]);
+    assert_contains(&says(&["--set", "step="]), &[failing]);
 }
 
 #[test]
