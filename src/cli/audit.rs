@@ -37,7 +37,7 @@ pub(super) struct AuditArguments {
 }
 
 pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
-    let (seen, code_page) = super::traffic::read(&arguments.captures, arguments.code_page)?;
+    let (seen, code_page) = super::traffic::read(&arguments.captures, false, arguments.code_page)?;
     let audit = WinsAudit::new(&seen, arguments.persons, code_page);
     let (mut buffer, mut written) = (String::new(), Ok(()));
     let flush = match (arguments.json, arguments.csv) {

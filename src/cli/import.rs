@@ -180,7 +180,7 @@ fn read_sources(
         exports.push(export);
     }
     exports.extend(files);
-    let (seen, _) = traffic::read(&captures, Some(arguments.code_page))?;
+    let (seen, _) = traffic::read(&captures, !exports.is_empty(), Some(arguments.code_page))?;
     exports.extend(Export::from_traffic(&seen, arguments.code_page));
     if exports.iter().all(Export::is_empty) {
         if arguments.anonymous {

@@ -6,7 +6,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use winstorm_base::{SortedSet, WallTime, sorted_by_key};
 use winstorm_import::traffic::{
-    CaptureReadError, CaptureSummary, SeenTraffic, TrafficDigest, capture_fingerprint,
+    CaptureReadError, CaptureSummary, SeenRemark, SeenTraffic, TrafficDigest, capture_fingerprint,
     capture_start, has_capture_magic,
 };
 use winstorm_serve::{Recording, ReplayVerdict, has_recording_magic, replay_tapped};
@@ -27,8 +27,12 @@ pub(super) fn is_traffic_file(start: &[u8]) -> bool {
 /// Reads all files and folders as one capture, in time order, and returns a summary of the traffic.
 ///
 /// Also returns the code page of the names: `page` if given, or else that of the last recording.
+///
+/// A capture that cannot be read is an error only if it is the only source. `has_other_sources`
+/// is `true` if the command has sources besides `paths`.
 pub(super) fn read(
     paths: &[PathBuf],
+    has_other_sources: bool,
     page: Option<CodePage>,
 ) -> Result<(SeenTraffic, CodePage), Exit> {
     // Check all paths before the slow work begins.
@@ -68,11 +72,11 @@ pub(super) fn read(
         bar.finish_and_clear();
         match read {
             Ok(()) => {}
-            Err(CaptureReadError::Io(error)) => return Err(read_failure(path, &error)),
             // The last file of a ring buffer may have been copied while it was being created.
-            Err(CaptureReadError::Header) if files.len() > 1 => {
+            Err(_) if has_other_sources || files.len() > 1 => {
                 digest.unreadable_file(&path.display().to_string())
             }
+            Err(CaptureReadError::Io(error)) => return Err(read_failure(path, &error)),
             Err(error) => return Err(usage_error!("{}: {error}", path.display())),
         }
     }
@@ -123,8 +127,7 @@ fn in_time_order(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf
             let file = reopen(path).filter(|_| together.len() > 1);
             let fingerprint = file.and_then(|mut file| capture_fingerprint(&mut file));
             if fingerprint.as_ref().is_some_and(|it| it.1.packets > 0 && known.contains(it)) {
-                let text = "counted once, because another file has the same packets";
-                digest.remark(text, &path.display().to_string());
+                digest.remark(SeenRemark::DUPLICATE, &path.display().to_string());
             } else {
                 known.extend(fingerprint);
                 ordered.push(path.clone());

@@ -396,6 +396,9 @@ pub enum ExportWarningKind {
     Guessed,
     /// The line was understood, and may make the real network differ from the scenario.
     Warning,
+    /// The line was understood and deserves attention, but the scenario accounts for it. Unlike a
+    /// warning, a notice does not count as unread input.
+    Notice,
     /// The line was understood, and does not affect name resolution.
     LeftOut,
 }

@@ -78,7 +78,11 @@ impl Export {
         if let Some(first) = files.first_mut() {
             first.zones = zones(seen, &first.cite_file());
             for remark in &seen.remarks {
-                first.warn_about(ExportWarningKind::Warning, remark.text, remark.subjects.clone());
+                let kind = match remark.is_harmless() {
+                    true => ExportWarningKind::Notice,
+                    false => ExportWarningKind::Warning,
+                };
+                first.warn_about(kind, remark.text, remark.subjects.clone());
             }
         }
         let mut databases = SortedMap::new();

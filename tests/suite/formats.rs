@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::process::Command;
 use winstorm_base::SimDuration;
-use winstorm_import::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use winstorm_import::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Notice, Warning};
 use winstorm_import::facts::SettingValue::{Flag, Number, Time};
 use winstorm_import::facts::{Export, ExportWarningKind, MachineRef, OptionFacts};
 use winstorm_import::formats::{FormatError, read};
@@ -168,7 +168,7 @@ fn wins_dat_as_nmbd_reads_it() {
     assert_eq!(records(&export), wanted);
     assert_eq!(export.records[3].node_type, Some(NodeType::B));
     assert_eq!(export.database_of, Some(MachineRef::Address(ip(9, 1))));
-    assert_eq!(warning_lines(&export, Warning), [0, 7, 8]);
+    assert_eq!(warning_lines(&export, Notice), [0, 7, 8]);
 }
 
 #[test]
@@ -293,7 +293,8 @@ fn lmhosts_of_windows_and_of_samba() {
     let wanted = ["ELDER<20> false", "POTTERY<1B> true", "TINY<20> false", "KILN4<20> false"];
     assert_eq!(names(&export)[..4], wanted);
     assert!(export.lmhosts[0].1.keywords.domain.is_some() && export.lmhosts[2].1.keywords.preload);
-    assert_eq!(warning_lines(&export, Warning), [3, 5, 6, 8]);
+    assert_eq!(warning_lines(&export, Warning), [5, 6, 8]);
+    assert_eq!(warning_lines(&export, Notice), [3]);
     assert_eq!(warning_lines(&export, Guessed), [4]);
     assert_eq!(names(&read_text("# no #PRE here\n10.7.3.44 KILN4#03")), ["KILN4<03> true"]);
     assert_eq!(
@@ -314,7 +315,7 @@ fn zones_and_their_wins_records() {
         zone.addresses.iter().map(|(at, name, ip)| (at.line, &**name, *ip)).collect();
     assert_eq!(hosts, [(9, "elder", ip(9, 5)), (10, "a", ip(3, 60)), (11, "a", ip(4, 60))]);
     assert_eq!((&*zone.aliases[0].1, &*zone.aliases[0].2), ("ledger", "elder.pottery.test"));
-    assert_eq!(warning_lines(&export, Warning), [6]);
+    assert_eq!(warning_lines(&export, Notice), [6]);
     let older =
         read("db.a.test", b"@ IN WINS LOCAL 2 900 10.7.9.1 10.7.9.2", CodePage::DEFAULT).unwrap();
     assert_eq!((&*older.zones[0].name, warning_lines(&older, Guessed)), ("a.test", vec![1]));

@@ -5,6 +5,7 @@ mod checklist;
 mod dhcp;
 mod dns_servers;
 mod linux;
+mod messy_files;
 mod routers;
 mod samba_wins;
 mod uncertainty;

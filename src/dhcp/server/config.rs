@@ -13,6 +13,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::SimDuration;
+use winstorm_base::SortedSet;
 
 /// A DHCP server's configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -232,7 +233,8 @@ impl ScopeConfig {
                 second,
             }));
         }
-        for (n, reservation) in self.reservations.iter().enumerate() {
+        let (mut addresses, mut clients) = (SortedSet::new(), SortedSet::new());
+        for reservation in &self.reservations {
             let address = reservation.address;
             if !scope.contains(address) {
                 errors.push(ConfigError::ReservationOutside { scope, address });
@@ -242,10 +244,8 @@ impl ScopeConfig {
             if self.exclusions.iter().any(|exclusion| exclusion.contains(address)) {
                 errors.push(ConfigError::ReservationExcluded { scope, address });
             }
-            let same = |other: &Reservation| {
-                other.address == address || other.client == reservation.client
-            };
-            if self.reservations[..n].iter().any(same) {
+            let is_new = [addresses.insert(address), clients.insert(&reservation.client)];
+            if is_new.contains(&false) {
                 errors.push(ConfigError::ReservedTwice { scope, address });
             }
             check_options(OptionLevel::Reservation(address), &reservation.options, errors);

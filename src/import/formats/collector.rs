@@ -2,7 +2,7 @@
 //! of the computers and servers that it could not read.
 
 use super::table::rows;
-use crate::facts::Export;
+use crate::facts::{Export, ExportWarning, ExportWarningKind};
 
 /// The source of the collector, in ASCII, for Windows PowerShell 5.1 or later.
 pub const COLLECTOR: &str = include_str!("collector.ps1");
@@ -31,6 +31,12 @@ fn is_heading(line: &str) -> bool {
 pub(super) fn read(text: &str, export: &mut Export) {
     for row in rows(text, is_heading, export) {
         let kind = KINDS.iter().find(|it| row.cell("notcollected") == Some(it.0));
-        export.warn(row.line, kind.unwrap_or(&KINDS[0]).1.into());
+        let is_name = |it: &&str| it.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
+        export.warnings.push(ExportWarning {
+            at: export.cite(row.line),
+            kind: ExportWarningKind::NotUnderstood,
+            why: kind.unwrap_or(&KINDS[0]).1,
+            text: row.cell("target").filter(is_name).unwrap_or_default().into(),
+        });
     }
 }

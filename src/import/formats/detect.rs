@@ -3,6 +3,7 @@
 use super::evidence::Sample;
 use super::lines::{ExportLine, LineIssue, lines};
 use super::routers::{cisco, fortigate, mikrotik, openvpn, openwrt, pfsense};
+use super::terminal::{plain_text, unify_encoding};
 use super::{
     adapter_csv, browse_dat, collector, console, dhcp_xml, dhcpd, dns_records, dnsmasq, host_files,
     ipconfig, kea, ldb, lmhosts, named_conf, nbtstat, netsh, samba_dns, smb_conf, tdb,
@@ -107,7 +108,7 @@ type TextFormat = (&'static str, Writer, fn(&str) -> bool, fn(&str, &mut Export)
 
 /// The known text formats. A file is parsed in the format whose detector accepts the most lines,
 /// provided that the result [confirms](Sample::is_confirmed_by) the format. In a tie, the format
-/// listed later wins.
+/// listed later wins. A parser rejects a file by setting the format to [`Export::UNKNOWN`].
 const FORMATS: &[TextFormat] = &[
     ("OpenVPN configuration", Writer::Hand, openvpn::is_typical, openvpn::read),
     ("OpenWrt configuration", Writer::Hand, openwrt::is_typical, openwrt::read),
@@ -173,7 +174,7 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
         tdb::read(bytes, &mut export).ok_or(FormatError::OtherTdb)?;
     } else if export.base_name() == "lmhosts.sam" {
         export.format = "LMHOSTS example";
-        export.warn_on_file(LineIssue::warning(
+        export.warn_on_file(LineIssue::notice(
             "ignored: this is Microsoft's sample file; Windows reads the file `lmhosts`, without \
              an extension",
         ));
@@ -198,7 +199,8 @@ pub(super) fn decompressed(bytes: &[u8]) -> Result<Cow<'_, [u8]>, FormatError> {
 }
 
 fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
-    let text = decode_text(bytes, export.code_page);
+    let bytes = &*unify_encoding(bytes, export.code_page);
+    let text = plain_text(&decode_text(bytes, export.code_page));
     if text.lines().nth(LINES_MAX).is_some() {
         return Err(FormatError::TooLong);
     }
@@ -214,7 +216,7 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
     for (score, format) in ranked.into_iter().take(ATTEMPTS_MAX) {
         let mut attempt = export.clone();
         parse(bytes, Cow::Borrowed(&text), *format, &mut attempt);
-        if sample.is_confirmed_by(&attempt, score) {
+        if attempt.format != Export::UNKNOWN && sample.is_confirmed_by(&attempt, score) {
             *export = attempt;
             return Ok(());
         }
@@ -234,10 +236,10 @@ fn parse(
         let detect = || translations::decode(bytes, export.code_page);
         let detected = (format == ipconfig::FORMAT).then(detect).flatten();
         export.warn_on_file(LineIssue::guessed(if let Some(detected) = detected {
-            text = detected.into();
+            text = plain_text(&detected).into();
             "the file is not Unicode; its code page was detected from its words"
         } else if is_ansi(bytes, writer, export.code_page) {
-            text = reg_file_text(bytes).into();
+            text = plain_text(&reg_file_text(bytes)).into();
             "the file is not Unicode and was read as Windows-1252"
         } else {
             "the file is not Unicode and was read in the OEM code page (--code-page)"

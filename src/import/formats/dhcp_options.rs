@@ -5,7 +5,8 @@ use super::fields;
 use super::fields::number;
 use super::lines::{ExportLine, LineIssue, LineResult, find_or_insert};
 use crate::facts::{
-    Citation, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, ScopeFact,
+    AlternativeOptions, Citation, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact,
+    ScopeFact,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
@@ -30,9 +31,21 @@ const NETBIOS_OFF: u32 = 2;
 /// are searched linearly for each line.
 const SCOPES_MAX: usize = 10_000;
 
-/// The warning for a relevant option that applies only to a class of clients.
-pub(super) const CLASS_OPTION_IGNORED: LineIssue =
-    LineIssue::warning("skipped: the option applies to a client class whose members are unknown");
+/// The relevant options by their names in dnsmasq.
+pub(super) const DNSMASQ_NAMES: [(&str, u16); 8] = [
+    ("option:router", ROUTERS),
+    ("option:dns-server", DNS_SERVERS),
+    ("option:domain-name", DOMAIN),
+    ("option:netbios-ns", WINS_SERVERS),
+    ("option:netbios-nodetype", NODE_TYPE),
+    ("option:netbios-scope", NETBIOS_SCOPE),
+    ("option:lease-time", LEASE),
+    ("option:domain-search", SEARCH_LIST),
+];
+
+/// The notice for an option that only some clients receive.
+pub(super) const OF_UNKNOWN_CLASS: &str = "the setting applies only to a client class or pool whose \
+    members are unknown; it is treated as an alternative";
 /// The warning for a superscope or a shared network.
 pub(super) const SHARED_NETWORK_SPLIT: LineIssue =
     LineIssue::warning("subnets that share a physical network are simulated as separate networks");
@@ -53,10 +66,15 @@ pub(super) fn by_name(name: &str) -> Option<u16> {
     })
 }
 
+/// Returns the code of a relevant option from its name in dnsmasq and OpenWrt.
+pub(super) fn by_dnsmasq_name(name: &str) -> Option<u16> {
+    DNSMASQ_NAMES.iter().find(|it| it.0.eq_ignore_ascii_case(name)).map(|it| it.1)
+}
+
 /// Converts the bytes of an option, written in hexadecimal, to the values that
-/// [`OptionFacts::set`] parses. The bytes may be separated by colons or spaces.
+/// [`OptionFacts::set`] parses. The bytes may be separated by colons, dots or spaces.
 pub(super) fn values_of_hex(code: u16, text: &str) -> LineResult<Vec<String>> {
-    let groups = text.trim().trim_start_matches("0x").split([':', ' ']);
+    let groups = text.trim().trim_start_matches("0x").split([':', '.', ' ']);
     let even = groups.map(|it| format!("{}{it}", "0".repeat(it.len() % 2)));
     let digits = String::from_iter(even);
     let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(digits.as_bytes());
@@ -117,10 +135,33 @@ impl OptionFacts {
         Ok(())
     }
 
-    /// Returns the issue to report for a DHCP option that applies only to one class of clients. The
-    /// importer does not support such options, so this function always returns `Err`.
-    pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> LineResult {
-        OptionFacts::default().set(vendor, code, values).and(Err(CLASS_OPTION_IGNORED))
+    /// Like [`OptionFacts::set`], for an option that a Windows server assigns only to a user class
+    /// or by a policy. The option becomes an alternative, and a notice is returned as `Err`.
+    pub(super) fn set_for_class(
+        &mut self,
+        at: Citation,
+        vendor: &str,
+        code: u16,
+        values: &[&str],
+    ) -> LineResult {
+        let mut options = OptionFacts::default();
+        options.set(vendor, code, values)?;
+        match code {
+            ROUTERS | LEASE => return Err(LineIssue::IRRELEVANT),
+            NETBIOS_SCOPE => {
+                return Err(LineIssue::warning(
+                    "the NetBIOS scope of a client class is not simulated",
+                ));
+            }
+            _ => {}
+        }
+        self.alternatives.push(AlternativeOptions {
+            at,
+            unknown: "which clients belong to a DHCP user class or policy",
+            settled_by: "`ipconfig /all` on the clients",
+            options,
+        });
+        Err(LineIssue::notice(OF_UNKNOWN_CLASS))
     }
 }
 

@@ -270,13 +270,10 @@ impl<'a> Policy<'a> {
         for (line, _, reach) in self.settings.into_iter().filter(|it| it.0.number > 0) {
             let why = match reach {
                 Reach::Typical => continue,
-                Reach::Others => {
-                    "the setting applies only to a client class or pool whose members are unknown; \
-                     it is treated as an alternative"
-                }
+                Reach::Others => super::dhcp_options::OF_UNKNOWN_CLASS,
                 Reach::Unused => "the setting applies to no computer in the subnets of this file",
             };
-            export.warn(line, LineIssue::warning(why));
+            export.warn(line, LineIssue::notice(why));
         }
     }
 

@@ -124,7 +124,7 @@ impl DhcpXml<'_> {
                 let values: Vec<&str> = texts(node, "Value").collect();
                 let is_policy = node.ancestors().any(|outer| outer.tag_name().name() == "Policy");
                 match is_policy || !field(node, "UserClass").is_empty() {
-                    true => OptionFacts::of_class(vendor, code, &values)?,
+                    true => options.set_for_class(at, vendor, code, &values)?,
                     false => options.set(vendor, code, &values)?,
                 }
             }
@@ -138,6 +138,9 @@ impl DhcpXml<'_> {
                 let scope = self.server.scope_of(address(field(node, "StartRange"))?)?;
                 let range = scope.range(field(node, "StartRange"), field(node, "EndRange"))?;
                 scope.excluded.push(range);
+            }
+            "Policy" if fields::is_among(field(node, "Enabled"), "false") => {
+                return Err(LineIssue::left_out("the policy is disabled"));
             }
             "Lease" => return Err(LineIssue::left_out("the simulation assigns its own leases")),
             name if fields::is_among(name, LISTS) => self.children(node, options),

@@ -87,12 +87,24 @@ pub(super) fn is_typical(line: &str) -> bool {
     starts_with_any(line, &first) && line.contains([';', '{'])
         || line.starts_with("subnet ") && line.contains("netmask")
         || line.starts_with("lease ") && line.ends_with('{')
+        || is_of_ipv6(line) && line.contains([';', '{'])
+}
+
+fn is_of_ipv6(statement: &str) -> bool {
+    starts_with_any(statement, &["subnet6 ", "range6 ", "preferred-lifetime ", "option dhcp6."])
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
     let all = statements(text);
     if all.iter().any(dhcp_leases::begins_lease) {
         return dhcp_leases::read(&all, export);
+    }
+    let texts = || all.iter().map(|it| it.text.trim());
+    if texts().any(is_of_ipv6)
+        && !texts().any(|it| it.starts_with("subnet ") || it.contains("netbios"))
+    {
+        export.format = "dhcpd6.conf";
+        return export.warn_on_file(LineIssue::left_out("DHCPv6 does not assign WINS servers"));
     }
     let mut conf = DhcpdConf {
         ahead: all.into_iter(),

@@ -5,7 +5,7 @@
 use super::fields::{address, contains_any, dns_name, is_among, is_prompt};
 use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::table::rows;
-use super::zone::{ZoneParser, guess_zone_name, is_reverse};
+use super::zone::{UNUSED_TYPE, ZoneParser, guess_zone_name, is_reverse};
 use crate::facts::{Export, ZoneFact};
 use winstorm_base::SortedMap;
 use winstorm_dns::CONTROLLERS;
@@ -147,9 +147,7 @@ fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResu
     let is_needed =
         is_among(kind, "a cname wins") || kind == "srv" && name.starts_with(CONTROLLERS);
     if !is_needed && (kind != "ns" || data.is_empty() || is_cut(data) || is_cut(name)) {
-        return Err(LineIssue::left_out(
-            "only A, CNAME, WINS and domain controller SRV records are imported",
-        ));
+        return Err(UNUSED_TYPE);
     }
     let owner = match name.trim_end_matches('.') {
         "@" => zone.name.clone(),

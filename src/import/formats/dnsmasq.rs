@@ -15,16 +15,6 @@ use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SortedMap, SortedSet};
 
-const OPTIONS: [(&str, u16); 8] = [
-    ("option:router", code::ROUTERS),
-    ("option:dns-server", code::DNS_SERVERS),
-    ("option:domain-name", code::DOMAIN),
-    ("option:netbios-ns", code::WINS_SERVERS),
-    ("option:netbios-nodetype", code::NODE_TYPE),
-    ("option:netbios-scope", code::NETBIOS_SCOPE),
-    ("option:lease-time", code::LEASE),
-    ("option:domain-search", code::SEARCH_LIST),
-];
 /// The address that means "the host running dnsmasq" in option values.
 const THIS_MACHINE: &str = "0.0.0.0";
 /// The maximum number of `domain` settings that apply to a range of addresses.
@@ -379,15 +369,14 @@ impl<'a> DnsmasqConf<'a> {
     ) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("no option is specified")?;
-        let named =
-            OPTIONS.iter().find(|(name, _)| is_among(parts[place], name)).map(|known| known.1);
+        let named = code::by_dnsmasq_name(parts[place]);
         let code = named.or(parts[place].parse().ok()).ok_or(LineIssue::IRRELEVANT)?;
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);
         let values =
             match parts[place + 1..] {
-                [hex] if hex.contains(':') && OPTIONS.iter().any(|it| it.1 == code) => {
+                [hex] if hex.contains(':') && code::DNSMASQ_NAMES.iter().any(|it| it.1 == code) => {
                     code::values_of_hex(code, hex)?
                 }
                 // A number may end in a letter that gives its width.

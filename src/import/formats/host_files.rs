@@ -25,8 +25,15 @@ impl Export {
     pub(super) fn set_host_file(&mut self, kind: HostFileKind, settings: HostSettings) {
         let mut folders = self.file.rsplit(['/', '\\']).skip(1);
         let folder = folders.find(|it| !is_among(it, SYSTEM_FOLDERS)).and_then(MachineRef::of);
-        self.host_file =
-            Some(HostFile { kind, stem: stem_of(&self.base_name()), folder, settings });
+        // The collector writes `COMPUTER.hosts`, where the name may contain any of `FILE_WORDS`.
+        let parts = self.file.rsplit(['/', '\\']).next().and_then(|it| it.split_once('.'));
+        let stem = match parts {
+            Some((name, "hosts" | "lmhosts")) if !name.contains(char::is_lowercase) => {
+                MachineRef::of(name)
+            }
+            _ => stem_of(&self.base_name()),
+        };
+        self.host_file = Some(HostFile { kind, stem, folder, settings });
     }
 }
 

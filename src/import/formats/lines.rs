@@ -73,6 +73,10 @@ impl LineIssue {
         LineIssue(ExportWarningKind::Warning, why)
     }
 
+    pub(super) const fn notice(why: &'static str) -> LineIssue {
+        LineIssue(ExportWarningKind::Notice, why)
+    }
+
     pub(super) const fn left_out(why: &'static str) -> LineIssue {
         LineIssue(ExportWarningKind::LeftOut, why)
     }
@@ -108,7 +112,8 @@ impl Export {
     /// Records a warning about `line`. The warning [quotes](safe_quote) the line only if the line was
     /// understood and concerns name resolution.
     pub(super) fn warn(&mut self, line: ExportLine, LineIssue(kind, why): LineIssue) {
-        let is_understood = matches!(kind, ExportWarningKind::Guessed | ExportWarningKind::Warning);
+        let is_understood =
+            !matches!(kind, ExportWarningKind::NotUnderstood | ExportWarningKind::LeftOut);
         let text = if is_understood { safe_quote(line.text) } else { String::new() };
         self.warnings.push(ExportWarning { at: self.cite(line), kind, why, text });
     }

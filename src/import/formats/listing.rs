@@ -10,6 +10,7 @@ use std::net::Ipv4Addr;
 
 /// The minimum width of a line that an 80-column console has wrapped, without trailing spaces.
 const WRAPPED_WIDTH: usize = 78;
+const FOREIGN_LINE: &str = "not a line of this command's output";
 
 /// A title or a heading, with the fields below it.
 pub(super) struct Block<'a> {
@@ -54,6 +55,8 @@ pub(super) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
     let raw = Vec::from_iter(text.lines());
     let mut blocks: Vec<Block> = Vec::new();
     let (mut field_indent, mut wraps_at) = (0, 0);
+    // Whether the lines follow the prompt of another command, whose fields belong to no adapter.
+    let mut is_other_output = false;
     let mut all = lines(text).peekable();
     while let Some(line) = all.next() {
         let whole = raw[line.number as usize - 1].trim_end();
@@ -66,8 +69,13 @@ pub(super) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
         let begin = |kind, blocks: &mut Vec<Block<'a>>| {
             blocks.push(Block { kind, line, fields: Vec::new() });
         };
-        if is_prompt(line.text) || !is_wrapped && !lower.contains(char::is_alphanumeric) {
+        is_other_output &= !lower.contains(". .") && !is_heading(&lower) && !is_title(&lower);
+        if is_prompt(line.text) {
+            is_other_output = !contains_any(&lower, &["ipconfig", "netsh"]);
+        } else if !is_wrapped && !lower.contains(char::is_alphanumeric) {
             continue;
+        } else if is_other_output {
+            export.warn(line, FOREIGN_LINE.into());
         } else if let Some((label, value)) = split_field(&lower, indent >= field_indent) {
             if blocks.is_empty() {
                 begin(BlockKind::Untitled, &mut blocks);
@@ -77,7 +85,7 @@ pub(super) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
             field_indent = indent;
         } else if is_heading(&lower) {
             begin(BlockKind::Heading, &mut blocks);
-        } else if lower.contains("windows") && lower.contains("ip") {
+        } else if is_title(&lower) {
             begin(BlockKind::Title, &mut blocks);
         } else if let Some(field) = blocks.last_mut().and_then(|it| it.fields.last_mut())
             && (is_wrapped || indent > field_indent || is_value)
@@ -89,7 +97,7 @@ pub(super) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
         } else if wraps_at > 0 && all.next_if(|next| next.text.ends_with(':')).is_some() {
             begin(BlockKind::Heading, &mut blocks);
         } else if !contains_any(&lower, &["microsoft", "ipconfig", "netsh "]) {
-            export.warn(line, "not a line of this command's output".into());
+            export.warn(line, FOREIGN_LINE.into());
         }
     }
     blocks
@@ -99,6 +107,9 @@ pub(super) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
 /// the previous field.
 fn split_field(line: &str, is_level: bool) -> Option<(&str, &str)> {
     let (label, value) = line.split_once(':')?;
+    // Finnish joins an ending to an abbreviation with a colon, as in "TCP/IP:n".
+    let dotted = line.split_once(". :").filter(|_| value.starts_with(char::is_alphabetic));
+    let (label, value) = dotted.map_or((label, value), |it| (&line[..=it.0.len()], it.1));
     let has_dots = label.trim_end().ends_with('.');
     // A label that is too long for dots differs from a heading only in its words and indentation.
     let is_field = match value {
@@ -106,6 +117,10 @@ fn split_field(line: &str, is_level: bool) -> Option<(&str, &str)> {
         _ => value.starts_with(' '),
     };
     (has_dots || is_field).then(|| (label.trim_end_matches(['.', ' ']), value.trim()))
+}
+
+fn is_title(line: &str) -> bool {
+    line.contains("windows") && line.contains("ip")
 }
 
 /// Returns `true` for `Ethernet adapter LAN:` and `Configuration for interface "LAN"`.

@@ -27,8 +27,11 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let of_windows = lines(text).filter(is_entry).any(|line| contains_any(line.text, &KEYWORDS));
     let name = export.base_name();
     let is_hosts = name.contains("hosts") || !of_windows && lines(text).any(is_typical_of_hosts);
-    if is_hosts && !name.contains("lmhosts") {
+    if is_hosts && !name.contains("lmhosts") || name.ends_with(".hosts") {
         return host_files::read_hosts(text, export);
+    } else if !of_windows && !name.contains("lmhosts") && lines(text).any(may_hold_password) {
+        export.format = Export::UNKNOWN;
+        return;
     }
     export.set_host_file(HostFileKind::Lmhosts, HostSettings::default());
     export.each_line(text, &[], |line, export| {
@@ -50,6 +53,18 @@ fn is_typical_of_hosts(line: ExportLine) -> bool {
         || is_typical(line.text) && words.any(|name| name == "localhost" || name.contains('.'))
 }
 
+/// Returns `true` if the words after the address are unlike a computer name: there are several, or
+/// they mix cases and digits, or they contain symbols. Lists of passwords have such lines.
+fn may_hold_password(line: ExportLine) -> bool {
+    let words = Vec::from_iter(before_comment(line.text, '#').split_whitespace());
+    let [_, name, rest @ ..] = &words[..] else { return false };
+    let is_mixed = [char::is_uppercase, char::is_lowercase, char::is_numeric]
+        .iter()
+        .all(|it| name.contains(it));
+    let has_symbol = name.contains(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
+    is_typical(line.text) && !name.starts_with('"') && (!rest.is_empty() || is_mixed || has_symbol)
+}
+
 fn parsed(line: &str, page: CodePage) -> Option<Result<LmhostsLine, LmhostsSkip>> {
     Some(read_lines(line.as_bytes(), page).ok()?.pop()?.1)
 }
@@ -64,7 +79,7 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult 
         let mut kept: Vec<&str> = words.by_ref().take(2).collect();
         kept.extend(words.skip_while(|word| !word.starts_with('#')));
         read = parsed(&kept.join(" "), export.code_page);
-        export.warn(line, LineIssue::warning("only the first word is used as the name"));
+        export.warn(line, LineIssue::notice("only the first word is used as the name"));
     }
     let mut mapping = match read {
         None | Some(Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate)) => return Ok(()),

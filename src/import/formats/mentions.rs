@@ -10,7 +10,8 @@ pub(super) fn mentions_wins(text: &str) -> bool {
     let text = text.to_lowercase();
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"./+".contains(c));
     let words = Vec::from_iter(words.filter(|it| (1..=WORD_LEN_MAX).contains(&it.len())));
-    let unrelated = ["twins", "darwins", "winsock", "winspool", "winstorm", "winsxs", "winscp"];
+    let unrelated =
+        ["twins", "darwins", "winsock", "winspool", "winstorm", "winsxs", "winscp", "winsize"];
     let is_wins =
         |word: &&str| contains_any(word, &["wins", "nbns"]) && !contains_any(word, &unrelated);
     let is_option = |word: &&str| word.ends_with("code") || word.contains("opt");

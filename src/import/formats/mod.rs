@@ -43,6 +43,7 @@ mod smb_conf;
 mod smb_server;
 mod table;
 mod tdb;
+mod terminal;
 mod translations;
 mod udhcpd;
 mod unknown;

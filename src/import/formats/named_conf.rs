@@ -35,7 +35,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         software: Some("bind"),
         ..Default::default()
     });
-    export.warn_on_file(LineIssue::warning(
+    export.warn_on_file(LineIssue::notice(
         "named.conf shows only that the DNS server is BIND; import its zone files as well",
     ));
     let mut is_in_comment = false;

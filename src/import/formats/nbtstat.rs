@@ -124,7 +124,7 @@ fn add_computer(sections: &[Section], export: &mut Export) {
                 if resolved.1 == 0 {
                     let why = "WINS has resolved no name for this computer since it started, but \
                                may do so later";
-                    export.warn(resolved.0, LineIssue::warning(why));
+                    export.warn(resolved.0, LineIssue::notice(why));
                 }
             }
             _ => export.warn(counters[0].0, "expected four counters".into()),

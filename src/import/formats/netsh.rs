@@ -49,9 +49,16 @@ struct NetshContext {
 
 pub(super) fn is_typical(line: &str) -> bool {
     let line = without_prompt(line);
-    // `smb.conf` and `ipconfig` output contain the same words, so exclude their forms.
+    // `smb.conf`, `ipconfig` and the configurations of switches contain the same words.
+    let is_context = |rest: &str| {
+        let mut words = rest.split_whitespace();
+        let is_command = |word: &str| is_among(word, VERBS) || is_among(word, "scope v4");
+        let is_server = |word: &str| word.starts_with('\\') || fields::address(word).is_ok();
+        words.next().is_some_and(|it| is_server(it) || is_command(it))
+            || words.next().is_some_and(is_command)
+    };
     let rest = line.strip_prefix("wins server").or(line.strip_prefix("dhcp server"));
-    rest.is_some_and(|rest| !rest.trim_start().starts_with(['=', '.', ':']))
+    rest.is_some_and(is_context)
         || starts_with_any(line, &TYPICAL) && !line.trim_matches('*').is_empty()
         || at_bracket(line).is_some_and(|(name, ..)| !name.ends_with(['\t', ',', ';', '"']))
         || finds_no_service(line)

@@ -3,7 +3,7 @@
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any};
 use super::lines::{ExportLine, LineIssue, LineResult};
-use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::facts::{Citation, DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::net::Ipv4Addr;
 
 /// The objects of `add` and `set` commands in a `netsh dhcp` dump that are ignored because they do
@@ -50,11 +50,11 @@ pub(super) fn command(
         ("add reservedip", [reserved, _, rest @ ..]) => {
             server.reserve(at, address(reserved)?, rest.first().unwrap_or(&""));
         }
-        ("set optionvalue", _) => option(arguments, options_of(server, scope)?)?,
+        ("set optionvalue", _) => option(at, arguments, options_of(server, scope)?)?,
         ("set reservedoptionvalue", [reserved, rest @ ..]) => {
             let reserved = address(reserved)?;
             let known = server.reservations.iter_mut().rfind(|known| known.address == reserved);
-            option(rest, &mut known.ok_or("the file has no such reservation")?.options)?;
+            option(at, rest, &mut known.ok_or("the file has no such reservation")?.options)?;
         }
         ("set superscope", _) => return Err(super::dhcp_options::SHARED_NETWORK_SPLIT),
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
@@ -76,7 +76,7 @@ fn options_of(
 }
 
 /// Parses option arguments such as `44 IPADDRESS [user=..] [vendor=..] value..`.
-fn option(arguments: &[&str], options: &mut OptionFacts) -> LineResult {
+fn option(at: Citation, arguments: &[&str], options: &mut OptionFacts) -> LineResult {
     let (mut vendor, mut user, mut others) = ("", "", Vec::new());
     for &argument in arguments {
         match argument.split_once('=') {
@@ -88,7 +88,7 @@ fn option(arguments: &[&str], options: &mut OptionFacts) -> LineResult {
     let [code, _, values @ ..] = &others[..] else { return Err("the option has no value".into()) };
     match user {
         "" => options.set(vendor, number(code)?, values),
-        _ => OptionFacts::of_class(vendor, number(code)?, values),
+        _ => options.set_for_class(at, vendor, number(code)?, values),
     }
 }
 
@@ -99,6 +99,8 @@ pub(super) struct OptionOutputParser {
     vendor: String,
     is_of_users: bool,
     code: Option<u16>,
+    /// The number of the line that gives `code`.
+    code_line: u32,
     values: Vec<String>,
 }
 
@@ -122,7 +124,8 @@ impl OptionOutputParser {
         } else if starts_with_any(&lower, &["general option", "for user class"]) {
             self.is_of_users = lower.starts_with("for");
         } else if lower.starts_with("optionid") {
-            (self.code, self.values) = (number(value).ok(), Vec::new());
+            (self.code, self.code_line, self.values) =
+                (number(value).ok(), line.number, Vec::new());
         } else if lower.starts_with("option element value") && self.values.len() < VALUES_MAX {
             self.values.push(value.to_string());
             return Some(self.keep(line, machine, self.scope.or(scope), export));
@@ -141,17 +144,20 @@ impl OptionOutputParser {
     ) -> LineResult {
         let code = self.code.ok_or("the value is not preceded by an OptionId")?;
         let values: Vec<&str> = self.values.iter().map(String::as_str).collect();
-        if self.is_of_users {
-            return OptionFacts::of_class(&self.vendor, code, &values);
-        }
         let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
         if let Some(new) = scope.filter(|&scope| server.scope_of(scope).is_err()) {
             let bits = (32 - u32::from(new).trailing_zeros()).max(24);
-            server.add_scope(at, fields::subnet(new, &bits.to_string())?)?;
+            server.add_scope(at.clone(), fields::subnet(new, &bits.to_string())?)?;
             let why = "the subnet mask of the scope is not shown; assumed /24, or a longer prefix if \
                  the address needs it";
             export.warn(line, LineIssue::guessed(why));
         }
-        options_of(export.dhcp_server(line, machine)?, scope)?.set(&self.vendor, code, &values)
+        let options = options_of(export.dhcp_server(line, machine)?, scope)?;
+        if !self.is_of_users {
+            return options.set(&self.vendor, code, &values);
+        }
+        // Each further value of a list replaces the shorter list.
+        options.alternatives.pop_if(|it| it.at.line >= self.code_line);
+        options.set_for_class(at, &self.vendor, code, &values)
     }
 }

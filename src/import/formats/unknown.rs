@@ -3,6 +3,7 @@
 use super::detect::{FormatError, decompressed, read};
 use super::lines::lines;
 use super::mentions::mentions_wins;
+use super::terminal::unify_encoding;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
 use crate::model::comma_list;
 use std::net::Ipv4Addr;
@@ -25,6 +26,7 @@ pub fn read_or_describe(name: &str, bytes: &[u8], code_page: CodePage) -> Export
             return export;
         }
         let bytes = decompressed(bytes).unwrap_or_default();
+        let bytes = unify_encoding(&bytes, code_page);
         let text = decode_text(&bytes, code_page);
         for line in lines(&text).filter(|it| mentions_wins(it.text)).take(MENTIONS_MAX) {
             let words = line.text.split(|c: char| !c.is_ascii_digit() && c != '.');

@@ -34,7 +34,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         true => Ok(()),
         false => read_record(line, written, export),
     });
-    export.warn_on_file(LineIssue::warning(
+    export.warn_on_file(LineIssue::notice(
         "wins.dat has no scopes and lists released names as active, so some computers may no \
          longer exist",
     ));
@@ -56,14 +56,12 @@ fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResul
         number_in(flags.trim_end_matches(['R', 'S']), 16).map_err(|_| "flags are missing")?;
     let (name, suffix) = name.rsplit_once('#').unwrap_or((name, "00"));
     if name.trim_end().chars().count() > 15 {
-        return Err(LineIssue::warning(
-            "skipped, as in nmbd: the name has more than 15 characters",
-        ));
+        return Err(LineIssue::notice("skipped, as in nmbd: the name has more than 15 characters"));
     }
     let name = fields::name_in_capitals(export.code_page, name, Suffix(number_in(suffix, 16)?))?;
     let (expiry, addresses) = (number(expiry)?, fields::addresses(addresses)?);
     if expiry != 0 && expiry < written {
-        return Err(LineIssue::warning(
+        return Err(LineIssue::notice(
             "skipped, as in nmbd: the record expired long before the other records",
         ));
     }

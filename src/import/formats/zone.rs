@@ -222,12 +222,12 @@ impl ZoneParser {
             ("wins" | "type65281", _) if is_top => {
                 let record = parse_wins_record(at, data);
                 zone.wins = Some(record.ok_or("the WINS record has no usable servers")?);
-                return Err(LineIssue::warning(
+                return Err(LineIssue::notice(
                     "this zone looks up missing names in WINS, so DNS clients also depend on WINS",
                 ));
             }
             ("wins", _) => {
-                return Err(LineIssue::warning("a WINS record takes effect only at the zone root"));
+                return Err(LineIssue::notice("a WINS record takes effect only at the zone root"));
             }
             _ => return Err("unknown zone file record".into()),
         }

@@ -14,25 +14,35 @@ impl ImportedNetwork {
         let reserved = facts().flat_map(|it| &it.reservations).filter(|it| is_usable(it.address));
         let reserved =
             SortedMap::from_iter(reserved.filter_map(|it| Some((it.name.clone()?, it.address))));
+        let files = exports.iter().filter_map(|it| it.host_file.as_ref());
+        let entries = files.flat_map(|it| &it.settings.hosts).filter(|it| is_usable(it.0));
+        let listed = entries.rev().filter_map(|it| Some((MachineRef::of(&it.1)?.name()?, it.0)));
+        let listed = SortedMap::from_iter(listed);
         for mut fact in facts().cloned() {
-            self.resolve_stand_ins(&mut fact, &reserved);
+            self.resolve_stand_ins(&mut fact, &reserved, &listed);
             fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
             self.dhcp_facts.push(fact);
         }
     }
 
     /// Replaces the stand-in addresses in `fact`. A WINS or DNS server whose name no source resolves
-    /// becomes a host of unknown address. `reserved` maps host names to their reserved addresses.
+    /// becomes a host of unknown address. `reserved` maps host names to their reserved addresses,
+    /// and `listed` to their addresses in hosts files, which are the last resort.
     fn resolve_stand_ins(
         &mut self,
         fact: &mut DhcpServerFact,
         reserved: &SortedMap<String, Ipv4Addr>,
+        listed: &SortedMap<String, Ipv4Addr>,
     ) {
         let names = SortedMap::from_iter(std::mem::take(&mut fact.stand_ins));
         let mut resolved = SortedMap::new();
         for (stand_in, name) in &names {
             let found = name.iter().flat_map(|it| self.resolve_host_name(it, reserved));
-            resolved.insert(*stand_in, Vec::from_iter(found));
+            let mut found = Vec::from_iter(found);
+            if found.is_empty() {
+                found.extend(name.as_ref().and_then(|it| listed.get(&MachineRef::of(it)?.name()?)));
+            }
+            resolved.insert(*stand_in, found);
         }
         for host in &mut fact.reservations {
             match resolved.get(&host.address).map(|it| it.first()) {

@@ -80,6 +80,20 @@ impl ImportedNetwork {
         }
     }
 
+    /// Returns the known host to which an `smb.conf` was assigned because of its path alone.
+    pub(super) fn host_named_by_path(&self, export: &Export) -> Option<Ipv4Addr> {
+        let file = export.host_file.as_ref().filter(|_| export.is_unidentified_smb_conf())?;
+        let mut hints =
+            [&file.stem, &file.folder].into_iter().flatten().filter_map(|it| match it {
+                MachineRef::Name(name) => self.address_of(name),
+                MachineRef::Address(address) => Some(self.primary_address(*address)),
+            });
+        hints.find(|address| {
+            let host = self.machines.get(address);
+            host.is_some_and(|it| it.files.get(&HostFileKind::SmbConf) == Some(&export.file))
+        })
+    }
+
     /// Returns the primary address of the host that `machine` refers to, if a source shows it.
     fn known_host(&mut self, machine: &MachineRef) -> Option<Ipv4Addr> {
         let address = match machine {

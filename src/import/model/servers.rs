@@ -26,8 +26,13 @@ impl ImportedNetwork {
             candidates.insert(0, home);
         }
         let mut configured = SortedSet::new();
-        for fact in facts() {
-            let server = self.identify_server(fact, &candidates, &configured);
+        for (export, fact) in
+            exports.iter().flat_map(|it| it.servers.iter().map(move |fact| (it, fact)))
+        {
+            let server = match self.host_named_by_path(export) {
+                Some(address) => address,
+                None => self.identify_server(fact, &candidates, &configured),
+            };
             self.configure(server, fact);
             configured.extend((!fact.partners.is_empty() && fact.at.line > 0).then_some(server));
         }

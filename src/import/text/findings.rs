@@ -2,7 +2,7 @@
 
 use super::plans::fits_microsoft_dns;
 use crate::audit::{UNDERSCORE_ADVICE, fits_dns};
-use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Notice, Warning};
 use crate::facts::{Export, ExportWarning, NOT_RELEVANT};
 use crate::model::{Findings, ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
@@ -42,7 +42,11 @@ impl ImportedNetwork {
             list("Contradictions", true, conflicts.iter().cloned().collect()),
             list("Files not read", true, unread_files(exports)),
             list("Not understood", true, by_reason(warnings(NotUnderstood))),
-            list("Warnings", true, [notes.to_vec(), by_reason(warnings(Warning))].concat()),
+            list(
+                "Warnings",
+                true,
+                [notes.to_vec(), by_reason(warnings(Warning).chain(warnings(Notice)))].concat(),
+            ),
             list("Guessed", true, [guesses.clone(), by_reason(warnings(Guessed))].concat()),
             list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
             FindingList { count, ..list("Records that differ", false, differing.collect()) },
@@ -140,6 +144,13 @@ fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<Strin
             format!("{file}: {why}: {}", pluralize(all.len() as u64, "line"))
         }
         [one] => one_line(one),
+        // Unread lines are never quoted, so this text names the computer that the line concerns.
+        _ if all.iter().all(|it| it.kind == NotUnderstood && !it.text.is_empty()) => {
+            format!(
+                "{file}: {why}: {}",
+                bounded_list(&Vec::from_iter(all.iter().map(|it| &it.text)))
+            )
+        }
         _ => format!("{file}: {why}: {}", line_numbers(all.into_iter())),
     });
     together.collect()

@@ -128,10 +128,7 @@ impl TrafficDigest {
             self.unread.add(UnreadReason::BrokenFile, 0, place);
         }
         if reading.has_jump {
-            self.remark(
-                "jumps of more than a week in the timestamps do not count toward the duration",
-                name,
-            );
+            self.remark(SeenRemark::TIME_JUMP, name);
         }
         if !reading.has_name_service {
             self.remark(

@@ -49,6 +49,18 @@ pub struct SeenRemark {
     pub subjects: String,
 }
 
+impl SeenRemark {
+    /// The text for a file that repeats another.
+    pub const DUPLICATE: &str = "counted once, because another file has the same packets";
+    pub(super) const TIME_JUMP: &str =
+        "jumps of more than a week in the timestamps do not count toward the duration";
+
+    /// Returns `true` if the remark leaves no doubt about what the captures show.
+    pub(crate) fn is_harmless(&self) -> bool {
+        [Self::DUPLICATE, Self::TIME_JUMP].contains(&self.text)
+    }
+}
+
 /// A capture or recording file.
 #[derive(Clone, Default, Debug)]
 pub struct SeenFile {

@@ -43,7 +43,9 @@ fn word() -> impl Strategy<Value = String> {
 }
 
 fn name() -> impl Strategy<Value = NetbiosName> {
-    let bytes = prop_oneof![6 => word().prop_map(String::into_bytes), 1 => vec(any::<u8>(), 1..16)];
+    // Replication takes a name that begins with 0x1B for a swapped `<1B>` name, and changes it.
+    let odd = vec(any::<u8>(), 1..16).prop_filter("begins with 0x1B", |it| it[0] != 0x1B);
+    let bytes = prop_oneof![6 => word().prop_map(String::into_bytes), 1 => odd];
     (bytes, select(&[0, 0, 0x20, 0x20, 3, 0x1B, 0x1C, 0x1D, 0x1E, 0x87][..])).prop_map(
         |(bytes, suffix)| {
             NetbiosName::from_bytes(std::array::from_fn(|at| *bytes.get(at).unwrap_or(&b' ')))

@@ -2,7 +2,9 @@
 //!
 //! Sources: Cisco's "IP Addressing: DHCP Configuration Guide" and "ASA Series Command Reference".
 
-use super::router::{Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, network};
+use super::router::{
+    Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network,
+};
 use super::sections::{Section, by_name, of_kind};
 use crate::facts::{Export, OptionFacts};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
@@ -41,11 +43,15 @@ pub(in crate::formats) fn is_typical_of_asa(line: &str) -> bool {
 }
 
 pub(in crate::formats) fn read_ios(text: &str, export: &mut Export) {
-    read(text, export, "cisco-ios");
+    each_device(text, export, is_host_name, |text, export| read(text, export, "cisco-ios"));
 }
 
 pub(in crate::formats) fn read_asa(text: &str, export: &mut Export) {
-    read(text, export, "cisco-asa");
+    each_device(text, export, is_host_name, |text, export| read(text, export, "cisco-asa"));
+}
+
+fn is_host_name(line: &str) -> bool {
+    line.starts_with("hostname ")
 }
 
 /// Reads the commands of both systems, which do not conflict.
@@ -82,7 +88,18 @@ fn read(text: &str, export: &mut Export, software: &'static str) {
 fn sections(text: &str) -> Vec<Section<'_>> {
     let (mut all, mut places) = (vec![Section::default()], SortedMap::new());
     let (mut current, mut is_indented, mut aliases) = (0, false, SortedMap::new());
+    let delimiters = lines(text).filter(|it| it.text.contains("^C") || it.text.contains('\x03'));
+    let last_delimiter = delimiters.last().map(|it| it.number);
+    let mut is_in_banner = false;
     for line in lines(text) {
+        // IOS prints the text of a banner between two `^C`.
+        let is_banner = is_in_banner || line.text.starts_with("banner ");
+        if is_banner && line.text.replace("^C", "\x03").matches('\x03').count() == 1 {
+            is_in_banner = !is_in_banner && Some(line.number) < last_delimiter;
+        }
+        if is_banner {
+            continue;
+        }
         // A terminal log has the pager's prompt in front of a line, whose indentation is then lost.
         let paged = line.text.split_once("--More--").or(line.text.split_once("<--- More --->"));
         let command = paged.map_or(line.text, |it| it.1).replace('\x08', " ");

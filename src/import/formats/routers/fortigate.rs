@@ -2,7 +2,9 @@
 //!
 //! Source: Fortinet's "FortiOS CLI Reference".
 
-use super::router::{Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, network, range};
+use super::router::{
+    Pool, RANGES_MAX, Range, Router, SEPARATE_ROUTING, TRUNCATED, each_device, network, range,
+};
 use super::sections::{Section, of_kind, shell_words};
 use crate::facts::{Export, OptionFacts};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
@@ -20,6 +22,10 @@ pub(in crate::formats) fn is_typical(line: &str) -> bool {
 }
 
 pub(in crate::formats) fn read(text: &str, export: &mut Export) {
+    each_device(text, export, |line| line.starts_with("#config-version="), read_device);
+}
+
+fn read_device(text: &str, export: &mut Export) {
     let (all, domains) = sections(text, export);
     let with_domain = |kinds: &'static [&str]| {
         let all = all.iter().zip(domains.iter().map(String::as_str));

@@ -2,7 +2,7 @@
 //!
 //! Source: the pages "DHCP", "IP Pools", "PPP AAA" and "DNS" of MikroTik's RouterOS manual.
 
-use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, network, range};
+use super::router::{Pool, RANGES_MAX, Range, Router, TRUNCATED, each_device, network, range};
 use super::sections::{Section, by_name, of_kind, shell_words};
 use crate::facts::{Export, OptionFacts};
 use crate::formats::dhcp_options::{DNS_SERVERS, DOMAIN, LEASE, ROUTERS, WINS_SERVERS};
@@ -30,6 +30,11 @@ pub(in crate::formats) fn is_typical(line: &str) -> bool {
 }
 
 pub(in crate::formats) fn read(text: &str, export: &mut Export) {
+    let is_first = |line: &str| line.starts_with('#') && line.contains(" by RouterOS ");
+    each_device(text, export, is_first, read_device);
+}
+
+fn read_device(text: &str, export: &mut Export) {
     let all = sections(text, export);
     let enabled = |kind| of_kind(&all, kind).filter(|it| it.text("disabled") != "yes");
     let name = enabled("system identity").last().map_or("", |it| &it.name);

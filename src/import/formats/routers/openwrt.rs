@@ -8,24 +8,12 @@
 use super::router::{Pool, RANGES_MAX, Router, own_options, unplaced_subnet};
 use super::sections::{Section, by_name, of_kind, shell_words};
 use crate::facts::{Export, OptionFacts, ScopeKind};
-use crate::formats::dhcp_options::{
-    DNS_SERVERS, DOMAIN, LEASE, NETBIOS_SCOPE, NODE_TYPE, ROUTERS, SEARCH_LIST, WINS_SERVERS,
-};
+use crate::formats::dhcp_options::{DOMAIN, LEASE, WINS_SERVERS, by_dnsmasq_name};
 use crate::formats::fields::{contains_any, is_among, number, starts_with_any};
 use crate::formats::lines::{LineIssue, lines};
 use crate::formats::mentions::mentions_wins;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
-
-const OPTION_NAMES: [(&str, u16); 7] = [
-    ("option:router", ROUTERS),
-    ("option:dns-server", DNS_SERVERS),
-    ("option:domain-name", DOMAIN),
-    ("option:netbios-ns", WINS_SERVERS),
-    ("option:netbios-nodetype", NODE_TYPE),
-    ("option:netbios-scope", NETBIOS_SCOPE),
-    ("option:domain-search", SEARCH_LIST),
-];
 
 pub(in crate::formats) fn is_typical(line: &str) -> bool {
     let mut words = line.split_whitespace();
@@ -144,7 +132,7 @@ fn options(router: &mut Router, section: &Section, own: Option<Ipv4Addr>) -> Opt
             let mut parts = option.split(',').filter(|it| !it.is_empty());
             let first = parts.next().unwrap_or_default();
             let values = parts.map(|it| if it == "0.0.0.0" { own.as_deref() } else { Some(it) });
-            let named = OPTION_NAMES.iter().find(|it| it.0 == first).map(|it| it.1);
+            let named = by_dnsmasq_name(first);
             let issue = match (named.or(first.parse().ok()), values.collect::<Option<Vec<_>>>()) {
                 (Some(code), Some(values)) => {
                     // A later line replaces an earlier one.

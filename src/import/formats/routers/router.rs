@@ -4,11 +4,10 @@ use super::sections::Section;
 use crate::facts::{
     DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind, ZoneFact,
 };
-use crate::formats::dhcp_options::{DNS_SERVERS, LEASE, NODE_TYPE, VENDOR_OPTIONS, WINS_SERVERS};
+use crate::formats::dhcp_options::values_of_hex;
 use crate::formats::fields::{self, address, is_among};
 use crate::formats::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::formats::mentions::mentions_wins;
-use data_encoding::HEXLOWER_PERMISSIVE;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
 use winstorm_wire::is_host_address;
@@ -17,11 +16,13 @@ use winstorm_wire::is_host_address;
 const LAN_BITS_MAX: u8 = 29;
 /// The maximum number of address ranges that are kept for one pool.
 pub(super) const RANGES_MAX: usize = 256;
+/// The maximum number of devices that are read from one file.
+const DEVICES_MAX: usize = 200;
 /// The first words of settings that may mention WINS without configuring it: free text, packet
 /// filters, credentials and negations.
 const UNRELATED_KEYS: &str = "description descr remark comment comments banner name hostname \
     permit deny access-list port-object service-object service member object object-group \
-    network-object password secret enable snmp-server no";
+    network-object username password secret enable snmp-server no";
 
 pub(super) const TRUNCATED: &str = "the configuration has no end; the file may be truncated";
 pub(super) const SEPARATE_ROUTING: LineIssue =
@@ -112,17 +113,7 @@ impl<'e> Router<'e> {
         code: u16,
         hex: &str,
     ) {
-        let digits = hex.trim_start_matches("0x").replace(['.', ':', ' '], "");
-        let bytes = HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).unwrap_or_default();
-        let values = match (code, bytes.as_chunks::<4>(), &bytes[..]) {
-            (WINS_SERVERS | DNS_SERVERS, (all @ [_, ..], []), _) => {
-                all.iter().map(|&it| Ipv4Addr::from(it).to_string()).collect()
-            }
-            (NODE_TYPE, _, [byte]) => vec![byte.to_string()],
-            (WINS_SERVERS | DNS_SERVERS | NODE_TYPE | VENDOR_OPTIONS, ..) => vec![digits],
-            (LEASE, ..) => vec![format!("0x{digits}")],
-            _ => vec![String::from_utf8_lossy(&bytes).into()],
-        };
+        let values = values_of_hex(code, hex).unwrap_or_else(|_| vec![hex.into()]);
         self.add_option(options, line, code, &Vec::from_iter(values.iter().map(String::as_str)));
     }
 
@@ -253,6 +244,31 @@ impl<'e> Router<'e> {
             }
         }
     }
+}
+
+/// Calls `read` for each device in `text`, which may be the concatenation of several
+/// configurations. `is_first` recognizes a line that occurs once, before a device's settings.
+pub(super) fn each_device(
+    text: &str,
+    export: &mut Export,
+    is_first: fn(&str) -> bool,
+    read: impl Fn(&str, &mut Export),
+) {
+    let (mut part, mut has_first, mut count) = (String::new(), false, 1);
+    for (number, line) in text.split_inclusive('\n').enumerate() {
+        if is_first(line.trim_start_matches('\u{FEFF}')) && std::mem::replace(&mut has_first, true)
+        {
+            if count == DEVICES_MAX {
+                export.warn_on_file("the file describes too many devices; split it".into());
+                break;
+            }
+            read(&part, export);
+            // Empty lines take the place of the earlier devices, which preserves line numbers.
+            (part, count) = ("\n".repeat(number), count + 1);
+        }
+        part += line;
+    }
+    read(&part, export);
 }
 
 /// Returns the options of a router that names itself as gateway and DNS server.
