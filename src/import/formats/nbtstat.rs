@@ -41,7 +41,7 @@ pub(super) fn is_typical(line: &str) -> bool {
     split_row(line).is_some_and(|(name, _, rest)| name.len() <= 30 && !rest.contains('<'))
         || node_address(line).is_some()
         || is_title && line.split(' ').count() > 3
-        || line.contains(" by name server") && counter(line).is_some()
+        || contains_any(line, &[" by name server", " by broadcast"]) && counter(line).is_some()
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
@@ -126,7 +126,7 @@ fn add_computer(sections: &[Section], export: &mut Export) {
                 if resolved.1 == 0 {
                     let why = "WINS has resolved no name for this computer since it started, but \
                                may do so later";
-                    export.warn(resolved.0, LineIssue::warning(why));
+                    export.warn(resolved.0, LineIssue::notice(why));
                 }
             }
             _ => export.warn(counters[0].0, "expected four counters".into()),
