@@ -61,7 +61,8 @@ macro_rules! impl_anonymize {
 
 impl_anonymize! {
     Export {
-        file database_of records servers dhcp lmhosts host_file zones clients lookups answers warnings;
+        file folder database_of records servers dhcp lmhosts host_file zones clients lookups answers
+        warnings;
         database_software format code_page
     }
     Citation { file; line }
@@ -77,10 +78,10 @@ impl_anonymize! {
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
         at name addresses workgroup options search names preloaded;
-        is_samba is_windows by_dhcp is_proxy server_type profile uses_wins
+        is_samba is_windows shows_suffixes by_dhcp is_proxy server_type profile uses_wins
     }
     LookupFact { at client name; every asks_wins needs_wins is_unanswered dns_denied skips_dns is_for_dns }
-    HostFile { stem folder settings; kind }
+    HostFile { stem settings; kind }
     HostSettings { tags realm aliases name_servers search hosts; order smb_order }
     LmhostsMapping { name address keywords; exact }
     LmhostsKeywords { domain group; preload multihomed }

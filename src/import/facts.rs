@@ -23,6 +23,8 @@ pub struct Export {
     pub code_page: CodePage,
     /// The file name as the user gave it.
     pub file: Arc<str>,
+    /// The host that the file's folder suggests, such as `DESK1` for `desk1/etc/hosts`.
+    pub folder: Option<MachineRef>,
     /// The name of the detected format, such as "WINSDMP list".
     pub format: &'static str,
     /// The WINS server whose database `records` come from.
@@ -321,6 +323,8 @@ pub struct ClientFact {
     pub options: OptionFacts,
     /// The host's DNS suffix search list.
     pub search: Vec<String>,
+    /// Whether the source shows all of the host's DNS suffixes, so that none means none.
+    pub shows_suffixes: bool,
     /// Whether the host is known to be a WINS proxy.
     pub is_proxy: bool,
     /// The server type bits that the host announces to browsers (MS-BRWS 2.2.1).

@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-ZONE = "corp.example"
+ZONE, OTHER_ZONE = "corp.example", "lab.example"
 WINS, DNS = "10.77.1.10", "10.77.1.53"
 SUBNETS = [1, 2, 3]
 SERVERS = ["files", "erp", "archive", "nas", "oven", "label_printer"]
@@ -96,6 +96,13 @@ def smb_conf(name, *lines):
     return "[global]\n" + "".join(f"   {line}\n" for line in settings)
 
 
+def add_zone(server, zone, addresses, other_records=""):
+    server.files[f"/etc/bind/db.{zone}"] = (
+        f"$ORIGIN {zone}.\n$TTL 3600\n@ IN SOA dns hostmaster (\n  2026010100 ; serial\n  3600 600 86400 300 )\n"
+        f"@ IN NS dns\n{other_records}" + "".join(f"{name} IN A {to}\n" for name, to in addresses.items()))
+    server.files["/etc/bind/named.conf"] += f'zone "{zone}" {{ type primary; file "/etc/bind/db.{zone}"; }};\n'
+
+
 def generate(seed):
     """Returns the computers of a site by name."""
     rng, site = random.Random(seed), {}
@@ -117,12 +124,8 @@ def generate(seed):
     records = {name: site[name].address for name in ["files", "archive", "nas"] if rng.random() < 0.5}
     records.update({"dns": DNS, "web": "10.77.1.80", "erp": rng.choice(["10.77.1.81", site["erp"].address])})
     dns = add("dns", DNS, units=["named"])
-    dns.files[f"/etc/bind/db.{ZONE}"] = (
-        f"$ORIGIN {ZONE}.\n$TTL 3600\n@ IN SOA dns hostmaster (\n  2026010100 ; serial\n  3600 600 86400 300 )\n"
-        "@ IN NS dns\nintranet IN CNAME web\n" + "".join(f"{name} IN A {to}\n" for name, to in records.items()))
-    dns.files["/etc/bind/named.conf"] = (
-        'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };\n'
-        f'zone "{ZONE}" {{ type primary; file "/etc/bind/db.{ZONE}"; }};\n')
+    dns.files["/etc/bind/named.conf"] = 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };\n'
+    add_zone(dns, ZONE, records, "intranet IN CNAME web\n")
 
     leases = []
     for n, name in enumerate(CLIENTS):
@@ -142,6 +145,15 @@ def generate(seed):
             client.files["/etc/samba/lmhosts"] = f"{site['archive'].address} ARCHIVE#20\n"
         if rng.random() < 0.25:
             client.files["/etc/hosts"] += f"{site['oven'].address} oven\n"
+
+    # Half of the sites have a second zone, which some clients search first or instead of the first zone.
+    if rng.random() < 0.5:
+        add_zone(dns, OTHER_ZONE, {"dns": DNS, "oven": site["oven"].address,
+                                   "nas": rng.choice(["10.77.1.82", site["nas"].address])})
+        for name in CLIENTS:
+            if not site[name].is_leased and rng.random() < 0.4:
+                suffixes = rng.choice([OTHER_ZONE, f"{OTHER_ZONE} {ZONE}", f"{ZONE} {OTHER_ZONE}"])
+                site[name].files["/etc/resolv.conf"] = f"search {suffixes}\nnameserver {DNS}\n"
 
     gateway = add("gateway", "10.77.1.1", units=["dnsmasq"])
     gateway.files["/etc/dnsmasq.conf"] = "".join(

@@ -36,6 +36,11 @@ def look_up_all(site):
         site[client].run("net cache flush")
         return [((client, name), site[client].look_up(name)) for name in NAMES]
 
+    # A restarted nmbd does not answer until it has claimed its names again, which takes several seconds.
+    for name in SERVERS:
+        address = site[name].address
+        wait_until(f"nmbd on {name}", lambda: f"{address} {name}<20>" in site[name].run(
+            f"nmblookup -B {address.rsplit('.', 1)[0]}.255 '{name}#20'", check=False))
     with ThreadPoolExecutor(len(CLIENTS)) as pool:
         return dict(pair for pairs in pool.map(of, CLIENTS) for pair in pairs)
 

@@ -12,7 +12,7 @@ root=$(cd "$here/../.." && pwd)
 . "$root/tests/samba/lib.sh"
 
 [ "${WINSTORM_MUST_RUN:-}" = yes ] && skip() { die "$* (WINSTORM_MUST_RUN)"; }
-for tool in nmbd winbindd net named rndc dnsmasq udhcpc dumpcap nsenter python3; do
+for tool in nmbd nmblookup winbindd net named rndc dnsmasq udhcpc dumpcap nsenter python3; do
     command -v $tool >/dev/null || skip "$tool is not installed (Debian: samba winbind bind9 dnsmasq-base udhcpc tshark)"
 done
 compgen -G '/usr/lib/*/libnss_wins.so.2' >/dev/null || skip "libnss-winbind is not installed"

@@ -347,6 +347,10 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         HostProfile::W2k => DhcpProfile::w2k(),
         HostProfile::W2k3 => DhcpProfile::w2k3(),
         HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
+        // `software` does not change how the server behaves.
+        HostProfile::Samba if table.text("software").is_some_and(|it| it != "windows") => {
+            DhcpProfile::w2k3()
+        }
         other => {
             builder.report_error(entry.key_span, other.why_unsupported("DHCP server")?);
             return None;

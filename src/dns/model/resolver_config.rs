@@ -129,7 +129,8 @@ fn warn_unused_resolver_keys(
     if !has_lease && servers.is_empty() {
         warn(&SERVER_KEYS, "the host has no DNS server");
     }
-    if !has_lease && domain.is_none() && search.is_empty() && !profile.asks_bare_name {
+    // `search = []` states that the host has no suffix.
+    if !has_lease && domain.is_none() && table.get("search").is_none() && !profile.asks_bare_name {
         warn(&["servers"], "without `domain` or `search`, single-label names are not sent to DNS");
     }
     if !has_lease && domain.is_none() && profile.register {

@@ -10,8 +10,6 @@ pub struct HostFile {
     pub kind: HostFileKind,
     /// The host that the file name suggests, such as `SCAN` for `scan-resolv.conf`.
     pub stem: Option<MachineRef>,
-    /// The host that the folder suggests, such as `DESK1` for `desk1/etc/hosts`.
-    pub folder: Option<MachineRef>,
     pub settings: HostSettings,
 }
 

@@ -93,6 +93,9 @@ fn read_computer(rows: &[Row], client: &mut ClientFact) -> [LineResult; 4] {
             names.map(|names| client.search = names)
         }),
     ];
+    let columns = ["primarydnssuffix", "dnsdomain", "dnsdomainsuffixsearchorder"];
+    client.shows_suffixes =
+        columns.iter().all(|it| rows[0].cell(it).is_some_and(|it| it != LOST_LIST));
     client.is_proxy = rows[0].cell("enableproxy") == Some("1");
     outcomes
 }

@@ -180,6 +180,9 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     } else {
         read_text(bytes, &mut export)?;
     }
+    if export.host_file.is_some() || !export.dhcp.is_empty() {
+        export.folder = host_files::folder_of(name);
+    }
     export.warnings = winstorm_base::sorted_by_key(export.warnings, |warning| warning.at.line);
     Ok(export)
 }

@@ -11,8 +11,7 @@ use winstorm_base::unique_in_order;
 const FILE_WORDS: &str =
     "conf config cfg txt out output bak etc smb samba testparm hosts lmhosts nsswitch resolv";
 /// The folders in which operating systems keep these files.
-const SYSTEM_FOLDERS: &str =
-    "etc samba usr local lib run systemd resolve drivers system32 windows winnt c c$ c:";
+const SYSTEM_FOLDERS: &str = "etc samba dhcp kea dnsmasq.d usr local lib run systemd resolve drivers system32 windows winnt c c$ c:";
 /// The NSS modules that never resolve the single-label name of another host on the network.
 const LOCAL_MODULES: &str = "myhostname mymachines libvirt libvirt_guest gw_name mdns mdns4 mdns6";
 /// The NSS modules that report "unavailable" for a single-label name.
@@ -23,11 +22,14 @@ const NAME_SERVERS_MAX: usize = 3;
 impl Export {
     /// Records that the export is a configuration file of one host.
     pub(super) fn set_host_file(&mut self, kind: HostFileKind, settings: HostSettings) {
-        let mut folders = self.file.rsplit(['/', '\\']).skip(1);
-        let folder = folders.find(|it| !is_among(it, SYSTEM_FOLDERS)).and_then(MachineRef::of);
-        self.host_file =
-            Some(HostFile { kind, stem: stem_of(&self.base_name()), folder, settings });
+        self.host_file = Some(HostFile { kind, stem: stem_of(&self.base_name()), settings });
     }
+}
+
+/// Returns the host that the folder in `path` suggests.
+pub(super) fn folder_of(path: &str) -> Option<MachineRef> {
+    let mut folders = path.rsplit(['/', '\\']).skip(1);
+    folders.find(|it| !is_among(it, SYSTEM_FOLDERS)).and_then(MachineRef::of)
 }
 
 /// Returns what remains of a file name such as `smb.conf.nas-1` without its [`FILE_WORDS`].

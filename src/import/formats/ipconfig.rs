@@ -109,6 +109,8 @@ fn read_computer(blocks: &[Block], is_last: bool, export: &mut Export) {
         let field = block.fields.iter().find(|it| it.label.contains("dhcp"))?;
         Some((field.value(), adapter.by_dhcp.filter(|_| adapter.options.router.is_some())?))
     });
+    // Only the output of `/all` has general settings.
+    client.shows_suffixes = !general.is_empty();
     let mut has_node_type = false;
     for (place, field) in general.iter().enumerate() {
         let is_plain = !contains_any(&field.label, &KEYWORDS);

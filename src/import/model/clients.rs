@@ -29,7 +29,7 @@ const ACCENTED: [(&str, char); 8] = [
     ("üùúû", 'u'),
 ];
 /// Name of the placeholder host that clients look up when no source provides a name.
-pub(super) const PLACEHOLDER_SERVER: &str = "MADE-UP-SERVER";
+pub(crate) const PLACEHOLDER_SERVER: &str = "MADE-UP-SERVER";
 /// Identifiers that have another meaning in the scenario file and cannot name a host or subnet.
 const RESERVED_IDS: [&str; 10] = [
     "core",
@@ -99,10 +99,10 @@ impl ImportedNetwork {
             // Samba ignores the NetBIOS options of a lease, so its settings must be written out.
             let none = OptionFacts::default();
             let netbios = if host.profile == Some("samba") { &none } else { &lease };
-            self.configure_netbios(address, host, netbios);
+            let (serves, has_dhcp) = (servers.contains(&address), dhcp.contains(&address));
+            self.configure_netbios(address, host, netbios, serves);
             let realm = host.settings.realm.clone().filter(|it| self.zones.contains_key(it));
             self.configure_dns(host, &lease, realm.as_ref().or(zone.as_ref()));
-            let (serves, has_dhcp) = (servers.contains(&address), dhcp.contains(&address));
             self.choose_profile(address, host, serves, has_dhcp);
             self.configure_orders(host, &lease);
         }
@@ -131,7 +131,13 @@ impl ImportedNetwork {
         (by_dhcp && !contradicts_scope).then_some(&scope.options)
     }
 
-    fn configure_netbios(&self, address: Ipv4Addr, host: &mut ImportedHost, lease: &OptionFacts) {
+    fn configure_netbios(
+        &self,
+        address: Ipv4Addr,
+        host: &mut ImportedHost,
+        lease: &OptionFacts,
+        serves: bool,
+    ) {
         let (own, is_server) = (&mut host.options, self.servers.contains_key(&address));
         if is_server || host.owner.is_some() || host.queries_wins {
             own.netbios = None;
@@ -154,7 +160,8 @@ impl ImportedNetwork {
             seen.insert(0, owner);
             seen.truncate(SERVERS_MAX);
         }
-        let first = self.live_servers().next().filter(|_| is_placeholder);
+        // Nothing suggests that a DHCP or DNS server, which may be a router, is a client of WINS.
+        let first = self.live_servers().next().filter(|_| is_placeholder && (is_server || !serves));
         let likely = host.owner.or(is_server.then_some(address)).or(first);
         own.wins = manual_servers(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
         if is_guessed && own.wins.is_some() && !is_server {
@@ -186,7 +193,8 @@ impl ImportedNetwork {
         }
         own.domain.take_if(|it| Some(&*it) == lease.domain.as_ref());
         let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
-        if own.domain.is_none() && lease.domain.is_none() && host.search.is_empty() {
+        let has_suffix = own.domain.is_some() || lease.domain.is_some() || !host.search.is_empty();
+        if !has_suffix && !host.has_known_suffixes {
             own.domain = Some(zone.clone());
             host.guessed.insert("dns", "the DNS domain");
         }
@@ -205,10 +213,12 @@ impl ImportedNetwork {
     ) {
         let has_global_names =
             !self.global_names.is_empty() && self.dns_servers.first() == Some(&address);
+        let needs_windows =
+            has_dhcp && self.dhcp_software.get(&address).is_none_or(|it| *it == "windows");
         let can_serve = |it| {
             MODERN_SERVER_PROFILES.contains(&it)
                 || !has_global_names
-                    && (LEGACY_SERVER_PROFILES.contains(&it) || it == "samba" && !has_dhcp)
+                    && (LEGACY_SERVER_PROFILES.contains(&it) || it == "samba" && !needs_windows)
         };
         let (profile, why) = match host.profile {
             Some(known) if !serves || can_serve(known) => return,

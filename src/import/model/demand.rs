@@ -33,8 +33,11 @@ impl ImportedNetwork {
             if host.is_some_and(|it| it.has_netbios() && it.computer.is_none_or(is_other)) {
                 let intervals = LOOKUP_INTERVALS_MINS.map(SimDuration::from_mins).into_iter();
                 let nearest = intervals.min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
-                let application = self.must_bypass_dns(lookup).then_some("netbios");
-                let how = (nearest.expect("there are intervals to choose from"), application);
+                let applications = match self.must_bypass_dns(lookup) {
+                    true => (Some("netbios"), None),
+                    false => self.unix_applications(lookup),
+                };
+                let how = (nearest.expect("there are intervals to choose from"), applications);
                 by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
@@ -45,9 +48,17 @@ impl ImportedNetwork {
             names.push(name);
             gaps.extend(clients.into_values());
         }
-        let demands = alike.into_iter().map(|((hosts, (interval, application)), (names, gaps))| {
+        let demands = alike.into_iter().map(|((hosts, (interval, by)), (names, gaps))| {
+            let (application, other_application) = by;
             let observed_intervals = gaps.first().copied().zip(gaps.last().copied());
-            ImportedDemand { hosts, names, interval, application, observed_intervals }
+            ImportedDemand {
+                hosts,
+                names,
+                interval,
+                application,
+                other_application,
+                observed_intervals,
+            }
         });
         self.demands = sorted_by_key(demands, |it| std::cmp::Reverse(it.hosts.len()));
         let lacks_wins = self.live_servers().next().is_some()
@@ -108,6 +119,7 @@ impl ImportedNetwork {
                     names,
                     interval: LONGEST_INTERVAL,
                     application: by,
+                    other_application: None,
                     observed_intervals: None,
                 });
             }

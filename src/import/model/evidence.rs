@@ -5,7 +5,9 @@
 
 use super::clients::PLACEHOLDER_SERVER;
 use super::network::{ImportedName, ImportedNetwork, comma_list};
-use crate::facts::{Citation, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
+use crate::facts::{
+    Citation, ClientFact, Export, HostFileKind, LookupFact, NEVER_ANSWERED, OptionFacts,
+};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
@@ -62,7 +64,7 @@ impl ImportedNetwork {
     }
 
     /// Returns the record with which the scenario's DNS would answer `lookup`, if any.
-    fn dns_answer(&self, lookup: &LookupFact) -> Option<&ImportedName> {
+    pub(super) fn dns_answer(&self, lookup: &LookupFact) -> Option<&ImportedName> {
         let (client, label) = (self.primary_address(lookup.client), self.dns_label(&lookup.name));
         let machine = self.machines.get(&client).filter(|_| is_host_name(&lookup.name))?;
         let domain = self.options_at(client).domain;
@@ -179,8 +181,11 @@ impl ImportedNetwork {
         }
         let counted = |n: usize, what| (n > 0).then(|| pluralize(n as u64, what));
         let clients = SortedSet::from_iter(self.demands.iter().flat_map(|it| &it.hosts));
-        let without_files =
-            clients.iter().filter(|it| self.machines[**it].lmhosts.is_empty()).count();
+        // If a client's hosts file was imported without an LMHOSTS file, it probably has none.
+        let clients = clients.into_iter().map(|it| &self.machines[it]);
+        let without_files = clients
+            .filter(|it| it.lmhosts.is_empty() && !it.files.contains_key(&HostFileKind::Hosts))
+            .count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
         let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
         let guessed = SortedSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();

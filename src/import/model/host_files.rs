@@ -2,13 +2,15 @@
 //! which each host consults its name sources.
 //!
 //! A file belongs to the host whose `smb.conf` has the same stem or folder, or whose computer name
-//! is that stem or folder. Otherwise it belongs to the only Samba host, or to a placeholder client.
+//! is that stem or folder. If the sources have a folder for each computer, the files in one folder
+//! belong together. Any other file belongs to the only Samba host, or to a placeholder client.
 
 use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::zones::is_dns_name;
 use crate::facts::{
     ClientFact, Export, HostFile, HostFileKind, LookupFact, MachineRef, OptionFacts,
 };
+use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_wire::Suffix;
@@ -38,31 +40,43 @@ impl ImportedNetwork {
         let (confs, others): (Vec<_>, Vec<_>) =
             files.partition(|(_, file)| file.kind == HostFileKind::SmbConf);
         let mut in_folder: SortedMap<_, usize> = SortedMap::new();
-        confs.iter().for_each(|(_, file)| *in_folder.entry(&file.folder).or_default() += 1);
+        confs.iter().for_each(|(it, _)| *in_folder.entry(&it.folder).or_default() += 1);
         // A folder with the files of several hosts is not named after any of them.
-        let folder_of = |file: &HostFile| {
-            file.folder.clone().filter(|_| in_folder.get(&file.folder).is_none_or(|&n| n == 1))
+        let folder_of = |export: &Export| {
+            export.folder.clone().filter(|_| in_folder.get(&export.folder).is_none_or(|&n| n == 1))
         };
         let mut samba = SambaHosts::new();
+        let (own_folders, mut by_folder) = (computer_folders(exports), SortedMap::new());
         for &(export, file) in &confs {
-            let address = self.host_of_smb_conf(export, [file.stem.clone(), folder_of(file)]);
+            let address = self.host_of_smb_conf(export, [file.stem.clone(), folder_of(export)]);
             self.apply_host_file(address, export, file);
-            let (stem, folder) = (file.stem.as_ref(), file.folder.as_ref());
+            let (stem, folder) = (file.stem.as_ref(), export.folder.as_ref());
+            by_folder
+                .extend(folder.filter(|it| own_folders.contains_key(it)).map(|it| (it, address)));
             for key in [(stem, folder), (stem, None), (None, folder), (None, None)] {
                 samba.entry(key).or_default().insert(address);
             }
         }
         let all_samba = self.machines.iter().filter(|(_, it)| it.profile == Some("samba"));
         let all_samba = SortedSet::from_iter(all_samba.map(|it| *it.0));
+        for (&folder, &stem) in &own_folders {
+            if !by_folder.contains_key(folder) {
+                let known = stem.into_iter().chain([folder]).find_map(|it| self.known_host(it));
+                let address = known.unwrap_or_else(|| self.locate(stem.or(Some(folder)), "host"));
+                by_folder.insert(folder, address);
+            }
+        }
+        self.assign_dhcp_servers(exports, &by_folder);
         let mut placeholders = SortedMap::new();
         for (export, file) in others {
-            let (stem, folder) = (file.stem.as_ref(), file.folder.as_ref());
+            let (stem, folder) = (file.stem.as_ref(), export.folder.as_ref());
             let beside = |stem, folder| samba.get(&(stem, folder)).and_then(only);
             let known = match stem {
                 Some(_) => beside(stem, folder).or(beside(stem, None)),
                 None => folder.filter(|_| confs.len() > 1).and_then(|_| beside(None, folder)),
             };
-            let named = file.stem.clone().or_else(|| folder_of(file));
+            let named = file.stem.clone().or_else(|| folder_of(export));
+            let known = known.or(folder.and_then(|it| by_folder.get(it).copied()));
             let known = known.or_else(|| self.known_host(named.as_ref()?));
             // Only Windows has keywords such as `#PRE`.
             let is_of_windows = export.lmhosts.iter().any(|it| it.1.keywords != Default::default());
@@ -77,6 +91,20 @@ impl ImportedNetwork {
             if self.apply_host_file(address, export, file) && !is_certain {
                 self.report_unknown_host(address, export, file.kind);
             }
+        }
+    }
+
+    /// Assigns each DHCP configuration that names no server to the computer of its folder.
+    fn assign_dhcp_servers(
+        &mut self,
+        exports: &[Export],
+        hosts: &SortedMap<&MachineRef, Ipv4Addr>,
+    ) {
+        let files =
+            exports.iter().filter_map(|it| Some((&it.file, *hosts.get(it.folder.as_ref()?)?)));
+        let files = SortedMap::from_iter(files);
+        for fact in self.dhcp_facts.iter_mut().filter(|it| it.server.is_none()) {
+            fact.server = files.get(&fact.at.file).copied().map(MachineRef::Address);
         }
     }
 
@@ -160,6 +188,7 @@ impl ImportedNetwork {
                 host.profile = Some("samba");
                 if !new.name_servers.is_empty() {
                     host.options.dns = Some(new.name_servers.clone());
+                    host.has_known_suffixes = true;
                 }
                 if let Some(first) = new.search.first() {
                     (host.options.domain, host.search) = (Some(first.clone()), new.search);
@@ -240,6 +269,51 @@ impl ImportedNetwork {
         false
     }
 
+    /// Returns the kinds of program that can have made `lookup` on a host whose nsswitch.conf is
+    /// known: the likelier kind, unless it is the default for the name's suffix, and the other one.
+    ///
+    /// Samba's programs and nss_wins both ask WINS for suffix 20, and send the same DNS queries. A
+    /// program is ruled out if its order would not have led to the server that saw the lookup.
+    pub(super) fn unix_applications(
+        &self,
+        lookup: &LookupFact,
+    ) -> (Option<&'static str>, Option<&'static str>) {
+        let (host, name) = (&self.machines[&self.primary_address(lookup.client)], lookup.name);
+        let is_known = host.files.contains_key(&HostFileKind::Nsswitch) && is_host_name(&name);
+        let Some(order) = host.settings.order.as_ref().filter(|_| is_known && !lookup.is_for_dns)
+        else {
+            return (None, None);
+        };
+        let label = self.dns_label(&name);
+        let answers = |source: &str| match source {
+            "hosts" => host.settings.hosts.iter().any(|it| it.1 == label),
+            "lmhosts" => host.lmhosts.iter().any(|it| {
+                it.name.base() == name.base() && (!it.exact || it.name.suffix() == Suffix::SERVER)
+            }),
+            "dns" => self.dns_answer(lookup).is_some(),
+            // A query to WINS would have been seen.
+            "wins" | "netbios" => host.has_manual_wins_servers(),
+            _ => false,
+        };
+        let seen_by: &[&str] = if lookup.asks_wins { &["wins", "netbios"] } else { &["dns"] };
+        let reaches = |order: &[&str]| {
+            let last = order.iter().find(|it| seen_by.contains(it) || answers(it));
+            last.is_some_and(|it| seen_by.contains(it))
+        };
+        let smb_order = host.settings.smb_order.as_deref().unwrap_or(&USUAL_SMB_ORDER);
+        let smb_order = smb_order.iter().flat_map(|it| match *it {
+            "sockets" => &order[..],
+            _ => std::slice::from_ref(it),
+        });
+        let smb = ("smb", reaches(&Vec::from_iter(smb_order.copied())));
+        let sockets = ("sockets", reaches(order));
+        match if name.suffix() == Suffix::SERVER { (smb, sockets) } else { (sockets, smb) } {
+            (_, (_, false)) => (None, None),
+            ((_, true), (other, true)) => (None, Some(other)),
+            ((_, false), (other, true)) => (Some(other), None),
+        }
+    }
+
     /// Returns the WINS server that `own` is assumed to replicate with: `hub`, unless a client
     /// gives the two servers different tags. In that case it is the first server of `own`'s tag.
     pub(super) fn hub_within_tag(&self, own: Ipv4Addr, hub: Ipv4Addr) -> Ipv4Addr {
@@ -250,6 +324,35 @@ impl ImportedNetwork {
         let Some(tag) = tags.find(|tag| has(tag, own) && !has(tag, hub)) else { return hub };
         self.live_servers().find(|&it| has(tag, it)).unwrap_or(own)
     }
+}
+
+/// Returns the folders that hold the files of exactly one Unix computer, each with the name that
+/// these files suggest.
+///
+/// A folder that has all the sources may hold the files of any number of computers. It counts only
+/// if a file in it suggests the folder's name.
+fn computer_folders(exports: &[Export]) -> SortedMap<&MachineRef, Option<&MachineRef>> {
+    let mut folders: SortedMap<_, Vec<&HostFile>> = SortedMap::new();
+    for export in exports {
+        if let Some((folder, file)) = export.folder.as_ref().zip(export.host_file.as_ref()) {
+            folders.entry(folder).or_default().push(file);
+        }
+    }
+    let has_several = folders.len() > 1;
+    let own = folders.into_iter().filter_map(|(folder, files)| {
+        let kinds = SortedSet::from_iter(files.iter().map(|it| it.kind));
+        let stems = SortedSet::from_iter(files.iter().filter_map(|it| it.stem.as_ref()));
+        // A stem in the name of a file suggests that the folder is shared. The stem of a hosts file
+        // may come from its contents.
+        let is_shared = kinds.len() < files.len()
+            || files.iter().any(|it| {
+                it.kind != HostFileKind::Hosts && it.stem.as_ref().is_some_and(|it| it != folder)
+            });
+        let is_of_unix = kinds.iter().any(|it| *it <= HostFileKind::ResolvConf);
+        let is_own = stems.contains(&folder) || has_several && is_of_unix;
+        (is_own && !is_shared).then(|| (folder, stems.first().copied()))
+    });
+    own.collect()
 }
 
 fn only(hosts: &SortedSet<Ipv4Addr>) -> Option<Ipv4Addr> {

@@ -331,6 +331,7 @@ impl ImportedNetwork {
         machine.by_dhcp = machine.by_dhcp.or(client.by_dhcp);
         machine.profile = machine.profile.or(client.profile).or(client.is_samba.then_some("samba"));
         machine.is_proxy |= client.is_proxy;
+        machine.has_known_suffixes |= client.shows_suffixes;
         machine.is_windows |= client.is_windows;
         machine.lmhosts.extend(&client.preloaded);
         if machine.search.is_empty() {

@@ -17,6 +17,7 @@ mod servers;
 mod subnets;
 mod zones;
 
+pub(super) use clients::PLACEHOLDER_SERVER;
 pub(super) use network::*;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
 pub(super) use zones::is_public_resolver;

@@ -78,6 +78,8 @@ pub(crate) struct ImportedHost {
     /// the setting's name. Each entry holds the value as text and the first source that states it.
     pub stated_settings: SortedMap<&'static str, (String, Citation)>,
     pub search: Vec<String>,
+    /// Whether a source shows all of the host's DNS suffixes, so that none must be guessed.
+    pub has_known_suffixes: bool,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
     pub is_proxy: bool,
@@ -146,6 +148,8 @@ pub(crate) struct ImportedDemand {
     /// The kind of application that performs the lookups, or `None` to use the default application
     /// for each name's suffix.
     pub application: Option<&'static str>,
+    /// Another kind of application that would have sent the same queries.
+    pub other_application: Option<&'static str>,
     /// The shortest and longest captured interval between two lookups, or `None` if the workload is
     /// guessed.
     pub observed_intervals: Option<(SimDuration, SimDuration)>,

@@ -19,6 +19,8 @@ enum Phase {
     Records,
     DnsOptions,
     Clients,
+    /// The steps that make clients ask DNS. They follow the local lines that override DNS.
+    Resolvers,
     NetbiosOptions,
     Leases,
     ManualWins,
@@ -32,7 +34,8 @@ pub(super) struct Step {
     #[serde(skip)]
     phase: Phase,
     pub title: String,
-    /// The hosts on which to run the commands, by their names in the scenario.
+    /// The hosts on which to run the commands, by their names in the scenario. A placeholder is
+    /// replaced by a phrase that begins with "each".
     pub hosts: Vec<String>,
     #[serde(flatten)]
     pub script: Script,
@@ -99,6 +102,17 @@ pub(super) fn steps(
             _ => {}
         }
     }
+    let stale = site.stale_names();
+    for step in all.iter_mut().filter(|it| matches!(it.phase, Phase::DnsOptions | Phase::Resolvers))
+    {
+        step.notes.extend((!stale.is_empty()).then(|| {
+            format!(
+                "Warning: DNS has another address than NetBIOS for {}. A client that finds such a \
+                 name by broadcast, unseen by any server, may get the address from DNS afterward.",
+                abbreviate_list(&stale)
+            )
+        }));
+    }
     let note = "Only names that the scenario looks up were verified. Keep the stopped servers and \
                 their databases until then. If a name is missing, undo the steps in reverse order.";
     all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", note));
@@ -112,10 +126,19 @@ fn record_steps(
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut by_zone: SortedMap<_, Vec<(&String, &RecordData)>> = SortedMap::new();
+    let mut by_hand = Vec::new();
     for change in changes {
-        if let Change::Record { zone, label, data } = change {
+        let Change::Record { zone, label, data } = change else { continue };
+        let Some(real) = site.represented_by(label) else {
             by_zone.entry((guess_of(change), zone)).or_default().push((label, data));
-        }
+            continue;
+        };
+        let action = "Import the WINS database or a capture to get the names and the commands.";
+        let script =
+            Script::new(Shell::Manual, vec![action.into()], vec!["Delete the records.".into()]);
+        let title = format!("Add {real} to the zone {zone}");
+        let step = Step::new(Phase::Records, title, servers_of(site, zone), script);
+        by_hand.push(Step { guess: guess_of(change), ..step });
     }
     let step = |((guess, zone), added): ((_, &String), Vec<(&String, &RecordData)>)| {
         let software = site.zone(zone).map_or("windows", |it| &it.software);
@@ -163,7 +186,7 @@ fn record_steps(
         }
         step
     };
-    by_zone.into_iter().map(step).collect()
+    by_zone.into_iter().map(step).chain(by_hand).collect()
 }
 
 fn scope_steps(
@@ -226,7 +249,8 @@ fn host_steps(
         let Some(host) = site.hosts.get(id) else { continue };
         let guess_of = |change: &HostChange| guess_of(&Change::Host(id.into(), change.clone()));
         let mut add = |phase, guess, title: String, script| {
-            shared.entry((phase, guess, title, script)).or_default().push(id.into());
+            let host = site.represented_by(id).unwrap_or_else(|| id.into());
+            shared.entry((phase, guess, title, script)).or_default().push(host);
         };
         let mut files: SortedMap<_, (Vec<String>, Vec<String>)> = SortedMap::new();
         for &change in &own {
@@ -248,12 +272,12 @@ fn host_steps(
                 }
                 HostChange::Suffix(_) | HostChange::Exempt => continue,
                 HostChange::DnsServers(all) => (
-                    Phase::Clients,
+                    Phase::Resolvers,
                     "Set the DNS servers".into(),
                     hosts::set_dns_servers(host, all),
                 ),
                 HostChange::SambaUsesDns => (
-                    Phase::Clients,
+                    Phase::Resolvers,
                     "Add `host` to Samba's `name resolve order`".into(),
                     hosts::make_samba_use_dns(),
                 ),
@@ -287,12 +311,12 @@ fn host_steps(
             let suffixes = own.iter().filter(|it| matches!(it, HostChange::Suffix(_)));
             let guess = suffixes.map(|it| guess_of(it)).min().flatten();
             let title = format!("Set the DNS suffix search list to {}", list.join(", "));
-            add(Phase::Clients, guess, title, hosts::set_search_list(host, &list));
+            add(Phase::Resolvers, guess, title, hosts::set_search_list(host, &list));
         }
     }
     let step = |((phase, guess, title, script), hosts): ((_, _, _, Script), Vec<String>)| {
         let notes = Vec::from_iter(note_on(&script, hosts.len()).map(String::from));
-        Step { guess, notes, ..Step::new(phase, title, hosts, script) }
+        Step { guess, notes, ..Step::new(phase, title, unique_in_order(hosts.into_iter()), script) }
     };
     shared.into_iter().map(step).collect()
 }

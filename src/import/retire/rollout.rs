@@ -51,7 +51,10 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
     let is_exempt = |id: &String| fix.contains(&Change::Host(id.clone(), HostChange::Exempt));
     let (mut survivors, mut retired, mut kept) = (Vec::new(), Vec::new(), Vec::new());
     for (id, &address) in &site.wins_servers {
-        if !goal.stopped.contains(id) {
+        if !site.responds(id, goal.since) {
+            retired.push(address);
+            continue;
+        } else if !goal.stopped.contains(id) {
             survivors.push(address);
             continue;
         }

@@ -1,5 +1,6 @@
 //! The settings of a scenario that a fix may change, and the goal of a retirement plan.
 
+use crate::model::PLACEHOLDER_SERVER;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap};
@@ -153,6 +154,39 @@ impl Site {
 
     pub(super) fn setting(&self, id: &str, key: &str) -> Option<&Item> {
         self.plan.source.get(&host_path(id, key))
+    }
+
+    /// Returns `true` if the WINS service of the host `id` has started by the time `at`.
+    pub(super) fn responds(&self, id: &str, at: SimTime) -> bool {
+        let wins = self.hosts.get(id).and_then(|it| self.plan.wins_of(it.index));
+        wins.is_none_or(|it| SimTime::ZERO + it.starts_after < at)
+    }
+
+    /// Describes the real computers that the host `id` represents, if `winstorm import` invented it.
+    pub(super) fn represented_by(&self, id: &str) -> Option<String> {
+        if id.eq_ignore_ascii_case(PLACEHOLDER_SERVER) {
+            return Some("each server that registers with WINS".into());
+        }
+        let host = self.hosts.get(id)?;
+        let is_numbered = id.strip_prefix("client-").is_some_and(|it| it.parse::<u32>().is_ok());
+        let has_no_name = self.setting(id, "nbt.suffixes").is_some_and(|it| it.items().is_empty());
+        (is_numbered && has_no_name).then(|| match host.address {
+            None => format!("each computer that gets a lease on {}", host.subnet),
+            Some(_) => "each computer that the imported files do not identify".into(),
+        })
+    }
+
+    /// Returns the names for which a zone has another address than the computer of that name.
+    pub(super) fn stale_names(&self) -> Vec<&str> {
+        let is_stale = |name: &str, host: HostRef| {
+            let records = self.zones.iter().filter_map(|it| {
+                self.addresses_in_dns(&format!("{name}.{}", it.zone.name).parse().ok()?)
+            });
+            let mut records = records.filter(|_| !self.plan.hosts[host.index()].obtains_address);
+            records.any(|all| all.iter().all(|&it| self.host_at(it) != Some(host)))
+        };
+        let stale = self.by_computer.iter().filter(|(name, host)| is_stale(name, **host));
+        stale.map(|it| &**it.0).collect()
     }
 
     /// Returns the scope from which `host` gets its lease, if it uses DHCP.

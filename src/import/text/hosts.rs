@@ -166,10 +166,14 @@ impl ImportedNetwork {
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
         let servers = options.dns.as_ref().filter(|it| !it.is_empty() || machine.is_leased());
+        let has_no_suffix = machine.has_known_suffixes
+            && options.domain.is_none()
+            && servers.is_some()
+            && !machine.is_leased();
         let keys = [
             servers.map(|it| format!("servers = {}", self.references(it))),
             options.domain.as_ref().map(|it| format!("domain = {}", toml_string(it))),
-            (!machine.search.is_empty()).then(|| {
+            (!machine.search.is_empty() || has_no_suffix).then(|| {
                 format!("search = {}", toml_array(machine.search.iter().map(toml_string)))
             }),
         ];

@@ -118,7 +118,7 @@ impl ImportedNetwork {
                 page.string("by", by);
                 let why = "these clients did not query DNS, or DNS did not find a name that it has in \
                      this scenario";
-                page.mark_guessed(observed.map(|_| why));
+                page.mark_guessed(observed.filter(|_| by == "netbios").map(|_| why));
             }
         }
     }

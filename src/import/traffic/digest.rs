@@ -73,6 +73,10 @@ impl TrafficDigest {
     /// last packet.
     pub fn packet(&mut self, packet: &SniffedPacket<'_>) {
         self.advance_time(packet.time);
+        // A capture on all interfaces includes the queries that a server sends to itself.
+        if packet.from.ip().is_loopback() || packet.to.ip().is_loopback() {
+            return;
+        }
         let (tables, reading) = (&mut self.tables, &mut self.reading);
         if let Some(place) = packet.tcp {
             if packet.has_port(replication::PORT) {

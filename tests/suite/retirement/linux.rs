@@ -1,8 +1,9 @@
 //! Tests the import of Linux hosts, and the recorded rehearsal.
 
 use crate::support::assert_contains;
-use crate::support::files::{files_in, read_file};
-use crate::support::runs::{run_default, try_load};
+use crate::support::files::{arg, files_in, read_file, temp_dir, temp_file};
+use crate::support::program::winstorm;
+use crate::support::runs::{run_default, try_load, warnings_of};
 use crate::synthetic::SyntheticCapture;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind};
@@ -326,4 +327,108 @@ fn tagged_servers_are_used_together_and_not_assumed_to_replicate() {
         Vec::from_iter(found.map(|((host, name), _)| format!("{host} {}", name.text())));
     found.retain(|it| !it.to_lowercase().contains("made-up"));
     assert_eq!(found, ["bench LEFT", "bench RIGHT", "left BENCH", "right BENCH"], "{text}");
+}
+
+/// Returns the checklist that `winstorm retire` writes for the scenario `text`.
+fn checklist(text: &str) -> String {
+    let ((_folder, file), out) = (temp_file("site.toml", text), temp_dir());
+    winstorm(&["retire", arg(&file), "--out", arg(out.path())]).output().unwrap();
+    read_file(out.path().join("checklist.md"))
+}
+
+#[test]
+fn loopback_traffic_is_ignored() {
+    let mut pcap = SyntheticCapture::default().query((1, 137), 77, "PLANT#1B").pcap();
+    let at = pcap.windows(4).position(|it| it == [10, 0, 0, 77]).unwrap();
+    pcap[at..at + 4].copy_from_slice(&[127, 0, 0, 1]);
+    let mut digest = TrafficDigest::default();
+    digest.capture("c.pcap", &mut &pcap[..]).unwrap();
+    let traffic = Export::from_traffic(&digest.finish(), PAGE);
+    let text = scenario(&[read(&[("smb.conf", BENCH)]), traffic].concat());
+    assert!(!text.contains("127.0.0"), "{text}");
+}
+
+#[test]
+fn a_server_that_never_responded_does_not_stay() {
+    let dead = "[host.dead]\non = 'net-10-0-0'\naddress = '10.0.0.9'\nprofile = 'w2019'\n\
+                wins.starts_after = '999d'\n";
+    let steps = checklist(&(site(&[("smb.conf", BENCH)]) + dead));
+    assert!(steps.contains("Remove the manually") && !steps.contains("10.0.0.9"), "{steps}");
+}
+
+#[test]
+fn a_file_that_shows_no_suffix_is_believed() {
+    let text = site(&[("smb.conf", BENCH), ("resolv.conf", "nameserver 10.0.0.2\n")]);
+    assert_eq!(outcomes(&text, "bench"), [NotFound; 3]);
+    let steps = checklist(&text);
+    assert_contains(&steps, &["search corp.example", "another address than NetBIOS for ERP"]);
+    assert!(steps.find("Add ERP to the").unwrap() < steps.find("suffix search list").unwrap());
+    assert!(!steps.contains("Set the DNS servers"), "{steps}");
+
+    let ipconfig = "Windows IP Configuration\n\n   Host Name . . . . . : PC\n   \
+        Primary Dns Suffix  . . . :\n   Node Type . . . . . : Hybrid\n\n\
+        Ethernet adapter Ethernet:\n\n   DHCP Enabled. . . . . : No\n   \
+        IPv4 Address. . . . . : 10.0.0.20\n   Subnet Mask . . . . . : 255.255.255.240\n   \
+        DNS Servers . . . . . : 10.0.0.2\n   Primary WINS Server . . . : 10.0.0.1\n";
+    let text = site(&[("pc.txt", ipconfig)]);
+    assert_contains(entry(&text, "pc"), &["servers = [\"ns\"], search = []"]);
+    assert_eq!(warnings_of(&text), "");
+}
+
+#[test]
+fn the_files_in_a_computers_folder_describe_one_linux_host() {
+    let dnsmasq = "dhcp-range=10.0.0.18,10.0.0.29,255.255.255.240,12h\n\
+                   dhcp-option=option:netbios-ns,10.0.0.1\n";
+    let mut exports = read(&[
+        ("bench/smb.conf", BENCH),
+        ("gw/etc/dnsmasq.conf", dnsmasq),
+        ("gw/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 gateway\n"),
+        ("gw/etc/resolv.conf", "nameserver 10.0.0.2\n"),
+    ]);
+    let text = scenario(&exports);
+    assert_contains(&text, &["[host.gateway.dhcp_server]"]);
+    let gateway = entry(&text, "gateway");
+    assert!(gateway.contains("\"samba\"\n") && !gateway.contains("nbt.servers"), "{gateway}");
+    for _ in 0..2 {
+        let text = scenario(&exports);
+        assert!(!text.contains("host.client-1") && !text.contains("host.dhcp-1"), "{text}");
+        try_load(&text, &[]).unwrap();
+        anonymize(&mut exports, PAGE);
+    }
+}
+
+#[test]
+fn placeholders_are_not_named_in_steps() {
+    let dhcp = "option netbios-name-servers 10.9.0.1; option domain-name-servers 10.0.0.2;\n\
+                subnet 10.1.0.0 netmask 255.255.255.0 { range 10.1.0.9 10.1.0.99; }";
+    let files = [("dhcpd.conf", dhcp), ("corp.zone", ZONE), ("hosts", "10.2.0.5 kiln")];
+    let steps = checklist(&scenario(&read(&files)));
+    assert_contains(&steps, &["each server that registers with WINS", "each computer that"]);
+    let (_, steps) = steps.split_once("\n## ").unwrap();
+    assert!(!steps.contains("made-up") && !steps.contains("client-"), "{steps}");
+    let manual = steps.split("\n## ").filter(|it| it.contains("Remove the manually"));
+    assert!(manual.into_iter().all(|it| !it.contains("dhcp-1")), "{steps}");
+}
+
+#[test]
+fn the_fix_holds_for_samba_and_for_socket_programs() {
+    let with = |conf: &str, hosts| site(&[("smb.conf", conf), ("nsswitch.conf", hosts)]);
+    let [in_lmhosts, in_hosts] = ["10.0.0.131 ERP#20", "'10.0.0.131 erp'"];
+    let steps = checklist(&with(BENCH, "hosts: files wins dns"));
+    assert_contains(&steps, &[in_lmhosts, in_hosts]);
+    // A socket program would have found ERP in DNS, so it did not send the query to WINS.
+    let text = with(BENCH, "hosts: files dns wins");
+    assert!(!checklist(&text).contains(in_hosts), "{text}");
+    // Samba would not have asked WINS at all.
+    let steps = checklist(&with(&with_order("lmhosts bcast"), "hosts: files wins dns"));
+    assert!(steps.contains(in_hosts) && !steps.contains(in_lmhosts), "{steps}");
+}
+
+#[test]
+fn an_observed_name_without_an_owner_and_an_imported_hosts_file_cause_no_warnings() {
+    let mut capture = SyntheticCapture::default();
+    let files = [("smb.conf", BENCH), ("bench.hosts", "10.0.0.99 kiln")];
+    let text = site_with(capture.wins(20, "GHOST#20", &[]).wait(60_000), &files);
+    assert!(text.contains("GHOST#20") && !text.contains("hosts and LMHOSTS files"), "{text}");
+    assert_eq!(warnings_of(&text), "");
 }

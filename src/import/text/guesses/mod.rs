@@ -97,6 +97,7 @@ impl ImportedNetwork {
             guesser.dns_software(),
             guesser.dynamic_updates(exports),
             guesser.programs(),
+            guesser.unix_programs(),
         ];
         all.extend(guesser.local_files().into_iter().chain(guesser.options()));
         all.retain(|it| !it.alternatives.is_empty() && it.clients.len() + it.owners.len() > 0);
@@ -390,6 +391,20 @@ impl<'a> Guesser<'a> {
         Guess { clients, ..Guess::new("which programs look up the names", settled_by) }
             .or("the program uses only NetBIOS", only_netbios)
             .or("the program also uses DNS", also_dns)
+    }
+
+    fn unix_programs(&self) -> Guess {
+        let (mut clients, mut changes) = (SortedSet::new(), Vec::new());
+        for (n, demand) in (1..).zip(&self.network.demands) {
+            let Some(other) = demand.other_application else { continue };
+            clients.extend(&demand.hosts);
+            let path = format!("workload.{}.lookups.by", workload_name(n, demand));
+            changes.push((path, toml_string(other)));
+        }
+        let unknown = "whether Samba or a socket program looks up the names on Linux clients";
+        let guess = Guess::new(unknown, "the list of programs that use the name on the client");
+        Guess { clients: clients.into_iter().collect(), ..guess }
+            .or("the other kind of program, Samba or a socket program, looks up the name", changes)
     }
 
     /// Returns the guesses about files on the clients.

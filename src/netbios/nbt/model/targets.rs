@@ -45,12 +45,18 @@ pub(crate) fn held_name(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Ne
 }
 
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
-/// about it vacuous.
+/// about it vacuous. A name that was observed in a real network is not a typo.
 pub(crate) fn warn_unheld_names(builder: &mut PlanBuilder<'_>) {
+    let workloads = builder.named("workload").iter().map(|it| it.node.keys());
+    let observed = workloads.filter(|it| it.get("observed_in").is_some());
+    let observed = observed.flat_map(|it| it.inner("lookups").items("names"));
+    let observed = SortedSet::from_iter(observed.map(|it| it.span));
     let (mut asked, mut counted) = (SortedMap::new(), SortedMap::new());
     for NameReference { name, span, is_looked_up } in std::mem::take(builder.plan.parts.of_mut()) {
         let places = if is_looked_up { &mut asked } else { &mut counted };
-        places.entry(name).or_insert(span);
+        if !observed.contains(&span) {
+            places.entry(name).or_insert(span);
+        }
     }
     let holders = builder.plan.holders(&counted.keys().copied().collect());
     for (name, _) in holders.into_iter().filter(|(_, who)| who.is_never_held()) {
