@@ -404,7 +404,7 @@ impl<'a> Guesser<'a> {
         let unknown = "whether Samba or a socket program looks up the names on Linux clients";
         let guess = Guess::new(unknown, "the list of programs that use the name on the client");
         Guess { clients: clients.into_iter().collect(), ..guess }
-            .or("the other kind of program, Samba or a socket program, looks up the name", changes)
+            .or("a socket program makes the lookup instead of Samba or vice versa", changes)
     }
 
     /// Returns the guesses about files on the clients.
