@@ -1,5 +1,6 @@
 //! Resolves the host names in DHCP configurations, and adds the hosts that have reservations.
 
+use super::host_files::computer_folders;
 use super::network::{ImportedNetwork, is_usable};
 use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact};
 use std::net::Ipv4Addr;
@@ -14,10 +15,17 @@ impl ImportedNetwork {
         let reserved = facts().flat_map(|it| &it.reservations).filter(|it| is_usable(it.address));
         let reserved =
             SortedMap::from_iter(reserved.filter_map(|it| Some((it.name.clone()?, it.address))));
-        for mut fact in facts().cloned() {
-            self.resolve_stand_ins(&mut fact, &reserved);
-            fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
-            self.dhcp_facts.push(fact);
+        let folders = computer_folders(exports);
+        for export in exports {
+            let home = export.folder.as_ref().and_then(|it| Some((it, folders.get(it)?)));
+            for mut fact in export.dhcp.iter().cloned() {
+                if let Some((folder, hints)) = home.filter(|_| fact.server.is_none()) {
+                    fact.server = Some(MachineRef::Address(self.host_of_folder(folder, hints)));
+                }
+                self.resolve_stand_ins(&mut fact, &reserved);
+                fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
+                self.dhcp_facts.push(fact);
+            }
         }
     }
 

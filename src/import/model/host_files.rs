@@ -46,27 +46,23 @@ impl ImportedNetwork {
             export.folder.clone().filter(|_| in_folder.get(&export.folder).is_none_or(|&n| n == 1))
         };
         let mut samba = SambaHosts::new();
-        let (own_folders, mut by_folder) = (computer_folders(exports), SortedMap::new());
+        let own_folders = computer_folders(exports);
         for &(export, file) in &confs {
-            let address = self.host_of_smb_conf(export, [file.stem.clone(), folder_of(export)]);
+            let beside = export.folder.as_ref().and_then(|it| self.folder_hosts.get(it).copied());
+            let folder = beside.map(MachineRef::Address).or_else(|| folder_of(export));
+            let address = self.host_of_smb_conf(export, [file.stem.clone(), folder]);
             self.apply_host_file(address, export, file);
             let (stem, folder) = (file.stem.as_ref(), export.folder.as_ref());
-            by_folder
-                .extend(folder.filter(|it| own_folders.contains_key(it)).map(|it| (it, address)));
+            if let Some(folder) = folder.filter(|it| own_folders.contains_key(it)) {
+                self.folder_hosts.insert(folder.clone(), address);
+            }
             for key in [(stem, folder), (stem, None), (None, folder), (None, None)] {
                 samba.entry(key).or_default().insert(address);
             }
         }
         let all_samba = self.machines.iter().filter(|(_, it)| it.profile == Some("samba"));
         let all_samba = SortedSet::from_iter(all_samba.map(|it| *it.0));
-        for (&folder, &stem) in &own_folders {
-            if !by_folder.contains_key(folder) {
-                let known = stem.into_iter().chain([folder]).find_map(|it| self.known_host(it));
-                let address = known.unwrap_or_else(|| self.locate(stem.or(Some(folder)), "host"));
-                by_folder.insert(folder, address);
-            }
-        }
-        self.assign_dhcp_servers(exports, &by_folder);
+        own_folders.iter().for_each(|(folder, hints)| _ = self.host_of_folder(folder, hints));
         let mut placeholders = SortedMap::new();
         for (export, file) in others {
             let (stem, folder) = (file.stem.as_ref(), export.folder.as_ref());
@@ -76,7 +72,7 @@ impl ImportedNetwork {
                 None => folder.filter(|_| confs.len() > 1).and_then(|_| beside(None, folder)),
             };
             let named = file.stem.clone().or_else(|| folder_of(export));
-            let known = known.or(folder.and_then(|it| by_folder.get(it).copied()));
+            let known = known.or(folder.and_then(|it| self.folder_hosts.get(it).copied()));
             let known = known.or_else(|| self.known_host(named.as_ref()?));
             // Only Windows has keywords such as `#PRE`.
             let is_of_windows = export.lmhosts.iter().any(|it| it.1.keywords != Default::default());
@@ -94,18 +90,14 @@ impl ImportedNetwork {
         }
     }
 
-    /// Assigns each DHCP configuration that names no server to the computer of its folder.
-    fn assign_dhcp_servers(
-        &mut self,
-        exports: &[Export],
-        hosts: &SortedMap<&MachineRef, Ipv4Addr>,
-    ) {
-        let files =
-            exports.iter().filter_map(|it| Some((&it.file, *hosts.get(it.folder.as_ref()?)?)));
-        let files = SortedMap::from_iter(files);
-        for fact in self.dhcp_facts.iter_mut().filter(|it| it.server.is_none()) {
-            fact.server = files.get(&fact.at.file).copied().map(MachineRef::Address);
-        }
+    /// Returns the host whose files are in `folder`: the first known host of `hints`, or else a new
+    /// host that is named after the first hint.
+    pub(super) fn host_of_folder(&mut self, folder: &MachineRef, hints: &[MachineRef]) -> Ipv4Addr {
+        let known = self.folder_hosts.get(folder).copied();
+        let known = known.or_else(|| hints.iter().find_map(|it| self.known_host(it)));
+        let address = known.unwrap_or_else(|| self.locate(hints.first(), "host"));
+        self.folder_hosts.insert(folder.clone(), address);
+        address
     }
 
     /// Returns the primary address of the host that `machine` refers to, if a source shows it.
@@ -326,20 +318,25 @@ impl ImportedNetwork {
     }
 }
 
-/// Returns the folders that hold the files of exactly one Unix computer, each with the name that
-/// these files suggest.
+/// Returns the folders that hold the files of exactly one Unix computer, each with the names and
+/// addresses that the files and the folder suggest, beginning with the most reliable.
 ///
 /// A folder that has all the sources may hold the files of any number of computers. It counts only
 /// if a file in it suggests the folder's name.
-fn computer_folders(exports: &[Export]) -> SortedMap<&MachineRef, Option<&MachineRef>> {
-    let mut folders: SortedMap<_, Vec<&HostFile>> = SortedMap::new();
+pub(super) fn computer_folders(exports: &[Export]) -> SortedMap<&MachineRef, Vec<MachineRef>> {
+    let mut folders: SortedMap<_, (Vec<&HostFile>, Vec<MachineRef>)> = SortedMap::new();
     for export in exports {
         if let Some((folder, file)) = export.folder.as_ref().zip(export.host_file.as_ref()) {
-            folders.entry(folder).or_default().push(file);
+            let (files, hints) = folders.entry(folder).or_default();
+            files.push(file);
+            for client in &export.clients {
+                hints.extend(client.addresses.iter().map(|it| MachineRef::Address(it.0)));
+                hints.extend(client.name.clone().map(MachineRef::Name));
+            }
         }
     }
     let has_several = folders.len() > 1;
-    let own = folders.into_iter().filter_map(|(folder, files)| {
+    let own = folders.into_iter().filter_map(|(folder, (files, mut hints))| {
         let kinds = SortedSet::from_iter(files.iter().map(|it| it.kind));
         let stems = SortedSet::from_iter(files.iter().filter_map(|it| it.stem.as_ref()));
         // A stem in the name of a file suggests that the folder is shared. The stem of a hosts file
@@ -350,7 +347,8 @@ fn computer_folders(exports: &[Export]) -> SortedMap<&MachineRef, Option<&Machin
             });
         let is_of_unix = kinds.iter().any(|it| *it <= HostFileKind::ResolvConf);
         let is_own = stems.contains(&folder) || has_several && is_of_unix;
-        (is_own && !is_shared).then(|| (folder, stems.first().copied()))
+        hints.extend(stems.into_iter().chain([folder]).cloned());
+        (is_own && !is_shared).then_some((folder, hints))
     });
     own.collect()
 }

@@ -33,6 +33,8 @@ pub(crate) struct ImportedNetwork {
     pub holders: SortedMap<ScopedName, (Ipv4Addr, Citation)>,
     /// Host addresses by computer name (suffix `<00>`).
     pub computers: SortedMap<NetbiosName, Ipv4Addr>,
+    /// The host of each folder that holds the files of one computer.
+    pub folder_hosts: SortedMap<MachineRef, Ipv4Addr>,
     pub servers: SortedMap<Ipv4Addr, ImportedServer>,
     /// Subnets by network address. Subnets never overlap.
     pub subnets: SortedMap<Ipv4Addr, ImportedSubnet>,

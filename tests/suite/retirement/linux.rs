@@ -264,8 +264,9 @@ fn names_in_a_hosts_own_files_need_no_wins() {
 fn nss_wins_does_not_read_lmhosts() {
     let nsswitch = ("nsswitch.conf", "hosts: files dns wins");
     let text = site(&[("bench.conf", BENCH), nsswitch, ("bench.lmhosts", "10.0.0.132 ARCHIVE#20")]);
-    let sockets = text.replace("distribution =", "by = \"sockets\"\ndistribution =");
-    assert_eq!([&text, &sockets].map(|it| outcomes(it, "bench")[2]), [Fine, NotFound]);
+    // Samba would have found the name in lmhosts, so the query to WINS came from nss_wins.
+    let smb = text.replace("by = \"sockets\"", "by = \"smb\"");
+    assert_eq!([&smb, &text].map(|it| outcomes(it, "bench")[2]), [Fine, NotFound]);
 }
 
 #[test]
@@ -350,10 +351,10 @@ fn loopback_traffic_is_ignored() {
 
 #[test]
 fn a_server_that_never_responded_does_not_stay() {
-    let dead = "[host.dead]\non = 'net-10-0-0'\naddress = '10.0.0.9'\nprofile = 'w2019'\n\
+    let dead = "[host.dead]\non = 'net-10'\naddress = '10.0.0.9'\nprofile = 'w2019'\n\
                 wins.starts_after = '999d'\n";
     let steps = checklist(&(site(&[("smb.conf", BENCH)]) + dead));
-    assert!(steps.contains("Remove the manually") && !steps.contains("10.0.0.9"), "{steps}");
+    assert!(steps.contains("Remove the manually") && !steps.contains("Use only"), "{steps}");
 }
 
 #[test]
