@@ -33,6 +33,8 @@ pub(super) struct Advisor<'a> {
     goal: &'a Goal,
     /// For each label, the answers that hosts expect, each with a suffix that such a host searches.
     expected: SortedMap<String, SortedSet<(DnsName, &'a [Ipv4Addr])>>,
+    /// The hosts and labels for which the result before the change is known.
+    known: SortedSet<(&'a str, String)>,
     /// For each label, the zones to which the hosts that lose it send their first query.
     zones_in_need: SortedMap<String, SortedSet<&'a str>>,
     /// For each zone, the hosts that lose a name which the zone has, and the labels of those names.
@@ -46,13 +48,14 @@ impl<'a> Advisor<'a> {
         baseline: &'a Baseline,
         lost: &[Pair],
     ) -> Self {
-        let (expected, zones_in_need, found_in) = Default::default();
-        let mut advisor = Advisor { site, goal, expected, zones_in_need, found_in };
+        let (expected, known, zones_in_need, found_in) = Default::default();
+        let mut advisor = Advisor { site, goal, expected, known, zones_in_need, found_in };
         for ((id, name), wanted) in baseline {
             let Some((host, label)) = site.hosts.get(id).zip(advisor.label(*name)) else {
                 continue;
             };
             let answers = site.suffixes_of(host).into_iter().map(|it| (it, &wanted[..]));
+            advisor.known.insert((id, label.clone()));
             advisor.expected.entry(label).or_default().extend(answers);
         }
         for pair @ (id, name) in lost {
@@ -211,6 +214,7 @@ impl<'a> Advisor<'a> {
         let (name, is_windows) = (&zone.zone.name, zone.software == "windows");
         let others = || self.expected.get(label).into_iter().flatten().filter(|it| it.1 != wanted);
         if others().any(|it| it.0 == *name)
+            || self.hides_record(name, label, wanted)
             || label.starts_with('-')
             || label.ends_with('-')
             || is_windows && BLOCKED_LABELS.contains(&label)
@@ -224,7 +228,8 @@ impl<'a> Advisor<'a> {
         };
         let addresses = RecordData::Addresses(wanted.to_vec());
         let alias = |label: &str, zone: &DnsName| RecordData::Alias(format!("{label}.{zone}"));
-        let target = holder.filter(|it| it.servers.contains(&zone.servers[0]));
+        // Without recursion, BIND does not follow an alias into another zone, even one of its own.
+        let target = holder.filter(|it| is_windows && it.servers.contains(&zone.servers[0]));
         let data = target.map(|it| alias(label, &it.zone.name));
         let is_global = self.zones_in_need.get(label).is_some_and(|zones| zones.len() > 1)
             && others().next().is_none()
@@ -255,6 +260,18 @@ impl<'a> Advisor<'a> {
             _ => return None,
         }
         Some(remedy)
+    }
+
+    /// Returns `true` if a new record in `zone` would hide another address of `label`, in a zone
+    /// that a host searches later. Only hosts whose lookups of `label` are unknown are considered.
+    fn hides_record(&self, zone: &DnsName, label: &str, wanted: &[Ipv4Addr]) -> bool {
+        let differs = |it: &DnsName| self.in_zone(label, it).is_some_and(|it| !overlap(it, wanted));
+        self.site.zones.iter().any(|it| differs(&it.zone.name))
+            && self.site.hosts.iter().any(|(id, host)| {
+                let suffixes = self.site.suffixes_of(host);
+                !self.known.contains(&(id.as_str(), label.into()))
+                    && suffixes.iter().skip_while(|it| *it != zone).any(differs)
+            })
     }
 
     fn lmhosts(&self, host: &Host, name: NetbiosName, wanted: &[Ipv4Addr]) -> Option<HostChange> {

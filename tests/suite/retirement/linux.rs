@@ -433,3 +433,22 @@ fn an_observed_name_without_an_owner_and_an_imported_hosts_file_cause_no_warning
     assert!(text.contains("GHOST#20") && !text.contains("hosts and LMHOSTS files"), "{text}");
     assert_eq!(warnings_of(&text), "");
 }
+
+#[test]
+fn a_new_record_in_bind_is_no_alias_into_another_zone_and_hides_no_record() {
+    let lab = "$ORIGIN lab.example.\n@ SOA ns.corp.example. admin 1 900 600 86400 300\n\
+               @ NS ns.corp.example.\narchive A 10.0.0.132\n";
+    let with = |lab: &str| {
+        checklist(&site(&[
+            ("named.conf", "zone \"lab.example\" { type primary; file \"db.lab\"; };\n"),
+            ("lab.zone", lab),
+            ("bench.conf", BENCH),
+            ("bench.resolv.conf", "nameserver 10.0.0.2\nsearch corp.example"),
+            ("other.conf", OTHER),
+            ("other.resolv.conf", "nameserver 10.0.0.2\nsearch corp.example lab.example"),
+        ]))
+    };
+    assert_contains(&with(lab), &["archive.corp.example. IN A 10.0.0.132"]);
+    let steps = with(&lab.replace(".132", ".141"));
+    assert!(steps.contains("132 ARCHIVE#20") && !steps.contains("archive.corp"), "{steps}");
+}
