@@ -109,8 +109,11 @@ fn read_computer(blocks: &[Block], is_last: bool, export: &mut Export) {
         let field = block.fields.iter().find(|it| it.label.contains("dhcp"))?;
         Some((field.value(), adapter.by_dhcp.filter(|_| adapter.options.router.is_some())?))
     });
-    // Only the output of `/all` has general settings.
-    client.shows_suffixes = !general.is_empty();
+    // The primary suffix follows the host name. Versions before Windows 2000 have the DNS servers
+    // there, and do not print the search list.
+    client.shows_suffixes = general
+        .get(1)
+        .is_some_and(|it| it.label.contains("dns") && it.addresses().next().is_none());
     let mut has_node_type = false;
     for (place, field) in general.iter().enumerate() {
         let is_plain = !contains_any(&field.label, &KEYWORDS);

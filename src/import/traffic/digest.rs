@@ -11,6 +11,7 @@ use super::tables::{SeenTables, TableBound};
 use super::unread::{UnreadParts, UnreadReason};
 use super::{dns_evidence, leases, noise};
 use std::io::Read;
+use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, SortedMap, WallTime};
 use winstorm_browser::wire::datagram;
@@ -73,15 +74,19 @@ impl TrafficDigest {
     /// last packet.
     pub fn packet(&mut self, packet: &SniffedPacket<'_>) {
         self.advance_time(packet.time);
-        // A capture on all interfaces includes the queries that a server sends to itself.
-        if packet.from.ip().is_loopback() || packet.to.ip().is_loopback() {
-            return;
-        }
         let (tables, reading) = (&mut self.tables, &mut self.reading);
         if let Some(place) = packet.tcp {
             if packet.has_port(replication::PORT) {
                 self.replication.receive(packet, place, tables);
             }
+            return;
+        }
+        // A capture on all interfaces includes the queries that a server sends to itself. Other
+        // loopback addresses than 127.0.0.1 occur in recordings of `winstorm serve`.
+        let is_local = |it: &Ipv4Addr| {
+            *it == Ipv4Addr::LOCALHOST || it.is_loopback() && packet.has_port(DNS_PORT)
+        };
+        if is_local(packet.from.ip()) || is_local(packet.to.ip()) {
             return;
         }
         let Some(port) = UDP_PORTS.into_iter().find(|port| packet.has_port(*port)) else { return };
