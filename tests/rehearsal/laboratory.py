@@ -124,7 +124,8 @@ def generate(seed):
     records = {name: site[name].address for name in ["files", "archive", "nas"] if rng.random() < 0.5}
     records.update({"dns": DNS, "web": "10.77.1.80", "erp": rng.choice(["10.77.1.81", site["erp"].address])})
     dns = add("dns", DNS, units=["named"])
-    dns.files["/etc/bind/named.conf"] = 'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };\n'
+    dns.files["/etc/bind/named.conf"] = (
+        'options { directory "/var/cache/bind"; recursion no; dnssec-validation no; };\n')
     add_zone(dns, ZONE, records, "intranet IN CNAME web\n")
 
     leases = []

@@ -11,7 +11,8 @@ use winstorm_base::unique_in_order;
 const FILE_WORDS: &str =
     "conf config cfg txt out output bak etc smb samba testparm hosts lmhosts nsswitch resolv";
 /// The folders in which operating systems keep these files.
-const SYSTEM_FOLDERS: &str = "etc samba dhcp kea dnsmasq.d usr local lib run systemd resolve drivers system32 windows winnt c c$ c:";
+const SYSTEM_FOLDERS: &str =
+    "etc samba usr local lib run systemd resolve drivers system32 windows winnt c c$ c:";
 /// The NSS modules that never resolve the single-label name of another host on the network.
 const LOCAL_MODULES: &str = "myhostname mymachines libvirt libvirt_guest gw_name mdns mdns4 mdns6";
 /// The NSS modules that report "unavailable" for a single-label name.
@@ -28,8 +29,13 @@ impl Export {
 
 /// Returns the host that the folder in `path` suggests.
 pub(super) fn folder_of(path: &str) -> Option<MachineRef> {
-    let mut folders = path.rsplit(['/', '\\']).skip(1);
-    folders.find(|it| !is_among(it, SYSTEM_FOLDERS)).and_then(MachineRef::of)
+    let folders = path.rsplit(['/', '\\']).skip(1);
+    // A folder such as `etc/dhcp` is named after a program.
+    let is_of_program = folders.clone().nth(1) == Some("etc");
+    folders
+        .skip(is_of_program.into())
+        .find(|it| !is_among(it, SYSTEM_FOLDERS))
+        .and_then(MachineRef::of)
 }
 
 /// Returns what remains of a file name such as `smb.conf.nas-1` without its [`FILE_WORDS`].

@@ -382,7 +382,7 @@ fn the_files_in_a_computers_folder_describe_one_linux_host() {
                    dhcp-option=option:netbios-ns,10.0.0.1\n";
     let mut exports = read(&[
         ("bench/smb.conf", BENCH),
-        ("gw/etc/dnsmasq.conf", dnsmasq),
+        ("gw/etc/dnsmasq.d/lan.conf", dnsmasq),
         ("gw/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 gateway\n"),
         ("gw/etc/resolv.conf", "nameserver 10.0.0.2\n"),
     ]);
