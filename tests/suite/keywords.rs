@@ -20,6 +20,7 @@ const RUN: &[&str] = &[
     include_str!("fault_effects.rs"),
     include_str!("unfinished_intervals.rs"),
     include_str!("registries.rs"),
+    include_str!("retirement/checklist.rs"),
     include_str!("workloads_and_steps.rs"),
 ];
 

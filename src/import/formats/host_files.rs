@@ -23,8 +23,6 @@ const NAME_SERVERS_MAX: usize = 3;
 impl Export {
     /// Records that the export is a configuration file of one host.
     pub(super) fn set_host_file(&mut self, kind: HostFileKind, settings: HostSettings) {
-        let mut folders = self.file.rsplit(['/', '\\']).skip(1);
-        let folder = folders.find(|it| !is_among(it, SYSTEM_FOLDERS)).and_then(MachineRef::of);
         // The collector writes `COMPUTER.hosts`, where the name may contain any of `FILE_WORDS`.
         let parts = self.file.rsplit(['/', '\\']).next().and_then(|it| it.split_once('.'));
         let stem = match parts {
@@ -33,8 +31,19 @@ impl Export {
             }
             _ => stem_of(&self.base_name()),
         };
-        self.host_file = Some(HostFile { kind, stem, folder, settings });
+        self.host_file = Some(HostFile { kind, stem, settings });
     }
+}
+
+/// Returns the host that the folder in `path` suggests.
+pub(super) fn folder_of(path: &str) -> Option<MachineRef> {
+    let folders = path.rsplit(['/', '\\']).skip(1);
+    // A folder such as `etc/dhcp` is named after a program.
+    let is_of_program = folders.clone().nth(1) == Some("etc");
+    folders
+        .skip(is_of_program.into())
+        .find(|it| !is_among(it, SYSTEM_FOLDERS))
+        .and_then(MachineRef::of)
 }
 
 /// Returns what remains of a file name such as `smb.conf.nas-1` without its [`FILE_WORDS`].

@@ -1,5 +1,6 @@
 //! Resolves the host names in DHCP configurations, and adds the hosts that have reservations.
 
+use super::host_files::computer_folders;
 use super::network::{ImportedNetwork, is_usable};
 use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact};
 use std::net::Ipv4Addr;
@@ -18,10 +19,17 @@ impl ImportedNetwork {
         let entries = files.flat_map(|it| &it.settings.hosts).filter(|it| is_usable(it.0));
         let listed = entries.rev().filter_map(|it| Some((MachineRef::of(&it.1)?.name()?, it.0)));
         let listed = SortedMap::from_iter(listed);
-        for mut fact in facts().cloned() {
-            self.resolve_stand_ins(&mut fact, &reserved, &listed);
-            fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
-            self.dhcp_facts.push(fact);
+        let folders = computer_folders(exports);
+        for export in exports {
+            let home = export.folder.as_ref().and_then(|it| Some((it, folders.get(it)?)));
+            for mut fact in export.dhcp.iter().cloned() {
+                if let Some((folder, hints)) = home.filter(|_| fact.server.is_none()) {
+                    fact.server = Some(MachineRef::Address(self.host_of_folder(folder, hints)));
+                }
+                self.resolve_stand_ins(&mut fact, &reserved, &listed);
+                fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
+                self.dhcp_facts.push(fact);
+            }
         }
     }
 

@@ -308,8 +308,7 @@ fn a_cached_name_on_another_subnet_is_lost_without_wins() {
     let (_folder, file) = crate::formats::imported(&["tests/exports/nbtstat.txt"]);
     assert_contains(&read_file(&file), &["10.7.5.50 GLAZE #PRE"]);
     let output = expect_code(0, &["run", &file, "--set", "vary.plan=switch-off"]).stdout;
-    let is_lost = |line: &str| line.contains("LEDGER") && line.contains("kiln4");
-    assert!(output.lines().any(is_lost) && output.contains(" lose"), "{output}");
+    assert_contains(&output, &["LEDGER<20> not found for kiln4"]);
 }
 
 #[test]
