@@ -231,7 +231,7 @@ fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     assert!(text.lines().count() <= LINES_MAX, "{text}");
     let place = |part| text.find(part).unwrap_or_else(|| panic!("no {part} in {text}"));
     assert!(place("switch-off") < place("without-wins-a"));
-    assert!(place("without-wins-a") < place("unchanged"));
+    assert!(place("without-wins-a") < place("without-wins-b"));
     assert_contains(
         &text,
         &[

@@ -105,8 +105,10 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
             continue;
         }
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
-        // Only `serve` uses these files, and it works without the paths that they try.
-        let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str());
+        // Only `serve` uses these files, and it works without the paths that they try. The import
+        // crate opens no files; its paths are those of the imported computers.
+        let may_try = ["serve/sockets.rs", "serve/settings.rs"].contains(&file.as_str())
+            || file.starts_with("import/");
         let mut is_guarded = false;
         for line in text.lines() {
             is_guarded |= has_alternative

@@ -20,7 +20,8 @@ fn network(server: &str, steps: &str) -> String {
         host.wins = {{ on = 'lan', profile = 'w2019', wins = true }}
         host.erp = {{ on = 'lan', profile = 'w10', address = '10.1.0.50', nbt.servers = ['wins'] }}
         host.dns = {{ on = 'lan', profile = 'w2019', dns_server = {{ {server} }} }}
-        host.pc = {{ on = 'lan', profile = 'samba', nbt = false, dns = {{ servers = ['dns'], domain = 'c.example' }} }}
+        host.pc = {{ on = 'lan', profile = 'samba', nbt = false,
+                     dns = {{ servers = ['dns'], domain = 'c.example' }} }}
         step = [{steps} {{ at = '10min', lookup = {{ host = 'pc', name = 'erp' }} }}]"
     )
 }

@@ -307,8 +307,8 @@ fn nbtstat_gives_names_lookups_and_preloaded_entries() {
 fn a_cached_name_on_another_subnet_is_lost_without_wins() {
     let (_folder, file) = crate::formats::imported(&["tests/exports/nbtstat.txt"]);
     assert_contains(&read_file(&file), &["10.7.5.50 GLAZE #PRE"]);
-    let output = expect_code(0, &["run", &file, "--set", "vary.plan=switch-off"]).stdout;
-    assert_contains(&output, &["LEDGER<20> not found for kiln4"]);
+    let output = expect_code(5, &["retire", &file, "--out", &format!("{file}.fix")]).stdout;
+    assert_contains(&output, &["LEDGER<20> uncertain (likely not found) for kiln4"]);
 }
 
 #[test]
