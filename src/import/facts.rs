@@ -256,7 +256,7 @@ pub struct OptionFacts {
 pub struct AlternativeOptions {
     /// The line that leaves the value open.
     pub at: Citation,
-    /// What is unknown, such as "which clients belong to the class". The text contains nothing
+    /// The unknown fact, such as "which clients belong to the class". The text contains nothing
     /// specific to the file.
     pub unknown: &'static str,
     /// The file or command that would settle the value.
