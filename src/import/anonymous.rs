@@ -74,7 +74,7 @@ impl_anonymize! {
     ReservationFact { at address name options; }
     OptionFacts { wins netbios_scope router dns domain alternatives; node_type netbios lease }
     AlternativeOptions { at options; unknown settled_by }
-    ZoneFact { at name servers addresses aliases controller wins; dynamic_update software }
+    ZoneFact { at name servers addresses aliases controller wins; dynamic_update has_apex software }
     WinsLookupFact { at servers; timeout cache }
     ClientFact {
         at name addresses workgroup options search names preloaded;

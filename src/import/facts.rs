@@ -285,6 +285,8 @@ pub struct ZoneFact {
     pub controller: Option<String>,
     /// Whether any record has the timestamp of a dynamic update.
     pub dynamic_update: bool,
+    /// Whether the source has the zone's SOA or NS records, which a partial listing lacks.
+    pub has_apex: bool,
     /// The zone's WINS lookup record.
     pub wins: Option<WinsLookupFact>,
 }

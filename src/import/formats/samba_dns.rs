@@ -56,6 +56,7 @@ fn read_record(
             name,
             servers,
             software: Some("samba"),
+            has_apex: kind == "soa",
             ..Default::default()
         });
     }

@@ -43,11 +43,15 @@ pub(super) fn is_typical(line: &str) -> bool {
 
 pub(super) fn read(text: &str, export: &mut Export) {
     let (mut file, mut all) = (ZoneParser::default(), lines(text));
+    let mut exporter = None;
     while let Some(line) = all.next() {
         let mut entry = before_comment(line.text, ';').to_string();
         file.software = file.software.or(file.software_shown_by(line.text));
         if entry.is_empty() {
             file.origin = zone_name_from_comment(line.text).or(file.origin);
+            if let [";", "Server:", name] = line.text.split_whitespace().collect::<Vec<_>>()[..] {
+                exporter = dns_name(name).ok();
+            }
             continue;
         }
         let has = |text: &str, bracket| before_comment(text, bracket).len() < text.len();
@@ -68,6 +72,9 @@ pub(super) fn read(text: &str, export: &mut Export) {
         export.ok_or_warn(line, outcome);
     }
     export.zones.retain(|zone| !is_reverse(&zone.name));
+    for zone in &mut export.zones {
+        zone.servers.extend(exporter.clone().filter(|it| !zone.servers.contains(it)));
+    }
 }
 
 pub(super) fn is_reverse(zone: &str) -> bool {
@@ -202,6 +209,7 @@ impl ZoneParser {
             }
             ("soa" | "ns", [server, ..]) if is_top => {
                 let server = dns_name(&self.qualify(server))?;
+                zone.has_apex = true;
                 if !zone.servers.contains(&server) {
                     zone.servers.push(server);
                 }

@@ -16,7 +16,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 const SERVERS_MAX: usize = 12;
 /// Server profiles that support every service and zone a scenario can configure. The first is used
 /// when the version is guessed.
-const MODERN_SERVER_PROFILES: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
+pub(super) const MODERN_SERVER_PROFILES: [&str; 6] =
+    ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
 const LEGACY_SERVER_PROFILES: [&str; 3] = ["nt40", "w2k", "w2k3"];
 const ACCENTED: [(&str, char); 8] = [
     ("äàáâåã", 'a'),
@@ -199,7 +200,9 @@ impl ImportedNetwork {
             host.guessed.insert("dns", "the DNS domain");
         }
         if own.dns.is_none() && lease.dns.is_none() {
-            own.dns = Some(vec![server]);
+            let domain = own.domain.as_ref().or(lease.domain.as_ref()).or(host.search.first());
+            let zone = domain.and_then(|it| self.zones.get(it));
+            own.dns = Some(vec![zone.map_or(server, |it| it.servers[0])]);
             host.guessed.insert("dns", "the host may have no DNS server");
         }
     }
@@ -211,8 +214,9 @@ impl ImportedNetwork {
         serves: bool,
         has_dhcp: bool,
     ) {
-        let has_global_names =
-            !self.global_names.is_empty() && self.dns_servers.first() == Some(&address);
+        let has_global_names = !self.global_names.is_empty()
+            && self.is_primary_dns(address)
+            && self.dns_software[&address] == "windows";
         let needs_windows =
             has_dhcp && self.dhcp_software.get(&address).is_none_or(|it| *it == "windows");
         let can_serve = |it| {
@@ -231,19 +235,6 @@ impl ImportedNetwork {
         };
         host.profile = Some(profile);
         host.guessed.insert("profile", why);
-    }
-
-    /// Returns `true` if the sources show that the DNS server that hosts the zones supports the
-    /// GlobalNames zone.
-    pub(crate) fn can_have_global_names(&self) -> bool {
-        let profile = self.dns_servers.first().and_then(|it| self.machines[it].profile);
-        let is_certain = self
-            .dns_servers
-            .iter()
-            .all(|it| !self.machines[it].guessed.contains_key("dns_server.software"));
-        is_certain
-            && self.dns_software == Some("windows")
-            && profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
     }
 
     /// Assigns each host and subnet its identifier in the scenario file.

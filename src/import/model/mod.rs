@@ -15,12 +15,14 @@ mod records;
 mod samba;
 mod servers;
 mod subnets;
+mod zone_servers;
 mod zones;
 
 pub(super) use clients::PLACEHOLDER_SERVER;
 pub(super) use network::*;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
-pub(super) use zones::is_public_resolver;
+pub(super) use zone_servers::{Forwarder, Forwarding};
+pub(super) use zones::{GLOBAL_NAMES, is_public_resolver};
 
 use super::facts::{Export, MachineRef};
 use winstorm_wire::CodePage;
@@ -34,6 +36,7 @@ impl ImportedNetwork {
         network.has_database = exports.iter().any(Export::is_database);
         exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
         exports.iter().flat_map(|it| &it.zones).for_each(|it| network.add_zone(it));
+        network.compare_zone_exports(exports);
         network.add_machines(exports);
         network.add_host_files(exports);
         network.add_known_subnets(exports);

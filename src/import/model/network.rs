@@ -43,13 +43,16 @@ pub(crate) struct ImportedNetwork {
     pub dhcp_facts: Vec<DhcpServerFact>,
     /// The program that each DHCP server runs, if known.
     pub dhcp_software: SortedMap<Ipv4Addr, &'static str>,
-    /// The DNS servers. The first hosts the zones, and the others forward to it.
+    /// The DNS servers, beginning with the primary servers of the zones.
     pub dns_servers: Vec<Ipv4Addr>,
-    /// The program on the first DNS server, if a source shows it, as a value of a scenario's
-    /// `dns_server.software`.
-    pub dns_software: Option<&'static str>,
+    /// The program on each DNS server, as a value of a scenario's `dns_server.software`.
+    pub dns_software: SortedMap<Ipv4Addr, &'static str>,
     pub zones: SortedMap<String, ImportedZone>,
     pub global_names: SortedMap<String, ImportedName>,
+    /// The servers that the sources name for the GlobalNames zone.
+    pub global_names_servers: Vec<Ipv4Addr>,
+    /// The names that one complete export of a zone has and another lacks, by zone.
+    pub disputed_names: SortedMap<String, SortedSet<String>>,
     pub demands: Vec<ImportedDemand>,
     pub findings: Findings,
     /// The names of the files in which lookups were observed, without their folders.
@@ -137,6 +140,12 @@ pub(crate) struct ImportedSubnet {
 pub(crate) struct ImportedZone {
     pub records: SortedMap<String, ImportedName>,
     pub wins: Option<WinsLookupFact>,
+    /// The servers that hold the zone, primary first. Empty only if there are no DNS servers.
+    pub servers: Vec<Ipv4Addr>,
+    /// Whether `servers` is a guess, because no source names a server of known address.
+    pub is_server_guessed: bool,
+    /// Whether an export of the zone was imported.
+    pub has_file: bool,
 }
 
 /// A DNS record's source and data. The data is a set of addresses or one fully qualified name.

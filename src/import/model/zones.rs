@@ -12,7 +12,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_dns::{CONTROLLERS, DnsName};
 
-const GLOBAL_NAMES: &str = "globalnames";
+pub(crate) const GLOBAL_NAMES: &str = "globalnames";
 
 /// The /24 networks of well-known public resolvers: Cloudflare, Level 3, Google, Comodo, Quad9,
 /// NextDNS, UltraDNS, Control D, Yandex, AdGuard, 114DNS, DNSPod, CleanBrowsing, OpenDNS and AliDNS.
@@ -58,6 +58,7 @@ impl ImportedNetwork {
                 );
             }
             zone.wins = zone.wins.take().or(fact.wins.clone());
+            zone.has_file |= fact.at.line > 0;
         }
         let is_data = |it: &String| {
             it.parse::<Ipv4Addr>().is_ok()
@@ -92,6 +93,39 @@ impl ImportedNetwork {
                 let (taken, other) = (comma_list(&*taken), comma_list(&data));
                 self.findings.add_conflict(full, (&taken, by), (&other, &at));
             }
+        }
+    }
+
+    /// Finds the short names that one complete export of a zone has and another lacks. Each export
+    /// is compared with the first of its zone, and each pair of files is one contradiction.
+    pub(super) fn compare_zone_exports(&mut self, exports: &[Export]) {
+        let mut firsts = SortedMap::new();
+        let mut by_files: SortedMap<_, [Vec<String>; 2]> = SortedMap::new();
+        let facts = exports.iter().flat_map(|it| &it.zones);
+        for fact in facts.filter(|it| it.has_apex && it.addresses.len() + it.aliases.len() > 0) {
+            let names = fact.addresses.iter().map(|it| &it.1);
+            let names = names.chain(fact.aliases.iter().map(|it| &it.1));
+            let own = SortedSet::from_iter(names.filter(|it| !it.contains('.')));
+            let (file, first) =
+                &*firsts.entry(&fact.name).or_insert_with(|| (&fact.at.file, own.clone()));
+            for (side, (has, lacks)) in [(first, &own), (&own, first)].into_iter().enumerate() {
+                for &name in has.iter().filter(|it| !lacks.contains(*it)) {
+                    let sides = by_files.entry([*file, &fact.at.file]).or_default();
+                    sides[side].push(format!("{name}.{}", fact.name));
+                    self.disputed_names.entry(fact.name.clone()).or_default().insert(name.clone());
+                }
+            }
+        }
+        for (files, sides) in by_files {
+            let sides = files.iter().zip(sides).filter(|it| !it.1.is_empty());
+            let sides =
+                sides.map(|(file, all)| format!("only {file} has {}", abbreviate_list(all)));
+            self.findings.conflicts.insert(format!(
+                "DNS records in {} and {}: {} (all are used)",
+                files[0],
+                files[1],
+                Vec::from_iter(sides).join("; ")
+            ));
         }
     }
 
@@ -141,7 +175,7 @@ impl ImportedNetwork {
         // A capture shows a host's DNS servers in no particular order.
         let hosts =
             self.machines.values_mut().map(|it| (!it.stated_settings.is_empty(), &mut it.options));
-        let mut dropped = SortedSet::new();
+        let (mut dropped, mut by_domain) = (SortedSet::new(), SortedMap::new());
         for (is_ordered, OptionFacts { dns, domain, .. }) in
             scopes.map(|it| (true, it)).chain(hosts)
         {
@@ -157,6 +191,9 @@ impl ImportedNetwork {
             named.extend(dns.iter().flatten());
             if let Some(domain) = domain.as_ref().filter(|_| dns.is_some()) {
                 self.zones.entry(domain.clone()).or_default();
+                if let Some(&server) = dns.iter().flatten().next() {
+                    by_domain.entry(domain.clone()).or_insert(server);
+                }
             }
         }
         if !dropped.is_empty() {
@@ -166,7 +203,7 @@ impl ImportedNetwork {
                 abbreviate_list(dropped)
             ));
         }
-        let mut named = sorted_by_key(named, |it| !is_near(it));
+        let named = sorted_by_key(named, |it| !is_near(it));
         let distant = SortedSet::from_iter(named.iter().filter(|it| !is_near(it)));
         if !distant.is_empty() {
             self.findings.caveats.push(format!(
@@ -176,15 +213,13 @@ impl ImportedNetwork {
             ));
         }
         let facts = || exports.iter().flat_map(|it| &it.zones);
-        if named.is_empty() && facts().next().is_some() {
-            let primary = facts().flat_map(|it| &it.servers).find_map(|it| MachineRef::of(it));
-            named.push(self.locate(primary.as_ref(), "dns"));
-        }
         let located =
             named.into_iter().map(|it| self.locate(Some(&MachineRef::Address(it)), "dns"));
         self.dns_servers = winstorm_base::unique_in_order(located);
+        self.place_zones(exports, &by_domain);
+        let asks_wins = asks_wins.map(|it| self.primary_address(it));
         asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
-        self.choose_dns_software(exports, asks_wins.is_some());
+        self.choose_dns_software(exports, asks_wins);
         self.findings.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
             _ if self.dns_servers.is_empty() => {
                 "no source contains DNS data, so no host uses DNS (the worst case). Add a zone \
@@ -200,45 +235,10 @@ impl ImportedNetwork {
         }));
     }
 
-    /// Determines the program that serves the zones, and removes what only Windows would use.
-    /// `asks_wins` is `true` if the server was seen to query WINS.
-    fn choose_dns_software(&mut self, exports: &[Export], asks_wins: bool) {
-        let Some(&server) = self.dns_servers.first() else { return };
-        let facts = exports.iter().flat_map(|it| &it.zones);
-        let shown = SortedSet::from_iter(facts.filter_map(|it| it.software));
-        // If the servers differ, assume one without GlobalNames, unless clients depend on WINS lookup.
-        let uses_wins = asks_wins || self.zones.values().any(|it| it.wins.is_some());
-        let strictest = shown.iter().copied().min_by_key(|it| *it == "windows");
-        self.dns_software = uses_wins.then_some("windows").or(strictest);
-        let is_mixed = shown.iter().any(|it| Some(*it) != self.dns_software);
-        if is_mixed || self.dns_software.is_none() {
-            let why = match is_mixed {
-                true => "the sources show several kinds of DNS server",
-                false => "no source shows it; import named.conf or an export of the DNS server",
-            };
-            self.machine(server).guessed.insert("dns_server.software", why);
-        }
-        if self.dns_software != Some("windows")
-            && !std::mem::take(&mut self.global_names).is_empty()
-        {
-            self.findings.caveats.push(
-                "the GlobalNames zone is left out, because only Windows DNS uses it; if the server \
-                 is Windows, export the zone with `dnscmd /zoneexport`"
-                    .into(),
-            );
-        }
-        if self.machines.values().any(|it| it.profile == Some("samba")) {
-            self.findings.caveats.push(
-                "no source shows whether DNS reaches the Internet; if not, each unknown short name \
-                 costs a Linux client 10 s (set `dns_server.reaches_internet = false`)"
-                    .into(),
-            );
-        }
-    }
-
-    /// Returns `true` if a zone has an A record that BIND accepts only without `check-names`.
-    pub(crate) fn has_invalid_host_names(&self) -> bool {
-        self.zones.iter().any(|(zone, it)| {
+    /// Returns `true` if a zone on `server` has an A record that BIND accepts only without
+    /// `check-names`.
+    pub(crate) fn has_invalid_host_names(&self, server: Ipv4Addr) -> bool {
+        self.zones_on(server).any(|(zone, it)| {
             it.records.iter().any(|(name, (_, data))| {
                 data.iter().any(|it| it.parse::<Ipv4Addr>().is_ok())
                     && format!("{name}.{zone}")
@@ -250,11 +250,12 @@ impl ImportedNetwork {
 
     /// Adds a guessed WINS lookup record for a DNS server that was seen querying WINS.
     ///
-    /// A capture does not show which zone has the record, so the first zone is chosen.
+    /// A capture does not show which zone has the record, so the server's first zone is chosen.
     fn guess_wins_record(&mut self, server: Ipv4Addr) {
         let Some(servers) = self.machine(server).options.wins.clone() else { return };
         if self.zones.values().all(|it| it.wins.is_none())
-            && let Some((name, zone)) = self.zones.iter_mut().next()
+            && let Some((name, zone)) =
+                self.zones.iter_mut().min_by_key(|it| !it.1.servers.contains(&server))
         {
             zone.wins = Some(WinsLookupFact::new(Citation::default(), servers));
             self.findings.guesses.push(format!("{server} uses WINS lookup for the zone {name}"));

@@ -9,7 +9,8 @@ use crate::audit::fits_dns;
 use crate::text::fits_microsoft_dns;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_dns::{CallerKind, DnsName, NameSource};
+use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dns::{CallerKind, DnsName, DnsSoftware, NameSource};
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::document::Toml;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -254,6 +255,10 @@ impl<'a> Advisor<'a> {
         let data = target.map(|it| alias(label, &it.zone.name));
         let is_global = self.zones_in_need.get(label).is_some_and(|zones| zones.len() > 1)
             && others().next().is_none()
+            && self.site.plan.dns_servers().all(|(_, it)| {
+                it.software == DnsSoftware::Windows
+                    || it.zones.iter().all(|it| !it.forwarders.is_empty())
+            })
             && self.site.zones.iter().all(|it| {
                 let is_recent = |id| matches!(self.site.hosts[id].profile, HostProfile::Later(_));
                 it.software == "windows"

@@ -72,8 +72,10 @@ impl ImportedNetwork {
                 false if oddities.is_empty() => HostSection::Others,
                 false => HostSection::Unusual,
             };
-            let apart = (section == HostSection::Servers)
-                .then(|| (!self.servers.contains_key(&address), address));
+            // `retire` takes the first server that has a zone for its primary.
+            let apart = (section == HostSection::Servers).then(|| {
+                (self.is_secondary_dns(address), !self.servers.contains_key(&address), address)
+            });
             let place = (section, apart, self.subnet_of(address).map(|it| it.prefix));
             alike.entry((place, oddities, self.body(machine, domains))).or_default().push(address);
         }

@@ -251,14 +251,23 @@ impl ImportedNetwork {
     }
 
     fn zone_step(&self, at: SimDuration, zone: &str, change: &str) -> Option<String> {
-        let (server, zone) = (self.reference(self.dns_servers.first()?), toml_string(zone));
+        let servers = self.dns_servers.iter().filter(|&&server| match self.zones.get(zone) {
+            Some(zone) => self.holds(server, zone),
+            None => self.holds_global_names(server),
+        });
+        let server = match &Vec::from_iter(servers.copied())[..] {
+            [] => return None,
+            [one] => self.reference(one),
+            all => self.references(all),
+        };
+        let zone = toml_string(zone);
         Some(step(at, format_args!("set_zone = {{ server = {server}, zone = {zone}, {change} }}")))
     }
 
     /// Returns plan steps that add DNS records for the names that clients look up.
     ///
     /// A name is added to each zone that lacks it, or to GlobalNames if there are several such
-    /// zones and the server supports it. Unless the server is known to run Windows, a name with an
+    /// zones and all servers support it. Unless they are known to run Windows, a name with an
     /// underscore becomes an alias, because BIND refuses a zone that has such an address record.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = SortedMap::new();
@@ -268,16 +277,17 @@ impl ImportedNetwork {
             wanted.extend(self.holder_of(*name).map(|address| (label, address)));
         }
         let mut steps = Vec::new();
+        let can_have_global_names = self.can_have_global_names();
         wanted.retain(|label, _| !self.global_names.contains_key(label));
         for (label, address) in &wanted {
             let lacking = self.zones.iter().filter(|(_, it)| !it.records.contains_key(label));
             let mut lacking = Vec::from_iter(lacking.map(|(name, _)| name.as_str()));
-            if lacking.len() > 1 && self.can_have_global_names() {
+            if lacking.len() > 1 && can_have_global_names {
                 lacking = vec!["GlobalNames"];
             }
             let valid = label.replace('_', "-").trim_matches('-').to_string();
             let mut record = format!("records.{label} = {}", toml_string(address));
-            if label.contains('_') && !self.can_have_global_names() {
+            if label.contains('_') && !can_have_global_names {
                 let is_taken = wanted.contains_key(&valid)
                     || self.zones.values().any(|it| it.records.contains_key(&valid));
                 if is_taken || !valid.contains(char::is_alphabetic) {

@@ -5,10 +5,11 @@ use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, 
 use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::model::{
-    ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, merge_ranges, subtract_ranges,
+    Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings,
+    merge_ranges, subtract_ranges,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
 use winstorm_netbios::wins::NameKind;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::{CodePage, Suffix};
@@ -111,38 +112,67 @@ impl ImportedNetwork {
     }
 
     pub(super) fn write_zones(&self, page: &mut TomlWriter) {
-        let Some((home, others)) = self.dns_servers.split_first() else { return };
-        let path = |server| format!("host.{}.dns_server", self.machines[server].id);
-        let software = self.dns_software.unwrap_or("other");
-        page.heading("DNS");
-        for other in others {
-            page.line(format_args!("\n[{}]", path(other)));
-            page.string("software", software);
-            page.set("forwarders", self.references([home]));
-            page.mark_guessed(Some("all DNS servers have the same data"));
+        if !self.dns_servers.is_empty() {
+            page.heading("DNS");
         }
-        page.line(format_args!("\n[{}]", path(home)));
+        // Servers that only forward come first, so that the long lists do not hide them.
+        let has_zones = |it: &&Ipv4Addr| self.zones_on(**it).next().is_some();
+        for &server in sorted_by_key(&self.dns_servers, has_zones) {
+            self.write_dns_server(server, page);
+        }
+    }
+
+    fn write_forwarder(&self, forwarder: &Forwarder, page: &mut TomlWriter) {
+        let to = self.references([&forwarder.to]);
+        if forwarder.is_replica && !forwarder.is_guessed {
+            return page.line(format_args!("forwarders = {to}  # stands in for replication"));
+        }
+        page.set("forwarders", to);
+        page.mark_guessed(Some("this server gives the same answers"));
+    }
+
+    fn write_dns_server(&self, server: Ipv4Addr, page: &mut TomlWriter) {
+        let (host, software) = (&self.machines[&server], self.dns_software[&server]);
+        let path = format!("host.{}.dns_server", host.id);
+        page.line(format_args!("\n[{path}]"));
         page.string("software", software);
-        page.mark_guessed(self.machines[home].guess("dns_server.software"));
-        if matches!(software, "bind" | "other") && self.has_invalid_host_names() {
+        page.mark_guessed(host.guess("dns_server.software"));
+        if matches!(software, "bind" | "other") && self.has_invalid_host_names(server) {
             page.line(
                 "check_names = false  # the server already holds names that BIND would reject",
             );
         }
-        write_records("global_names", &self.global_names, page);
-        for (name, zone) in &self.zones {
-            page.line(format_args!("\n[[{}.zones]]", path(home)));
+        let forwarding = self.forwarding_of(server);
+        if let Forwarding::All(forwarder) = &forwarding {
+            self.write_forwarder(forwarder, page);
+        }
+        if self.holds_global_names(server) {
+            if self.may_lack_global_names(server) {
+                page.comment("guessed: this server has the GlobalNames zone");
+            }
+            write_records("global_names", &self.global_names, page);
+        }
+        for (name, zone) in self.zones_on(server) {
+            page.line(format_args!("\n[[{path}.zones]]"));
             page.string("name", name);
+            let is_guessed = zone.is_server_guessed && self.dns_servers.len() > 1;
+            page.mark_guessed(is_guessed.then_some("this server holds the zone"));
             page.line(
                 "dynamic_update = false  # set to true if the hosts not listed below register \
                  themselves",
             );
-            if let Some(wins) = &zone.wins {
+            if let Some(wins) = zone.wins.as_ref().filter(|_| software == "windows") {
                 page.set("wins", self.references(&wins.servers));
                 page.optional("wins_timeout", wins.timeout.filter(|it| !it.is_zero()).map(bounded));
                 page.optional("wins_cache", wins.cache.map(bounded));
             }
             write_records("records", &zone.records, page);
+        }
+        let Forwarding::ByZone(all) = forwarding else { return };
+        for (forwarder, name) in all {
+            page.line(format_args!("\n[[{path}.zones]]"));
+            page.string("name", name);
+            self.write_forwarder(&forwarder, page);
         }
     }
 }

@@ -195,3 +195,94 @@ fn a_client_of_a_public_resolver_does_not_get_the_server_of_its_lease() {
         [0.0, 1.0]
     );
 }
+
+/// Returns a zone as Windows exports it. The first of `servers` is the primary.
+fn windows_zone(name: &str, servers: &[&str], records: &str) -> String {
+    let listed = String::from_iter(servers.iter().map(|it| format!("@ NS {it}.\n")));
+    format!(
+        ";  Database file {name}.dns for {name} zone.\n@ IN SOA {}. h ( 1 2 3 4 5 )\n{listed}{records}",
+        servers[0]
+    )
+}
+
+/// Returns the scenario for `zones`, in which PC1 asks 10.7.8.5 and FS1 asks 10.7.9.5.
+fn site(zones: &[&str]) -> String {
+    let adapters = "PSComputerName,IPEnabled,DHCPEnabled,IPAddress,IPSubnet,DNSDomain,\
+        DNSServerSearchOrder,WINSPrimaryServer,TcpipNetbiosOptions\n\
+        PC1,True,False,10.7.3.10,255.255.255.0,a.test,10.7.8.5,10.7.9.1,0\n\
+        FS1,True,False,10.7.4.20,255.255.255.0,a.test,10.7.9.5,10.7.9.1,0\n";
+    let records = "10.7.9.1,\"FS1            \",32,17,0,0,0,1,0,1800000000,1,10.7.4.20\n\
+                   10.7.9.1,\"PC1            \",0,17,0,0,0,2,0,1800000000,1,10.7.3.10\n";
+    let all = (1..).zip(zones.iter().chain([&adapters, &records])).map(|(n, text)| {
+        formats::read(&format!("z{n}"), text.as_bytes(), CodePage::DEFAULT).expect(text)
+    });
+    scenario(&Vec::from_iter(all))
+}
+
+const SERVERS: &str = "ns A 10.7.9.5\nnsb A 10.7.8.5\n";
+const FS1: &str = "fs1 A 10.7.4.20\n";
+
+#[test]
+fn each_zone_is_on_the_server_that_it_names() {
+    let a = windows_zone("a.test", &["ns.a.test"], "ns A 10.7.9.5\n");
+    let b = windows_zone("b.test", &["nsb.b.test"], "nsb A 10.7.8.5\n");
+    assert_contains(
+        &site(&[&a, &b]),
+        &[
+            "[[host.ns.dns_server.zones]] name = \"a.test\" dynamic_update",
+            "[[host.nsb.dns_server.zones]] name = \"b.test\" dynamic_update",
+            "[[host.nsb.dns_server.zones]] name = \"a.test\" forwarders = [\"ns\"] # guessed",
+            "\"host.nsb.dns_server.zones.2\"",
+            "server = [\"nsb\", \"ns\"], zone = \"GlobalNames\"",
+        ],
+    );
+    let bind =
+        format!("; Zone dump of 'b.test/IN'\n$ORIGIN b.test.\n{}", b.split_once('\n').unwrap().1);
+    let mixed = site(&[&a, &bind]);
+    assert_contains(
+        &mixed,
+        &[
+            "[host.ns.dns_server] software = \"windows\" [[",
+            "[host.nsb.dns_server] software = \"bind\" [[",
+            "server = \"ns\", zone = \"a.test\", records.fs1",
+        ],
+    );
+    assert!(!mixed.contains("zone = \"GlobalNames\""));
+    let elsewhere = windows_zone("a.test", &["far.c.test"], SERVERS);
+    assert_contains(&site(&[&elsewhere]), &["whether the clients' DNS servers hold a.test"]);
+}
+
+#[test]
+fn a_replica_repeats_the_records_only_if_it_may_answer_differently() {
+    let listed = windows_zone("a.test", &["ns.a.test", "nsb.a.test"], SERVERS);
+    let header =
+        format!(";  Server:  nsb.a.test\n{}", windows_zone("a.test", &["ns.a.test"], SERVERS));
+    for zone in [&listed, &header] {
+        let text = site(&[zone]);
+        assert_contains(&text, &["[\"ns\"] # stands in for replication", "server = \"ns\", zone"]);
+        assert_eq!(text.matches("dns_server.zones]]").count(), 1);
+        assert!(!text.contains("have the same data"));
+    }
+    assert_contains(
+        &site(&[&listed, &read_file("tests/exports/named.conf")]),
+        &["[[host.nsb.dns_server.zones]]", "server = [\"ns\", \"nsb\"], zone = \"a.test\""],
+    );
+}
+
+#[test]
+fn exports_of_a_zone_that_differ_are_a_contradiction() {
+    let short = windows_zone("a.test", &["ns.a.test"], SERVERS);
+    let long = format!("{short}{FS1}fs2 CNAME fs1\n");
+    assert_contains(
+        &site(&[&short, &long]),
+        &[
+            "DNS records in z1 and z2: only z2 has fs1.a.test",
+            "which export of a DNS zone is current",
+            "\"host.ns.dns_server.zones.1.records.fs1\"",
+        ],
+    );
+    for other in [format!("$ORIGIN a.test.\n{FS1}"), long.clone()] {
+        let text = site(&[&long, &other]);
+        assert!(!text.contains("DNS records in") && !text.contains("which export"), "{text}");
+    }
+}

@@ -96,7 +96,8 @@ impl ImportedNetwork {
             guesser.static_settings(),
             guesser.wins_servers(),
             guesser.dns_software(),
-            guesser.dns_data(exports),
+            guesser.dns_data(),
+            guesser.disputed_records(),
             guesser.dynamic_updates(exports),
             guesser.programs(),
             guesser.unix_programs(),
@@ -345,35 +346,6 @@ impl<'a> Guesser<'a> {
     /// Returns a guess that concerns every lookup.
     fn about_all(&self, unknown: &str, settled_by: &'static str) -> Guess {
         Guess { clients: self.clients(|_, _| true), ..Guess::new(unknown, settled_by) }
-    }
-
-    fn dns_software(&self) -> Guess {
-        let home = self.network.dns_servers.first().map(|it| &self.network.machines[it]);
-        let guessed = home.filter(|it| it.guess("dns_server.software").is_some());
-        let changes =
-            guessed.map(|it| (format!("host.{}.dns_server.software", it.id), toml_string("bind")));
-        self.about_all("the software of the DNS server", "the DNS server's configuration")
-            .or("the DNS server is BIND", Vec::from_iter(changes))
-    }
-
-    fn dynamic_updates(&self, exports: &[Export]) -> Guess {
-        let files = exports.iter().flat_map(|it| &it.zones).filter(|it| it.at.line > 0);
-        let known = SortedSet::from_iter(files.map(|it| &it.name));
-        let home = self.network.dns_servers.first().map(|it| &self.network.machines[it]);
-        let mut changes = Vec::new();
-        let is_dnsmasq =
-            exports.iter().flat_map(|it| &it.zones).any(|it| it.software == Some("dnsmasq"));
-        if let Some(home) = home.filter(|it| !it.is_before_2000() && !is_dnsmasq) {
-            for (n, _) in (1..).zip(self.network.zones.keys()).filter(|it| !known.contains(it.1)) {
-                let path = format!("host.{}.dns_server.zones.{n}.dynamic_update", home.id);
-                changes.push((path, "true".into()));
-            }
-        }
-        Guess {
-            owners: self.owners(|_, _| true),
-            ..Guess::new("the records in DNS", "the zone file")
-        }
-        .or("the name's owner registers in DNS", changes)
     }
 
     fn programs(&self) -> Guess {

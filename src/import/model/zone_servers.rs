@@ -1,0 +1,246 @@
+//! Determines which DNS servers hold each zone, and which program each server runs.
+//!
+//! A scenario lists a zone's records on its primary server. A replica that would give the same
+//! answers forwards to the primary instead, which keeps the scenario short and stands in for
+//! replication.
+
+use super::clients::MODERN_SERVER_PROFILES;
+use super::network::{ImportedNetwork, ImportedZone, is_usable};
+use super::zones::{GLOBAL_NAMES, is_public_resolver};
+use crate::facts::{Export, MachineRef, ZoneFact};
+use std::net::Ipv4Addr;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
+
+impl ImportedNetwork {
+    /// Returns the address of the server that an SOA record, an NS record or a header calls `name`.
+    fn name_server(&self, name: &str) -> Option<Ipv4Addr> {
+        let mut splits = name.match_indices('.').map(|(at, _)| (&name[..at], &name[at + 1..]));
+        let record = splits.find_map(|(own, zone)| self.zones.get(zone)?.records.get(own));
+        let mut all =
+            Vec::from_iter(record.iter().flat_map(|it| &it.1).filter_map(|it| it.parse().ok()));
+        if all.is_empty() {
+            all.push(match MachineRef::of(name)? {
+                MachineRef::Address(address) => address,
+                MachineRef::Name(name) => self.address_of(&name)?,
+            });
+        }
+        let all = all.into_iter().filter(|it| is_usable(*it) && !is_public_resolver(*it));
+        all.map(|it| self.primary_address(it)).min_by_key(|it| !self.dns_servers.contains(it))
+    }
+
+    fn servers_in(&self, fact: &ZoneFact) -> Vec<Ipv4Addr> {
+        fact.servers.iter().filter_map(|it| self.name_server(it)).collect()
+    }
+
+    /// Sets the servers of each zone, and adds the primary servers that no client asks. `by_domain`
+    /// has a server that the clients of each DNS domain ask.
+    pub(super) fn place_zones(
+        &mut self,
+        exports: &[Export],
+        by_domain: &SortedMap<String, Ipv4Addr>,
+    ) {
+        let facts = || exports.iter().flat_map(|it| &it.zones);
+        if self.dns_servers.is_empty()
+            && facts().next().is_some()
+            && facts().all(|it| it.name == GLOBAL_NAMES || self.servers_in(it).is_empty())
+        {
+            let primary = facts().flat_map(|it| &it.servers).find_map(|it| MachineRef::of(it));
+            self.dns_servers = vec![self.locate(primary.as_ref(), "dns")];
+        }
+        for fact in facts() {
+            let servers = self.servers_in(fact);
+            match self.zones.get_mut(&fact.name) {
+                Some(zone) => {
+                    zone.servers =
+                        unique_in_order([&zone.servers[..], &servers].concat().into_iter())
+                }
+                None => self.global_names_servers.extend(servers),
+            }
+        }
+        let primaries = self.zones.values().filter_map(|it| it.servers.first().copied());
+        let primaries = unique_in_order(primaries);
+        for &primary in &primaries {
+            self.locate(Some(&MachineRef::Address(primary)), "dns");
+        }
+        let all = unique_in_order([&self.dns_servers[..], &primaries].concat().into_iter());
+        let Some(&usual) = all.iter().min_by_key(|it| !primaries.contains(it)) else { return };
+        let listed = SortedSet::from_iter(self.zones.values().flat_map(|it| it.servers.clone()));
+        let can_be_primary =
+            |it: &Ipv4Addr| primaries.contains(it) || !listed.is_empty() && !listed.contains(it);
+        let adapters = &self.adapters;
+        for (name, zone) in self.zones.iter_mut().filter(|it| it.1.servers.is_empty()) {
+            let asked = by_domain.get(name).map(|it| *adapters.get(it).unwrap_or(it));
+            zone.servers.push(asked.filter(can_be_primary).unwrap_or(usual));
+            zone.is_server_guessed = true;
+        }
+        let unplaced = facts().filter(|it| {
+            it.servers.iter().any(|it| !it.starts_with("localhost"))
+                && self.zones.get(&it.name).is_some_and(|it| it.is_server_guessed)
+        });
+        let unplaced = SortedSet::from_iter(unplaced.map(|it| &it.name));
+        if !unplaced.is_empty() {
+            self.findings.unchecked.push((
+                format!("whether the clients' DNS servers hold {}", abbreviate_list(unplaced)),
+                "import the zone that has the addresses of the name servers",
+            ));
+        }
+        self.dns_servers = sorted_by_key(all, |it| !self.is_primary_dns(*it));
+    }
+
+    pub(super) fn is_primary_dns(&self, server: Ipv4Addr) -> bool {
+        self.zones.values().any(|it| it.servers.first() == Some(&server))
+    }
+
+    /// Determines the program on each DNS server, and removes what only Windows would use.
+    /// `asks_wins` is a server that was seen to query WINS.
+    pub(super) fn choose_dns_software(&mut self, exports: &[Export], asks_wins: Option<Ipv4Addr>) {
+        if self.dns_servers.is_empty() {
+            return;
+        }
+        // An export describes the first server that it names. The key `None` has the others, such
+        // as named.conf.
+        let mut shown: SortedMap<Option<Ipv4Addr>, SortedSet<&'static str>> = SortedMap::new();
+        for fact in exports.iter().flat_map(|it| &it.zones) {
+            let of_zone = self.zones.get(&fact.name).into_iter().flat_map(|it| it.servers.clone());
+            let mut servers = self.servers_in(fact).into_iter().chain(of_zone);
+            if let Some(software) = fact.software {
+                let server = servers.find(|it| self.dns_servers.contains(it));
+                shown.entry(server).or_default().insert(software);
+            }
+        }
+        let is_all_shown = self.dns_servers.iter().all(|it| shown.contains_key(&Some(*it)));
+        for server in self.dns_servers.clone() {
+            let held = || self.zones.values().filter(|it| it.servers.contains(&server));
+            let is_shown = shown.contains_key(&Some(server));
+            // A server without evidence of its own probably runs what its primary servers run.
+            let models = match held().next() {
+                _ if is_shown => vec![server],
+                Some(_) => held().map(|it| it.servers[0]).collect(),
+                None => self.dns_servers.clone(),
+            };
+            let keys = models.into_iter().map(Some);
+            let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
+            let mut kinds =
+                SortedSet::from_iter(keys.filter_map(|it| shown.get(&it)).flatten().copied());
+            let is_linux = !is_shown && self.machines[&server].profile == Some("samba");
+            kinds.retain(|it| !is_linux || *it != "windows");
+            // Among several kinds, assume one without GlobalNames, unless clients depend on WINS
+            // lookup.
+            let uses_wins = asks_wins == Some(server)
+                || held().any(|it| it.wins.is_some() && (!is_linux || it.servers[0] == server));
+            let strictest = kinds.iter().copied().min_by_key(|it| *it == "windows");
+            let software = uses_wins.then_some("windows").or(strictest);
+            let why = match kinds.iter().any(|it| Some(*it) != software) {
+                true => Some("the sources show several kinds of DNS server"),
+                false if software.is_some() => None,
+                false => {
+                    Some("no source shows it; import named.conf or an export of the DNS server")
+                }
+            };
+            self.machine(server).guessed.extend(why.map(|it| ("dns_server.software", it)));
+            self.dns_software.insert(server, software.unwrap_or("other"));
+        }
+        if self.dns_software.values().all(|it| *it != "windows")
+            && !std::mem::take(&mut self.global_names).is_empty()
+        {
+            self.findings.caveats.push(
+                "the GlobalNames zone is left out, because only Windows DNS uses it; if the server \
+                 is Windows, export the zone with `dnscmd /zoneexport`"
+                    .into(),
+            );
+        }
+        if self.machines.values().any(|it| it.profile == Some("samba")) {
+            self.findings.caveats.push(
+                "no source shows whether DNS reaches the Internet; if not, each unknown short name \
+                 costs a Linux client 10 s (set `dns_server.reaches_internet = false`)"
+                    .into(),
+            );
+        }
+    }
+
+    fn supports_global_names(&self, server: Ipv4Addr) -> bool {
+        self.dns_software[&server] == "windows"
+            && self.machines[&server].profile.is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
+    }
+
+    /// Returns `true` if the sources show that every server that holds a zone supports GlobalNames.
+    pub(crate) fn can_have_global_names(&self) -> bool {
+        let holds_zone = |it: &&Ipv4Addr| self.zones.values().any(|zone| zone.servers.contains(it));
+        self.dns_servers.iter().filter(holds_zone).all(|it| {
+            self.supports_global_names(*it)
+                && !self.machines[it].guessed.contains_key("dns_server.software")
+        })
+    }
+
+    /// Returns `true` if the scenario has the GlobalNames zone, if there is one, on `server`.
+    pub(crate) fn holds_global_names(&self, server: Ipv4Addr) -> bool {
+        self.supports_global_names(server)
+            && (self.zones.is_empty() || self.zones_on(server).next().is_some())
+    }
+
+    /// Returns `true` if the scenario lists the records of `zone` on the DNS server `server`, which
+    /// is then the primary or a replica that may answer differently.
+    pub(crate) fn holds(&self, server: Ipv4Addr, zone: &ImportedZone) -> bool {
+        let kind = |it| (self.dns_software[&it], self.supports_global_names(it));
+        let primary = zone.servers[0];
+        server == primary || kind(server) != kind(primary) && zone.servers.contains(&server)
+    }
+
+    /// Returns `true` if the scenario lists the records of another server's zone on `host`.
+    pub(crate) fn is_secondary_dns(&self, host: Ipv4Addr) -> bool {
+        self.dns_software.contains_key(&host)
+            && self.zones_on(host).any(|it| it.1.servers[0] != host)
+    }
+
+    /// Returns the zones whose records the scenario lists on `server`, in the scenario's order.
+    pub(crate) fn zones_on(
+        &self,
+        server: Ipv4Addr,
+    ) -> impl Iterator<Item = (&String, &ImportedZone)> {
+        self.zones.iter().filter(move |it| self.holds(server, it.1))
+    }
+
+    /// Returns how `server` reaches the zones that [`Self::zones_on`] does not return.
+    pub(crate) fn forwarding_of(&self, server: Ipv4Addr) -> Forwarding<'_> {
+        let has_zones = self.zones_on(server).next().is_some();
+        let lacks_global_names = self.may_lack_global_names(server) && !has_zones;
+        let others = self.zones.iter().filter(|it| !self.holds(server, it.1));
+        let all = Vec::from_iter(others.map(|(name, zone)| {
+            let is_replica = zone.servers.contains(&server);
+            let is_guessed = lacks_global_names || !is_replica && (zone.has_file || has_zones);
+            (Forwarder { to: zone.servers[0], is_replica, is_guessed }, name)
+        }));
+        let is_guessed = all.iter().any(|it| it.0.is_guessed);
+        let is_replica = all.iter().any(|it| it.0.is_replica && !it.0.is_guessed);
+        match all.first().map(|it| it.0.to).filter(|to| all.iter().all(|it| it.0.to == *to)) {
+            Some(to) if !(has_zones || is_guessed && is_replica) => {
+                Forwarding::All(Forwarder { to, is_replica, is_guessed })
+            }
+            _ => Forwarding::ByZone(all),
+        }
+    }
+
+    /// Returns `true` if there is a GlobalNames zone, and no source shows that `server` has it.
+    pub(crate) fn may_lack_global_names(&self, server: Ipv4Addr) -> bool {
+        let named = &self.global_names_servers;
+        let is_assumed = named.is_empty() && self.dns_servers.first() == Some(&server);
+        !(self.global_names.is_empty() || is_assumed || named.contains(&server))
+    }
+}
+
+/// How a DNS server in the scenario reaches the zones of other servers.
+pub(crate) enum Forwarding<'a> {
+    /// The server has no zones and forwards all queries.
+    All(Forwarder),
+    /// The server has a conditional forwarder for each of these zones, listed after its own zones.
+    ByZone(Vec<(Forwarder, &'a String)>),
+}
+
+pub(crate) struct Forwarder {
+    pub to: Ipv4Addr,
+    /// Whether the real server holds a replica instead of forwarding.
+    pub is_replica: bool,
+    /// Whether the real server may be unable to resolve the names.
+    pub is_guessed: bool,
+}
