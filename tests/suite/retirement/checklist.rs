@@ -166,6 +166,16 @@ fn global_names_is_used_only_on_windows_for_several_domains() {
     assert!(!bind.checklist.contains("GlobalNames") && bind.json["fix"]["changes"] == 2);
     let windows = retire(0, &[&SITE.replace("\"bind\"", "\"windows\""), &more], &[]);
     assert_eq!(windows.titles()[0], "Add archive to the zone GlobalNames");
+    let with_second = |keys: &str| {
+        let second =
+            format!("[host.ns2]\non = 'core'\nprofile = 'w2019'\ndns_server = {{ {keys} }}\n");
+        retire(0, &[&SITE.replace("\"bind\"", "\"windows\""), &more, &second], &[])
+    };
+    let replica = with_second("forwarders = ['ns']");
+    assert_eq!(replica.step("GlobalNames")["hosts"], json!(["ns"]));
+    assert_contains(&replica.checklist, &["Enable GlobalNames on ns2 too"]);
+    let secondary = with_second("software = 'bind', zones = [{ name = 'corp.example' }]");
+    assert!(!secondary.checklist.contains("GlobalNames"));
 }
 
 #[test]
