@@ -223,6 +223,9 @@ impl ImportedNetwork {
         let (profile, why) = match host.profile {
             Some(known) if !serves || can_serve(known) => return,
             Some(_) => (MODERN_SERVER_PROFILES[0], super::samba::SUBSTITUTED_PROFILE),
+            None if has_dhcp && !needs_windows && !host.has_netbios() => {
+                (MODERN_SERVER_PROFILES[0], "a stand-in, because the device does not run Windows")
+            }
             None if serves || host.controlled_domain().is_some() => (MODERN_SERVER_PROFILES[0], ""),
             None if host.has_suffix(Suffix::MESSENGER) => {
                 ("xp", "suffix 03 indicates Samba, or Windows before Vista")

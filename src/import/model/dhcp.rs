@@ -4,7 +4,7 @@ use super::host_files::computer_folders;
 use super::network::{ImportedNetwork, is_usable};
 use crate::facts::{ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact};
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, SortedSet};
 
 /// The maximum number of DNS aliases that are followed to resolve one name.
 const ALIASES_MAX: usize = 8;
@@ -29,6 +29,25 @@ impl ImportedNetwork {
                 self.resolve_stand_ins(&mut fact, &reserved, &listed);
                 fact.reservations.iter().for_each(|it| self.add_reservation(it, &fact));
                 self.dhcp_facts.push(fact);
+            }
+        }
+    }
+
+    /// Switches NetBIOS off on the routers and other DHCP servers that do not run Windows, unless a
+    /// source shows that they have or look up names.
+    pub(super) fn mark_appliances(&mut self, exports: &[Export]) {
+        let lookups = exports.iter().flat_map(|it| &it.lookups);
+        let clients = SortedSet::from_iter(lookups.map(|it| self.primary_address(it.client)));
+        for (address, _) in self.dhcp_software.iter().filter(|it| *it.1 != "windows") {
+            let Some(host) = self.machines.get_mut(address) else { continue };
+            let is_computer = host.profile.is_some() || host.is_windows || !host.names.is_empty();
+            let uses_wins = host.queries_wins || host.options.wins.is_some();
+            if !(is_computer
+                || uses_wins
+                || clients.contains(address)
+                || self.servers.contains_key(address))
+            {
+                host.options.netbios = Some(false);
             }
         }
     }

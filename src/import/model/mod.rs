@@ -45,6 +45,7 @@ impl ImportedNetwork {
         network.add_placeholders(exports);
         network.add_other_subnets();
         network.drop_second_adapters();
+        network.mark_appliances(exports);
         network.configure_clients();
         network.add_group_members();
         network.account_for_records();

@@ -131,6 +131,8 @@ pub(crate) struct ImportedSubnet {
     /// The scope's options include those inherited from the server. Excluded addresses have already
     /// been removed from its ranges.
     pub dhcp: Option<(Ipv4Addr, ScopeFact)>,
+    /// The other DHCP servers of a split scope or a failover pair. `dhcp` includes their ranges.
+    pub other_dhcp_servers: SortedSet<Ipv4Addr>,
 }
 
 #[derive(Default)]
@@ -256,7 +258,8 @@ impl ImportedNetwork {
     }
 
     pub(crate) fn dhcp_servers(&self) -> SortedSet<Ipv4Addr> {
-        self.scopes().map(|(_, server, _)| server).collect()
+        let others = self.subnets.values().flat_map(|it| &it.other_dhcp_servers).copied();
+        self.scopes().map(|(_, server, _)| server).chain(others).collect()
     }
 
     /// Returns the addresses of all WINS, DHCP and DNS servers.

@@ -3,7 +3,7 @@
 //! VPN clients cannot reach a site by broadcast, even if their addresses are taken from one of its
 //! subnets. Because addresses in a scenario are unique, such a pool gets invented addresses.
 
-use super::network::{ImportedNetwork, ImportedSubnet, is_usable};
+use super::network::{ImportedNetwork, is_usable};
 use super::subnets::subtract_ranges;
 use crate::facts::{Citation, Export, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
@@ -66,10 +66,8 @@ impl ImportedNetwork {
                 let server =
                     *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
                 self.dhcp_software.extend(fact.software.map(|it| (server, it)));
-                let (prefix, at, dhcp) =
-                    (scope.subnet, Some(scope.at.clone()), Some((server, scope)));
-                let subnet = ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp };
-                self.subnets.insert(prefix.network(), subnet);
+                let subnet = self.put_subnet(scope.subnet, Some(scope.at.clone()));
+                subnet.dhcp = Some((server, scope));
             }
         }
     }

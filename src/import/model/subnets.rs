@@ -2,7 +2,7 @@
 //! every host has a subnet.
 
 use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
-use crate::facts::{Citation, Export, OptionFacts, ScopeFact, ScopeKind};
+use crate::facts::{Citation, DhcpServerFact, Export, OptionFacts, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet, sorted_by_key};
 
@@ -34,12 +34,16 @@ impl ImportedNetwork {
                     continue;
                 }
                 known.push(key);
-                if !self.merge_scope(&scope) {
-                    let server =
-                        *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
-                    self.dhcp_software.extend(fact.software.map(|it| (server, it)));
-                    let subnet = self.subnets.get_mut(&scope.subnet.network());
-                    subnet.expect("the subnet was just added").dhcp = Some((server, scope));
+                if self.merge_scope(&scope) && self.may_be_same_server(fact, &scope) {
+                    continue;
+                }
+                let server =
+                    *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
+                self.dhcp_software.extend(fact.software.map(|it| (server, it)));
+                let subnet = self.subnets.get_mut(&scope.subnet.network());
+                let subnet = subnet.expect("the subnet was just added");
+                if subnet.dhcp.get_or_insert((server, scope)).0 != server {
+                    subnet.other_dhcp_servers.insert(server);
                 }
             }
         }
@@ -48,6 +52,15 @@ impl ImportedNetwork {
             self.add_subnet(scope.subnet, &scope.at);
         }
         self.add_masks(exports);
+    }
+
+    /// Returns `true` if `scope` and the known scope of its subnet may describe one server: a capture
+    /// (which has no line numbers) shows an address, and a configuration does not.
+    fn may_be_same_server(&self, fact: &DhcpServerFact, scope: &ScopeFact) -> bool {
+        self.subnets[&scope.subnet.network()].dhcp.as_ref().is_some_and(|(server, known)| {
+            known.at.line == 0 && fact.server.is_none()
+                || scope.at.line == 0 && self.machines[server].guessed.contains_key("address")
+        })
     }
 
     /// Adds the subnets implied by the clients' subnet masks.
@@ -77,7 +90,7 @@ impl ImportedNetwork {
         let known = self.overlapping(prefix).next();
         match known.map(|it| (it.prefix, it.at.clone().unwrap_or_default())) {
             None if !is_usable(next_address(prefix.network())) => return false,
-            None => self.put_subnet(prefix, Some(at.clone())),
+            None => _ = self.put_subnet(prefix, Some(at.clone())),
             Some((other, _)) if other == prefix => {}
             Some((other, by)) => {
                 self.findings.add_conflict(OVERLAPPING_SITES_HINT, (&other, &by), (&prefix, at));
@@ -87,9 +100,15 @@ impl ImportedNetwork {
         true
     }
 
-    fn put_subnet(&mut self, prefix: Prefix, at: Option<Citation>) {
-        let subnet = ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp: None };
+    pub(super) fn put_subnet(
+        &mut self,
+        prefix: Prefix,
+        at: Option<Citation>,
+    ) -> &mut ImportedSubnet {
+        let (id, router, dhcp, other_dhcp_servers) = Default::default();
+        let subnet = ImportedSubnet { id, prefix, at, router, dhcp, other_dhcp_servers };
         self.subnets.insert(prefix.network(), subnet);
+        self.subnets.get_mut(&prefix.network()).expect("the subnet was just added")
     }
 
     pub(super) fn overlapping(&self, prefix: Prefix) -> impl Iterator<Item = &ImportedSubnet> {

@@ -37,9 +37,17 @@ impl Alternative {
             [(guess, _)] => &plan.impact_guesses[*guess].unknown,
             _ => "several guesses at once",
         };
+        // If two guesses set the same key, the later one wins, as in `Plan::with_alternatives`.
+        let path = |text: &str| text.split_once('=').map(|it| it.0.to_string());
+        let mut overrides: Vec<String> = Vec::new();
+        for later in guesses().map(|(it, index)| &it.alternatives[index]) {
+            let paths = SortedSet::from_iter(later.iter().map(|it| path(it)));
+            overrides.retain(|it| !paths.contains(&path(it)));
+            overrides.extend(later.iter().cloned());
+        }
         Alternative {
             chosen: chosen.to_vec(),
-            overrides: guesses().flat_map(|(it, index)| it.alternatives[index].clone()).collect(),
+            overrides,
             description: format!("{unknown} (to settle it: {sources})"),
             baseline,
         }

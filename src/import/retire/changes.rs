@@ -40,6 +40,7 @@ pub(super) enum RecordData {
 pub(super) enum ScopeChange {
     DnsServers(Vec<Ipv4Addr>),
     Domain(DnsName),
+    /// Replaces the WINS servers. If none is left, the node type P becomes H too.
     Wins(Vec<Ipv4Addr>),
     NetbiosOff,
 }
@@ -57,6 +58,8 @@ pub(super) enum HostChange {
     /// Lets the host go on using NetBIOS, and the WINS server that stays.
     Exempt,
     Wins(Vec<Ipv4Addr>),
+    /// Turns a P-node into an H-node, which broadcasts if it has no WINS server.
+    HybridNode,
     NetbiosOff,
     LlmnrOff,
 }

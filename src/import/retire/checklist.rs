@@ -4,7 +4,7 @@ use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, Scop
 use super::commands::dns::Record;
 use super::commands::{Script, Shell, dhcp, dns, hosts, join};
 use super::rollout::{by_host, search_list, servers_of};
-use super::site::{Host, Scope, Site};
+use super::site::{Host, Scope, Site, dns_software};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
@@ -14,6 +14,9 @@ use winstorm_scenario::document::Toml;
 
 /// The time after which monthly jobs have run.
 const MONTH: SimDuration = SimDuration::from_days(31);
+
+const P_NODE_NOTE: &str = "This step also changes the node type (option 46) from P to H, because a \
+                           P-node without WINS does not broadcast.";
 
 /// The parts of a checklist, in order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -74,6 +77,7 @@ pub(super) fn steps(
     guess_of: &dyn Fn(&Change) -> Option<String>,
 ) -> Vec<Step> {
     let mut all = record_steps(site, changes, guess_of);
+    all.extend(global_names_step(site, changes, guess_of));
     all.extend(scope_steps(site, changes, guess_of));
     all.extend(host_steps(site, changes, profiles, guess_of));
     for change in changes {
@@ -115,9 +119,15 @@ pub(super) fn steps(
             )
         }));
     }
-    let note = "Only names that the scenario looks up were verified. Keep the stopped servers and \
-                their databases until then. If a name is missing, undo the steps in reverse order.";
-    all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", note));
+    let keep = match changes.iter().any(|it| matches!(it, Change::StopServer(_))) {
+        true => " Keep the stopped servers and their databases until then.",
+        false => "",
+    };
+    let note = format!(
+        "Only names that the scenario looks up were verified.{keep} If a name is missing, undo the \
+         steps in reverse order."
+    );
+    all.push(Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note));
     sort_by_key(&mut all, |it| it.phase);
     all
 }
@@ -157,16 +167,11 @@ fn record_steps(
             let variant = |name, software| (name, dns::add_records(software, zone, &records));
             step.variants = [variant("BIND", "bind"), variant("Windows", "windows")].into();
         }
-        if !others.is_empty() {
-            let others = abbreviate_list(others);
-            step.notes.push(match zone == GLOBAL_NAMES {
-                true => {
-                    format!("Enable GlobalNames on {others} too, and check that the zone arrives.")
-                }
-                false => format!(
-                    "Use the zone's primary server, and check that the records reach {others}."
-                ),
-            });
+        if !others.is_empty() && zone != GLOBAL_NAMES {
+            step.notes.push(format!(
+                "Use the zone's primary server, and check that the records reach {}.",
+                abbreviate_list(others)
+            ));
         }
         let holders = servers_of(site, zone);
         let forwarders = site.plan.dns_servers().map(|it| site.plan.name_of(it.0));
@@ -199,6 +204,26 @@ fn record_steps(
         step
     };
     by_zone.into_iter().map(step).chain(by_hand).collect()
+}
+
+/// Returns the step that enables GlobalNames on the Windows DNS servers other than the one on which
+/// the zone is created. The setting is not replicated with the zone.
+fn global_names_step(
+    site: &Site,
+    changes: &Changes,
+    guess_of: &dyn Fn(&Change) -> Option<String>,
+) -> Option<Step> {
+    let is_global =
+        |it: &&Change| matches!(it, Change::Record { zone, .. } if zone == GLOBAL_NAMES);
+    let guess = changes.iter().filter(is_global).map(guess_of).min()?;
+    let (plan, first) = (&site.plan, servers_of(site, GLOBAL_NAMES).into_iter().next()?);
+    let servers = plan.dns_servers().filter(|it| dns_software(plan, it.0) == "windows");
+    let servers = servers.map(|it| plan.name_of(it.0).to_string());
+    let others = Vec::from_iter(servers.filter(|it| *it != first));
+    let title = "Enable GlobalNames on the other DNS servers".into();
+    let notes = vec![format!("Check that the zone has arrived from {first}.")];
+    let step = Step::new(Phase::Records, title, others, dns::enable_global_names());
+    (!step.hosts.is_empty()).then_some(Step { guess, notes, ..step })
 }
 
 fn scope_steps(
@@ -239,8 +264,9 @@ fn scope_steps(
             format!("{action} DHCP for {}", abbreviate_list(scopes.iter().map(|it| &it.0.subnet)));
         let script = dhcp::change_scopes(&scopes, ends_wins);
         let note = "Check reservations, classes and included files, which may set the option too.";
-        let step = Step::new(phase, title, vec![server.clone()], script);
-        all.push(Step { guess, notes: vec![note.into()], ..step });
+        let mut notes = vec![note.to_string()];
+        notes.extend(scopes.iter().any(dhcp::ends_p_node).then(|| P_NODE_NOTE.into()));
+        all.push(Step { guess, notes, ..Step::new(phase, title, vec![server.clone()], script) });
     }
     let note = "Running clients renew after half of this time. `ipconfig /renew` renews at once. \
                 VPN clients get the new settings when they reconnect.";
@@ -294,6 +320,18 @@ fn host_steps(
                     "Add `host` to Samba's `name resolve order`".into(),
                     hosts::make_samba_use_dns(),
                 ),
+                HostChange::HybridNode if own.contains(&&HostChange::Wins(Vec::new())) => continue,
+                HostChange::HybridNode => {
+                    let title = "Change the node type from P to H".into();
+                    (Phase::Clients, title, hosts::make_hybrid_node(host))
+                }
+                HostChange::Wins(all)
+                    if all.is_empty() && own.contains(&&HostChange::HybridNode) =>
+                {
+                    let title = "Remove the manually configured WINS servers and the node type P";
+                    let script = hosts::set_wins_servers(host, all);
+                    (Phase::ManualWins, title.into(), script.and(hosts::make_hybrid_node(host)))
+                }
                 HostChange::Wins(all) if all.is_empty() => {
                     let title = "Remove the manually configured WINS servers".into();
                     (Phase::ManualWins, title, hosts::set_wins_servers(host, all))

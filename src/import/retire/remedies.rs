@@ -78,7 +78,9 @@ impl<'a> Advisor<'a> {
         let Some(host) = self.site.hosts.get(id) else { return Vec::new() };
         let caller = self.site.caller(host, *name);
         let mut all = self.through_dns(id, host, *name, caller, wanted);
-        let has_netbios = !self.goal.disables_netbios || host.needs_netbios();
+        let has_netbios = !self.goal.disables_netbios
+            || host.needs_netbios()
+            || self.goal.keeps_netbios.contains_key(id);
         // Samba's lmhosts is not read by nss_wins, which serves socket programs.
         if has_netbios && host.has_netbios && !(host.is_samba() && caller == CallerKind::Sockets) {
             all.extend(self.lmhosts(host, *name, wanted).map(|it| vec![on_host(id, it)]));
@@ -335,10 +337,7 @@ impl<'a> Advisor<'a> {
 
     /// Returns the last resort: the client and the owners of the name keep what they have.
     fn exemption(&self, id: &str, name: NetbiosName, wanted: &[Ipv4Addr]) -> Remedy {
-        let site = self.site;
-        let owners = wanted.iter().filter_map(|&address| site.host_at(address));
-        let owners = owners.chain(site.host_called(&name.text_in(site.plan.code_page)));
-        let hosts = owners.map(|it| site.plan.name_of(it)).chain([id]);
+        let hosts = self.site.owners(name, wanted).into_iter().chain([id]);
         let server = self.goal.stopped.first().cloned().map(Change::KeepServer);
         hosts.map(|id| on_host(id, HostChange::Exempt)).chain(server).collect()
     }

@@ -1,7 +1,7 @@
 //! A fix, and its presentation as a summary, a Markdown checklist and JSON.
 
 use super::alternatives::{Alternative, guesses_override};
-use super::changes::{Change, HostChange, touched};
+use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Step, steps};
 use super::commands::{Script, Shell, join};
 use super::remedies::{Pair, overlap};
@@ -38,7 +38,7 @@ pub struct Fix {
     runs: usize,
     steps: Vec<Step>,
     remaining: Vec<Remaining>,
-    /// The guesses with an alternative under which the fix was not simulated.
+    /// The guesses with an alternative for which no runs were left.
     unchecked_guesses: Vec<String>,
     /// Descriptions of the servers and hosts that keep WINS or NetBIOS.
     exceptions: Vec<String>,
@@ -111,8 +111,8 @@ impl Fix {
         runs_max: usize,
         simulate: &mut Simulate<'_>,
     ) -> Result<Fix, String> {
-        let goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
-        let outcome = search(base, &goal, impact, alternatives, runs_max, simulate)?;
+        let mut goal = Goal::of(plan).ok_or("the plan switches nothing off")?;
+        let outcome = search(base, &mut goal, impact, alternatives, runs_max, simulate)?;
         let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
         let all = complete(site, &goal, fix);
         let (pairs, remaining) = outcomes(&outcome, &impact.pairs);
@@ -121,7 +121,14 @@ impl Fix {
         settings.extend(overrides(site, &goal, &all));
         settings.push(format!("impact.since={}", time_text(goal.since)));
         settings.extend(guesses_override(base, site, &outcome.sites, &all));
-        let limits = limits(impact);
+        let mut limits = limits(impact);
+        limits.extend(outcome.unchecked.iter().filter_map(|(alternative, error)| {
+            let error = error.as_ref()?.lines().next().unwrap_or_default();
+            let guess = &alternative.description;
+            Some(format!("The fix cannot be simulated against this guess: {guess}: {error}."))
+        }));
+        let certain = fix.iter().filter(|it| !outcome.for_guess.contains_key(*it));
+        let certain = complete(site, &goal, &Changes::from_iter(certain.cloned()));
         let verified_pairs = pairs.iter().filter(|it| it.is_fixed).count();
         Ok(Fix {
             is_verified: verified_pairs > 0
@@ -133,11 +140,16 @@ impl Fix {
             is_irredundant: outcome.unproven == 0,
             runs: outcome.runs,
             steps: steps(site, &all, &outcome.profiles, &|change| {
-                let guess = outcome.for_guess.get(change).map(|it| it.description.clone());
+                let guess = guess_of(&outcome, change).filter(|_| !certain.contains(change));
+                let guess = guess.map(|it| it.description.clone());
                 guess.or(outcome.precautions.contains(change).then(|| UNUSED_NAMES.into()))
             }),
             unchecked_guesses: unique_in_order(
-                outcome.unchecked.iter().map(|it| it.description.clone()),
+                outcome
+                    .unchecked
+                    .iter()
+                    .filter(|it| it.1.is_none())
+                    .map(|it| it.0.description.clone()),
             ),
             exceptions: exceptions(&outcome, &goal),
             caveats: impact.caveats.clone(),
@@ -278,6 +290,19 @@ impl Fix {
     }
 }
 
+/// Returns the alternative for which the search added `change`, or the exception that leads to it.
+fn guess_of<'a>(outcome: &Outcome<'a>, change: &Change) -> Option<&'a Alternative> {
+    let all = &outcome.for_guess;
+    let found = match change {
+        Change::Host(id, HostChange::Wins(servers)) if !servers.is_empty() => {
+            let kept = || all.iter().find(|it| matches!(it.0, Change::KeepServer(_)));
+            all.get(&Change::Host(id.clone(), HostChange::Exempt)).or_else(|| Some(kept()?.1))
+        }
+        _ => all.get(change),
+    };
+    found.copied()
+}
+
 /// Describes what keeps `impact` from covering the real network.
 fn limits(impact: &Impact) -> Vec<String> {
     let unhealthy = "The network is unhealthy before the change, and lookups that already fail are \
@@ -326,7 +351,7 @@ fn outcomes(outcome: &Outcome<'_>, original: &Pairs) -> (Vec<PairRow>, Vec<Remai
             is_fixed: !own.before.is_empty()
                 && reason.is_none()
                 && !outcome.uncertain.contains_key(pair)
-                && outcome.unchecked.iter().all(|it| !it.baseline.contains_key(pair)),
+                && outcome.unchecked.iter().all(|it| !it.0.baseline.contains_key(pair)),
         });
         if let Some(reason) = reason {
             remaining.entry((reason, name_of(pair))).or_default().push(pair.0.clone());
@@ -360,6 +385,17 @@ fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
             "These hosts need NetBIOS and keep it: {}.",
             abbreviate_list(with_netbios)
         ));
+    }
+    let mut by_guess: SortedMap<_, Vec<_>> = SortedMap::new();
+    goal.keeps_netbios.iter().for_each(|(id, guess)| by_guess.entry(guess).or_default().push(id));
+    for (guess, hosts) in by_guess {
+        let mut line = format!(
+            "These hosts keep NetBIOS, because systems before Windows 2000 cannot use port 445 and \
+             need NetBIOS at both ends of a connection: {}.",
+            abbreviate_list(hosts)
+        );
+        line.extend(guess.iter().map(|it| format!(" Needed only if this guess is wrong: {it}.")));
+        all.push(line);
     }
     if goal.disables_llmnr && !exempt.is_empty() {
         all.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));

@@ -77,12 +77,13 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
         all.extend(replacement(&zone.wins.servers).map(change));
     }
     // A vendor option reaches every Windows client of a scope, so it allows no exceptions.
-    let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && is_exempt(id));
+    let keeps_netbios = |id: &String| is_exempt(id) || goal.keeps_netbios.contains_key(id);
+    let exempt = site.hosts.iter().filter(|(id, host)| host.address.is_none() && keeps_netbios(id));
     let with_exceptions = SortedSet::from_iter(exempt.map(|(_, host)| &host.subnet));
     let has_vendor_option = |scope: &&Scope| {
         SENDS_VENDOR_OPTION.contains(&&*scope.software) && !with_exceptions.contains(&&scope.subnet)
     };
-    for (id, host) in &site.hosts {
+    for (id, host) in site.hosts.iter().filter(|it| !it.1.is_appliance) {
         let on_host = |change| Change::Host(id.clone(), change);
         let is_server = site.wins_servers.contains_key(id);
         // A server that runs Samba is its own client without being configured as one.
@@ -92,11 +93,16 @@ pub(super) fn complete(site: &Site, goal: &Goal, fix: &Changes) -> Changes {
         } else if !is_implicit {
             all.extend(replacement(&host.wins).map(|new| on_host(HostChange::Wins(new))));
         }
+        let has_wins = !survivors.is_empty() || is_exempt(id) && !kept.is_empty();
+        let needs_netbios = host.needs_netbios() || keeps_netbios(id);
+        if host.is_p_node && !has_wins && (needs_netbios || !goal.disables_netbios) {
+            all.insert(on_host(HostChange::HybridNode));
+        }
         if is_exempt(id) {
             continue;
         }
         let stays = is_server && !all.contains(&Change::StopServer(id.clone()));
-        if goal.disables_netbios && host.has_netbios && !host.needs_netbios() && !stays {
+        if goal.disables_netbios && host.has_netbios && !needs_netbios && !stays {
             all.insert(match site.scope_of(host).filter(has_vendor_option) {
                 Some(scope) if !host.is_samba() => {
                     Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff)
@@ -191,6 +197,10 @@ pub(super) fn overrides(site: &Site, goal: &Goal, changes: &Changes) -> Vec<Stri
                     target.extend(
                         (!scope.is_clustered).then(|| format!(", subnet = {}", quoted(subnet))),
                     );
+                    let mut option = option.clone();
+                    if scope.is_p_node && *change == ScopeChange::Wins(Vec::new()) {
+                        option += ", node_type = \"H\"";
+                    }
                     steps.push((after, format!("set_dhcp_options = {{ {target}, {option} }}")));
                     // The step of a clustered server waits for the leases of all its scopes.
                     let affected = site.scopes.iter().filter(|it| {
@@ -316,6 +326,7 @@ fn host_settings(
     for change in changes {
         match change {
             HostChange::DnsServers(all) => settings.push(("dns.servers", quoted_list(all))),
+            HostChange::HybridNode => settings.push(("nbt.node_type", quoted("H"))),
             HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
             HostChange::Lmhosts(_, lines) => lmhosts.extend(lines.iter().cloned()),
             HostChange::HostsLine(name, address) => hosts.push(format!("{address} {name}")),

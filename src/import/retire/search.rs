@@ -12,7 +12,7 @@ use super::site::{Goal, Site};
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
 use winstorm_scenario::{HostProfile, Plan};
-use winstorm_wire::{CodePage, NetbiosName};
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 /// The outcome of each host's lookups of each name in one run.
 pub type Pairs = SortedMap<(String, NetbiosName), PairOutcome>;
@@ -53,8 +53,9 @@ pub(super) struct Outcome<'a> {
     pub uncertain: SortedMap<Pair, &'a Alternative>,
     /// The site under each alternative that was simulated.
     pub sites: Vec<(&'a Alternative, Site)>,
-    /// The alternatives under which the final changes were not simulated.
-    pub unchecked: Vec<&'a Alternative>,
+    /// The alternatives under which the final changes were not simulated, each with the error that
+    /// prevented it, or `None` if no runs were left.
+    pub unchecked: Vec<(&'a Alternative, Option<String>)>,
     /// The number of changes that were not shown to be needed.
     pub unproven: usize,
     pub runs: usize,
@@ -69,7 +70,7 @@ struct Search<'a, 'b> {
 }
 
 /// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
-/// impact of the plan without a fix.
+/// impact of the plan without a fix. The hosts that must keep NetBIOS are added to `goal`.
 ///
 /// The first rounds always run. After that, no further run starts once `runs_max` runs are done.
 ///
@@ -78,15 +79,19 @@ struct Search<'a, 'b> {
 /// Fails if the scenario cannot be loaded or simulated with the changes.
 pub(super) fn search<'a>(
     base: &Plan,
-    goal: &Goal,
+    goal: &mut Goal,
     original: &Impact,
     alternatives: &'a [Alternative],
     runs_max: usize,
     simulate: &mut Simulate<'_>,
 ) -> Result<Outcome<'a>, String> {
-    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0 };
-    let site = Site::new(search.prepared(base, &[])?);
+    let site = Site::new(prepared(base, goal, &[])?);
     let variant = Variant { site, baseline: baseline(&original.pairs) };
+    if goal.disables_netbios {
+        goal.keeps_netbios = netbios_keepers(base, goal, &variant, alternatives);
+    }
+    let goal = &*goal;
+    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0 };
     let start = search.trial(&variant, Changes::new())?;
     let trial = search.repair(&variant, start, &variant.baseline, false)?;
     // Keep half of the remaining runs for the guesses.
@@ -129,18 +134,56 @@ pub(super) fn baseline(pairs: &Pairs) -> Baseline {
     worked.map(|(pair, it)| (pair.clone(), sorted_by_key(it.before.clone(), |it| *it))).collect()
 }
 
+/// Loads `base` with `alternative`, and without the parts that only slow the search down.
+fn prepared(base: &Plan, goal: &Goal, alternative: &[String]) -> Result<Plan, String> {
+    let omitted = OMITTED.iter().chain(&["impact.guess"]);
+    let mut all = alternative.to_vec();
+    all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
+    all.push(format!("impact.since={}", time_text(goal.since)));
+    base.with_overrides(&all).map_err(|errors| errors.to_string())
+}
+
+/// Returns the value of [`Goal::keeps_netbios`].
+///
+/// A system before Windows 2000 cannot use port 445, so both ends of its connections need NetBIOS.
+/// A simulation of lookups does not show this.
+fn netbios_keepers(
+    base: &Plan,
+    goal: &Goal,
+    likeliest: &Variant,
+    alternatives: &[Alternative],
+) -> SortedMap<String, Option<String>> {
+    let mut all = SortedMap::new();
+    let mut add = |site: &Site, baseline: &Baseline, guess: Option<&String>| {
+        let is_old = |id: &str| site.hosts.get(id).is_some_and(|it| it.needs_netbios());
+        for ((client, name), addresses) in baseline {
+            for owner in site.owners(*name, addresses) {
+                if is_old(client) || is_old(owner) && name.suffix() == Suffix::SERVER {
+                    for id in [client.as_str(), owner] {
+                        all.entry(id.to_string()).or_insert_with(|| guess.cloned());
+                    }
+                }
+            }
+        }
+    };
+    add(&likeliest.site, &likeliest.baseline, None);
+    for other in
+        alternatives.iter().filter(|it| it.overrides.iter().any(|it| it.contains("profile")))
+    {
+        // `cover` reports an alternative that does not load.
+        let Ok(site) = prepared(base, goal, &other.overrides).map(Site::new) else { continue };
+        for baseline in [&likeliest.baseline, &other.baseline] {
+            add(&site, baseline, Some(&other.description));
+        }
+    }
+    let hosts = &likeliest.site.hosts;
+    all.retain(|id, _| hosts.get(id).is_some_and(|it| it.has_netbios && !it.needs_netbios()));
+    all
+}
+
 impl Search<'_, '_> {
     fn has_runs(&self, count: usize) -> bool {
         self.runs + count <= self.runs_max
-    }
-
-    /// Loads `base` with `alternative`, and without the parts that only slow the search down.
-    fn prepared(&self, base: &Plan, alternative: &[String]) -> Result<Plan, String> {
-        let omitted = OMITTED.iter().chain(&["impact.guess"]);
-        let mut all = alternative.to_vec();
-        all.extend(omitted.filter_map(|it| base.source.removal_of(it)));
-        all.push(format!("impact.since={}", time_text(self.goal.since)));
-        base.with_overrides(&all).map_err(|errors| errors.to_string())
     }
 
     fn trial(
@@ -252,9 +295,9 @@ impl Search<'_, '_> {
     ) {
         let mut checked = Vec::new();
         for alternative in alternatives.iter().filter(|it| !it.baseline.is_empty()) {
-            match self.cover(base, alternative, outcome) {
-                Some((variant, trial)) => checked.push((alternative, variant, trial)),
-                None => outcome.unchecked.push(alternative),
+            match self.has_runs(1).then(|| self.cover(base, alternative, outcome)) {
+                Some(Ok((variant, trial))) => checked.push((alternative, variant, trial)),
+                other => outcome.unchecked.push((alternative, other.and_then(Result::err))),
             }
         }
         for (alternative, variant, mut trial) in checked {
@@ -273,7 +316,7 @@ impl Search<'_, '_> {
                     self.has_runs(1).then(|| self.trial(&variant, outcome.trial.changes.clone()));
                 match again {
                     Some(Ok(again)) => trial = again,
-                    _ => outcome.unchecked.push(alternative),
+                    other => outcome.unchecked.push((alternative, other.and_then(Result::err))),
                 }
             }
             for pair in trial.failing.into_iter().filter(|it| !outcome.trial.failing.contains(it)) {
@@ -283,31 +326,28 @@ impl Search<'_, '_> {
         }
     }
 
-    /// Extends the fix to one alternative. Returns `None` if the alternative was not simulated.
+    /// Extends the fix to one alternative.
     fn cover<'a>(
         &mut self,
         base: &Plan,
         alternative: &'a Alternative,
         outcome: &mut Outcome<'a>,
-    ) -> Option<(Variant, Trial)> {
-        if !self.has_runs(1) {
-            return None;
-        }
-        let site = Site::new(self.prepared(base, &alternative.overrides).ok()?);
+    ) -> Result<(Variant, Trial), String> {
+        let site = Site::new(prepared(base, self.goal, &alternative.overrides)?);
         let variant = Variant { site, baseline: alternative.baseline.clone() };
         let given = outcome.trial.changes.clone();
-        let start = self.trial(&variant, given.clone()).ok()?;
+        let start = self.trial(&variant, given.clone())?;
         let unrepaired =
             Trial { changes: given.clone(), pairs: Pairs::new(), failing: start.failing.clone() };
-        let repaired = self.repair(&variant, start, &outcome.variant.baseline, true).ok()?;
+        let repaired = self.repair(&variant, start, &outcome.variant.baseline, true)?;
         let unproven = self.unproven;
-        let repaired = self.prune(&variant, repaired, &given).ok()?;
+        let repaired = self.prune(&variant, repaired, &given)?;
         if repaired.changes == given {
-            return Some((variant, repaired));
+            return Ok((variant, repaired));
         }
         // The added changes must do no harm if the guess is right.
-        match self.trial(&outcome.variant, repaired.changes.clone()) {
-            Ok(both) if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
+        match self.trial(&outcome.variant, repaired.changes.clone())? {
+            both if both.failing.iter().all(|it| outcome.trial.failing.contains(it)) => {
                 for change in both.changes.iter().filter(|it| !given.contains(*it)) {
                     outcome.for_guess.insert(change.clone(), alternative);
                     if let Change::Host(id, _) = change {
@@ -315,11 +355,11 @@ impl Search<'_, '_> {
                     }
                 }
                 outcome.trial = both;
-                Some((variant, repaired))
+                Ok((variant, repaired))
             }
             _ => {
                 self.unproven = unproven;
-                Some((variant, unrepaired))
+                Ok((variant, unrepaired))
             }
         }
     }

@@ -25,6 +25,9 @@ pub(super) struct Goal {
     pub stopped: Vec<String>,
     pub disables_netbios: bool,
     pub disables_llmnr: bool,
+    /// The hosts that keep NetBIOS for the sake of a system before Windows 2000. Each has the guess
+    /// that must be wrong for this to be necessary, if there is one.
+    pub keeps_netbios: SortedMap<String, Option<String>>,
 }
 
 impl Goal {
@@ -48,6 +51,7 @@ impl Goal {
             stopped: servers.filter(|id| last("stop_wins", id) > last("start_wins", id)).collect(),
             disables_netbios: has("netbios_off"),
             disables_llmnr: has("llmnr_off"),
+            keeps_netbios: SortedMap::new(),
         };
         (!goal.stopped.is_empty() || goal.disables_netbios || goal.disables_llmnr).then_some(goal)
     }
@@ -62,6 +66,10 @@ pub(super) struct Host {
     pub address: Option<Ipv4Addr>,
     pub resolver: Option<Arc<ResolverConfig>>,
     pub has_netbios: bool,
+    /// Whether the host is configured as a P-node, which never broadcasts.
+    pub is_p_node: bool,
+    /// Whether the host is a router or another DHCP server whose Windows profile is only a stand-in.
+    pub is_appliance: bool,
     /// The manually configured WINS servers.
     pub wins: Vec<Ipv4Addr>,
 }
@@ -84,6 +92,9 @@ pub(super) struct Scope {
     pub number: usize,
     pub software: String,
     pub is_clustered: bool,
+    pub is_active: bool,
+    /// Whether the scope sends the node type P (option 46).
+    pub is_p_node: bool,
     pub subnet: String,
     pub prefix: Prefix,
     pub lease: SimDuration,
@@ -153,9 +164,19 @@ impl Site {
                 continue;
             }
             let nbt = plan.nbt_of(index);
+            let text = |key| plan.source.get(&host_path(&own.name, key)).and_then(Item::text);
+            let profile = plan.group_of(index).profile;
+            let is_windows = profile != HostProfile::Samba;
+            let is_appliance = match text("dhcp_server.software") {
+                None | Some("windows" | "other") => false,
+                Some("dhcpd" | "kea" | "dnsmasq" | "udhcpd" | "openvpn") => nbt.is_none(),
+                Some(_) => true,
+            };
             let host = Host {
                 index,
-                profile: plan.group_of(index).profile,
+                profile,
+                is_p_node: is_windows && is_p_node(text("nbt.node_type")),
+                is_appliance: is_windows && is_appliance,
                 subnet: plan.subnets[own.subnet.0 as usize].name.clone(),
                 address: Some(own.address).filter(|_| !own.obtains_address),
                 resolver: plan.resolver_of(index).cloned(),
@@ -208,7 +229,15 @@ impl Site {
 
     /// Returns the scope from which `host` gets its lease, if it uses DHCP.
     pub(super) fn scope_of(&self, host: &Host) -> Option<&Scope> {
-        self.scopes.iter().find(|it| host.address.is_none() && it.subnet == host.subnet)
+        let mut active = self.scopes.iter().filter(|it| it.is_active);
+        active.find(|it| host.address.is_none() && it.subnet == host.subnet)
+    }
+
+    /// Returns the hosts that have the computer name `name` or one of `addresses`.
+    pub(super) fn owners(&self, name: NetbiosName, addresses: &[Ipv4Addr]) -> Vec<&str> {
+        let owners = addresses.iter().filter_map(|&address| self.host_at(address));
+        let owners = owners.chain(self.host_called(&name.text_in(self.plan.code_page)));
+        owners.map(|it| self.plan.name_of(it)).collect()
     }
 
     pub(super) fn zone(&self, name: &str) -> Option<&HostedZone> {
@@ -309,6 +338,10 @@ impl Site {
     }
 }
 
+fn is_p_node(node_type: Option<&str>) -> bool {
+    node_type.is_some_and(|it| it.eq_ignore_ascii_case("P"))
+}
+
 fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
     let id = plan.name_of(host);
     let is_static = !plan.hosts[host.index()].obtains_address;
@@ -333,6 +366,8 @@ fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
             number,
             software: text("software").unwrap_or("other").into(),
             is_clustered: server.is_on("clustered"),
+            is_active: scope.keys().switch("active").unwrap_or(true),
+            is_p_node: is_p_node(text("node_type")),
             subnet: subnet.name.clone(),
             prefix: subnet.prefix,
             lease: text("lease").and_then(|it| parse_interval(it).ok()).unwrap_or(DEFAULT_LEASE),
@@ -344,13 +379,18 @@ fn scopes_of(plan: &Plan, host: HostRef) -> Vec<Scope> {
     (1..).zip(server.items("scopes")).filter_map(scope).collect()
 }
 
+/// Returns the program of the DNS server on `host`, as a value of `dns_server.software`.
+pub(super) fn dns_software(plan: &Plan, host: HostRef) -> &str {
+    let software = plan.source.get(&host_path(plan.name_of(host), "dns_server.software"));
+    let is_samba = plan.group_of(host).profile == HostProfile::Samba;
+    software.and_then(Item::text).unwrap_or(if is_samba { "other" } else { "windows" })
+}
+
 fn zones_of(plan: &Plan) -> Vec<HostedZone> {
     let mut all: Vec<HostedZone> = Vec::new();
     for (host, config) in plan.dns_servers() {
         let id = plan.name_of(host);
-        let software = plan.source.get(&host_path(id, "dns_server.software")).and_then(Item::text);
-        let is_samba = plan.group_of(host).profile == HostProfile::Samba;
-        let software = software.unwrap_or(if is_samba { "other" } else { "windows" });
+        let software = dns_software(plan, host);
         for zone in config.zones.iter().filter(|it| it.forwarders.is_empty()) {
             match all.iter_mut().find(|it| it.zone.name == zone.name) {
                 Some(known) => {

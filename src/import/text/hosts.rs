@@ -142,6 +142,14 @@ impl ImportedNetwork {
     fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
         if let Some(servers) = options.wins.as_ref().filter(|it| !it.is_empty()) {
+            let is_owner =
+                |it: &Ipv4Addr| Some(*it) == machine.owner && machine.settings_at.is_none();
+            let mut wins_servers = self.servers.keys().filter(|it| !is_owner(it));
+            if is_owner(&servers[0]) && wins_servers.any(|it| self.machines[it].id == machine.id) {
+                page.comment(
+                    "another WINS server owns this server's records, so it registers there",
+                );
+            }
             page.set("nbt.servers", self.references(servers));
             page.mark_guessed(machine.guess("nbt.servers"));
             if servers.len() > USUAL_SERVERS_MAX {

@@ -73,17 +73,27 @@ impl ImportedNetwork {
             page.heading("DHCP (`reserve` keeps each computer at its current address)");
         }
         let mut software = self.dhcp_software.clone();
-        for (subnet, server, scope) in self.scopes() {
+        let others = self.scopes().flat_map(|(subnet, _, scope)| {
+            subnet.other_dhcp_servers.iter().map(move |server| (subnet, *server, scope))
+        });
+        // The other servers' scopes come last, because plans and guesses refer to scopes by number.
+        for (subnet, server, scope) in self.scopes().chain(others) {
             if let Some(software) = software.remove(&server) {
                 page.line(format_args!("\n[host.{}.dhcp_server]", self.machines[&server].id));
                 page.string("software", software);
             }
             page.line(format_args!("\n[[host.{}.dhcp_server.scopes]]", self.machines[&server].id));
-            self.write_scope(subnet, scope, page);
+            self.write_scope(subnet, scope, !subnet.other_dhcp_servers.contains(&server), page);
         }
     }
 
-    fn write_scope(&self, subnet: &ImportedSubnet, scope: &ScopeFact, page: &mut TomlWriter) {
+    fn write_scope(
+        &self,
+        subnet: &ImportedSubnet,
+        scope: &ScopeFact,
+        is_active: bool,
+        page: &mut TomlWriter,
+    ) {
         let leased = self.machines_on(subnet.prefix).filter(|(_, it)| it.is_leased());
         let leased = Vec::from_iter(leased.map(|(address, _)| *address));
         let ends = [subnet.prefix.network(), subnet.prefix.broadcast()].map(|it| (it, it));
@@ -104,6 +114,11 @@ impl ImportedNetwork {
         options.netbios.iter().for_each(|it| page.set("netbios", it));
         page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
         page.optional("domain", options.domain.as_ref());
+        if !is_active {
+            return page.line(
+                "active = false  # the first server stands for both; `winstorm retire` changes both",
+            );
+        }
         for template in templates(self, leased) {
             let key = format!("reserve.{}", quoted_key(&template.text));
             page.list(&key, address_texts(&template.hosts));

@@ -459,3 +459,101 @@ fn many_members_of_a_template_get_their_own_settings() {
     let parts = [&site, &lookups("pc-{1..25}", "ARCHIVE#20"), "by = 'netbios'\n"];
     assert_eq!(retire(0, &parts, &[]).fixed.matches("ARCHIVE #PRE").count(), 25);
 }
+
+#[test]
+fn the_servers_of_an_old_client_keep_netbios() {
+    let old = guess("the system", "'host.press.profile' = 'nt40'");
+    for (parts, why) in [
+        ([SITE, &press().replace("w10", "nt40"), ""], "connection: archive."),
+        ([SITE, &press(), &old], "archive, press. Needed only if this guess is wrong: the system"),
+    ] {
+        let retired = retire(0, &parts, &["--plan", "netbios-llmnr-off"]);
+        let steps = retired.json["fix"]["steps"].as_array().unwrap();
+        let disabled = steps.iter().filter(|it| it["title"] == "Disable NetBIOS");
+        assert_eq!(Vec::from_iter(disabled.map(|it| &it["hosts"])), [&json!(["ns", "wins"])]);
+        assert_contains(&retired.checklist, &["cannot use port 445", why]);
+    }
+}
+
+#[test]
+fn every_dhcp_server_of_a_subnet_is_changed_and_a_router_is_no_client() {
+    let netsh = |server: u8, range: &str| {
+        let scope = format!(r"Dhcp Server \\10.1.0.{server}");
+        let text = format!(
+            "{scope} add scope 10.1.0.0 255.255.255.0 \"main\" \"\"\n\
+             {scope} Scope 10.1.0.0 set state 1\n\
+             {scope} Scope 10.1.0.0 Add iprange {range}\n\
+             {scope} Scope 10.1.0.0 set optionvalue 44 IPADDRESS \"10.1.0.10\"\n"
+        );
+        temp_file("dhcp.txt", &text)
+    };
+    let router = "version 15.4\nhostname rtr\nip dhcp pool BRANCH\n network 10.2.0.0 255.255.255.0\n \
+                  netbios-name-server 10.1.0.10\n netbios-node-type p-node\n!\n\
+                  crypto isakmp client configuration group HOME\n wins 10.1.0.10\n pool VPN\n!\n\
+                  ip local pool VPN 10.9.0.10 10.9.0.50\nend\n";
+    let files = [
+        netsh(10, "10.1.0.100 10.1.0.149"),
+        netsh(11, "10.1.0.150 10.1.0.199"),
+        temp_file("router.txt", router),
+    ];
+    let (_folder, file) = imported(&files.each_ref().map(|it| arg(&it.1)));
+    let options = ["--plan", "netbios-llmnr-off", "--runs", "1"];
+    let retired = retire(5, &[&read_file(file)], &options);
+    let titles = retired.titles();
+    assert_eq!(titles.iter().filter(|it| it.ends_with("44) from DHCP for main")).count(), 2);
+    let steps = retired.json["fix"]["steps"].as_array().unwrap().iter();
+    let mut on_router = steps.filter(|it| it["hosts"].to_string().contains("rtr"));
+    assert!(on_router.all(|it| it["shell"] == "cli"), "{}", retired.checklist);
+    assert_contains(&retired.checklist, &["remove the `wins` value", "netbios-node-type h-node"]);
+}
+
+#[test]
+fn global_names_is_enabled_on_every_dns_server() {
+    let second = "[host.ns2]\non = 'core'\nprofile = 'w2019'\ndns_server.forwarders = ['ns']\n";
+    let clients = press().replace("corp", "plant") + &lookups("pc-1", "ARCHIVE#20");
+    let retired = retire(0, &[&SITE.replace("\"bind\"", "\"windows\""), second, &clients], &[]);
+    assert_eq!(retired.step("Enable GlobalNames")["hosts"], json!(["ns2"]));
+}
+
+#[test]
+fn a_p_node_broadcasts_once_wins_is_gone() {
+    let site = SITE.replace("lease = \"8h\"", "node_type = 'P'");
+    let press = client("press", "w10", "search = []").replace("dns = ", "nbt.node_type = 'P'\n#");
+    let wanted = lookups("pc-1", "PC-2#20") + &lookups("press", "PC-2#20");
+    let retired = retire(0, &[&site, &press, &wanted], &[]);
+    assert_eq!(retired.json["fix"]["changes"], 0);
+    let scope = retired.step("option 44");
+    assert_contains(&scope["commands"].to_string(), &["-OptionId 46 -Value '8'"]);
+    assert_contains(&scope["undo"].to_string(), &["-OptionId 46 -Value '2'"]);
+    assert_eq!(retired.step("and the node type P")["hosts"], json!(["press"]));
+}
+
+#[test]
+fn two_guesses_may_set_the_same_key() {
+    let guesses = guess("the suffix", "'host.press.dns.domain' = 'plant.example'")
+        + &guess("the lease", "'host.press.dns.domain' = 'corp.example'");
+    assert_eq!(retire(0, &[SITE, &press(), &guesses], &[]).json["pairs"][0]["is_fixed"], true);
+}
+
+#[test]
+fn a_server_that_only_a_guess_keeps_labels_the_steps_of_its_clients() {
+    let site = SITE.replace("LABEL_PRINTER", "OLD PC");
+    let press = press().replace("ARCHIVE#", "OLD PC#");
+    let press = press.replace("nbt.servers = ['wins']", "nbt.servers = ['wins', '10.0.1.9']");
+    let linux = guess("the system", "'host.press.profile' = 'samba'");
+    let retired = retire(0, &[&site, &press, &linux], &[]);
+    assert_contains(retired.step("Use only")["guess"].as_str().unwrap(), &["the system"]);
+    assert!(!retired.checklist.contains("stopped servers"), "{}", retired.checklist);
+}
+
+#[test]
+fn a_static_mapping_on_a_stopped_server_is_not_called_unknown() {
+    let steps = "step = [{ at = '1h', stop_wins = 'wins' }, \
+                 { at = '1h', set_wins_servers = { hosts = 'archive', servers = [] } }]\n";
+    let (head, tail) = SITE.split_once("vary.plan").unwrap();
+    let tail = &tail[tail.find("[host.wins]").unwrap()..];
+    let wanted = lookups("archive", "LABEL_PRINTER#20");
+    let (_folder, file) = temp_file("site.toml", &[head, steps, tail, &wanted].concat());
+    let text = output_of(0, &["run", arg(&file), "--verbose"]);
+    assert!(text.contains("LABEL_PRINTER") && !text.contains("No host registers"), "{text}");
+}

@@ -46,6 +46,19 @@ const WINS: DhcpOption = DhcpOption {
     short: "wins",
     router: "wins-server",
 };
+const NODE_TYPE: DhcpOption = DhcpOption {
+    code: 46,
+    isc: "netbios-node-type",
+    dnsmasq: "netbios-nodetype",
+    ios: "netbios-node-type",
+    short: "nbt",
+    router: "node type",
+};
+
+/// Returns `true` if a change takes WINS away from a scope that sends the node type P.
+pub(in crate::retire) fn ends_p_node((scope, change): &(&Scope, &ScopeChange)) -> bool {
+    scope.is_p_node && **change == ScopeChange::Wins(Vec::new())
+}
 
 /// Returns the script that makes `changes`, which all concern the same option on one server.
 /// `ends_wins` says that no scope of the server has WINS servers afterward.
@@ -55,6 +68,7 @@ pub(in crate::retire) fn change_scopes(
 ) -> Script {
     let software = &*changes[0].0.software;
     match software {
+        _ if changes.iter().any(ends_p_node) => {}
         "dnsmasq" if ends_wins => {
             let option = r"^\s*dhcp-option(-force)?\s*=(.*,)?\s*(44|option:netbios-ns)\s*(,|$)";
             let files = "/etc/dnsmasq.conf /etc/dnsmasq.d/*";
@@ -92,6 +106,10 @@ pub(in crate::retire) fn change_scopes(
         };
         script.commands.push(set_option(scope, option, &old, &new));
         script.undo.push(set_option(scope, option, &new, &old));
+        if ends_p_node(&(scope, change)) {
+            script.commands.push(set_node_type(scope, 2, 8));
+            script.undo.push(set_node_type(scope, 8, 2));
+        }
     }
     if software == "windows" && ends_wins {
         // The scopes may inherit the option from the server, whose value the scenario does not have.
@@ -138,6 +156,24 @@ fn edit_files(files: &str, edit: &str) -> Script {
     Script::single(Shell::Sh, each(edit), each("s/^.*#winstorm# //"))
 }
 
+/// Returns the commands that change the node type from `old` to `new`: 2 for P, and 8 for H.
+///
+/// The option is overridden instead of removed, because the scope may inherit it from the server.
+fn set_node_type(scope: &Scope, old: u8, new: u8) -> String {
+    let by_hand =
+        |comment| format!("{comment}By hand: set option 46 to {new} for {}.", scope.title());
+    let text = |value: u8| match &*scope.software {
+        "cisco-ios" => format!("{}-node", if value == 2 { 'p' } else { 'h' }),
+        _ => value.to_string(),
+    };
+    match &*scope.software {
+        "cisco-asa" => by_hand("! "),
+        "fortigate" | "mikrotik" => by_hand("# "),
+        "udhcpd" => by_hand(""),
+        _ => set_option(scope, &NODE_TYPE, &[text(old)], &[text(new)]),
+    }
+}
+
 /// Returns the commands that change `option` from `old` to `new`. An empty list means no option.
 fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]) -> String {
     let DhcpOption { code, isc, dnsmasq, ios, short, router } = *option;
@@ -166,10 +202,10 @@ fn set_option(scope: &Scope, option: &DhcpOption, old: &[String], new: &[String]
         }
         // The settings of VPN clients are not those of the router's DHCP server.
         software if shell_of(software) == Shell::Cli && scope.is_vpn() => {
-            let comment = if software == "cisco-ios" { '!' } else { '#' };
+            let (comment, key) = if software == "cisco-ios" { ('!', short) } else { ('#', router) };
             let action = if is_removal { "remove".into() } else { format!("set {commas} as") };
             format!(
-                "{comment} By hand: in the VPN settings for {subnet}, {action} the {router} value."
+                "{comment} By hand: in the VPN settings for {subnet}, {action} the `{key}` value."
             )
         }
         "windows" if is_removal => {

@@ -5,6 +5,8 @@ use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
 use winstorm_dns::WinsLookup;
 
+const ENABLE_GLOBAL_NAMES: &str = "Set-DnsServerGlobalNameZone -Enable $true";
+
 /// A resource record. The names are valid DNS names without a trailing dot.
 pub(in crate::retire) struct Record<'a> {
     label: &'a str,
@@ -62,7 +64,7 @@ pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Reco
             let create = [
                 "if (-not (Get-DnsServerZone -Name GlobalNames -ErrorAction SilentlyContinue)) { \
                  Add-DnsServerPrimaryZone -Name GlobalNames -ReplicationScope Forest }",
-                "Set-DnsServerGlobalNameZone -Enable $true",
+                ENABLE_GLOBAL_NAMES,
             ];
             let create = create.into_iter().filter(|_| zone == GLOBAL_NAMES).map(String::from);
             Script::new(Shell::Powershell, create.chain(add).collect(), remove)
@@ -107,6 +109,11 @@ pub(in crate::retire) fn add_records(software: &str, zone: &str, records: &[Reco
             )
         }
     }
+}
+
+pub(in crate::retire) fn enable_global_names() -> Script {
+    let undo = "Set-DnsServerGlobalNameZone -Enable $false";
+    Script::single(Shell::Powershell, ENABLE_GLOBAL_NAMES, undo)
 }
 
 /// Returns a command that applies `edit` to a copy of a zone's file in `$new`, raises the serial

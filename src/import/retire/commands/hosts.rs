@@ -72,11 +72,8 @@ pub(in crate::retire) fn add_lmhosts(host: &Host, lines: &[String]) -> Script {
     if !host.is_samba() {
         return append_on_windows(host, "lmhosts", lines, "nbtstat -R");
     }
-    let mut script = append("/etc/samba/lmhosts", lines);
     let order = edit_samba_order("s/lmhosts *//; s/^/lmhosts /");
-    script.commands.extend(order.commands);
-    script.undo.extend(order.undo);
-    script.then(RELOAD_SAMBA).then(FLUSH_SAMBA)
+    append("/etc/samba/lmhosts", lines).and(order).then(RELOAD_SAMBA).then(FLUSH_SAMBA)
 }
 
 pub(in crate::retire) fn enable_lmhosts(host: &Host) -> Script {
@@ -169,6 +166,20 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
         Script::single(Shell::Powershell, set, undo),
         format!("In the TCP/IP properties, {action}."),
     )
+}
+
+/// Returns the script that turns a Windows P-node into an H-node. Source: Microsoft KB 160177.
+pub(in crate::retire) fn make_hybrid_node(host: &Host) -> Script {
+    let key = match host.profile {
+        HostProfile::W95 | HostProfile::W98 => r"SYSTEM\CurrentControlSet\Services\VxD\MSTCP",
+        _ => r"SYSTEM\CurrentControlSet\Services\NetBT\Parameters",
+    };
+    let [set, undo] = [8, 2].map(|value| {
+        format!(r"Set-ItemProperty -Path 'HKLM:\{key}' -Name NodeType -Type DWord -Value {value}")
+    });
+    let script = Script::single(Shell::Powershell, set, undo).then("# Then restart the computer.");
+    let instruction = format!(r"Set NodeType to 8 in HKLM\{key}, and restart the computer.");
+    windows(host, script, instruction)
 }
 
 pub(in crate::retire) fn stop_wins(host: &Host) -> Script {

@@ -39,6 +39,13 @@ impl Script {
         Script::new(shell, vec![command.to_string()], vec![undo.to_string()])
     }
 
+    /// Appends the commands of `other`, which must be for the same shell.
+    pub(super) fn and(mut self, other: Script) -> Script {
+        self.commands.extend(other.commands);
+        self.undo.extend(other.undo);
+        self
+    }
+
     /// Appends `command` to both directions.
     fn then(mut self, command: &str) -> Script {
         self.commands.push(command.into());

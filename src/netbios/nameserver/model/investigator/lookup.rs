@@ -186,6 +186,16 @@ impl<'a> Case<'a, '_> {
             .find(|&it| self.active_record(it, name, &config.scope).is_some());
         let server = self.servers_of(attempt).first().copied();
         let has_servers = server.is_some();
+        // A server that is not running has no records, but it still has its static mappings.
+        let has_mapping = |&server: &HostRef| {
+            let statics = self.plan.wins_of(server).into_iter().flat_map(|it| &it.statics);
+            let mut statics = statics.filter(|it| it.scope == config.scope);
+            !has_servers
+                && self.wins(server).is_none()
+                && statics
+                    .any(|it| self.plan.mapped_names(server, it).iter().any(|it| it.name == name))
+        };
+        let knows = knows.or_else(|| self.plan.wins_servers().find(has_mapping));
         match (holders.first(), all.first()) {
             _ if knows.is_some() => {}
             (None, Some(other)) => {
