@@ -156,6 +156,12 @@ fn netbios_keepers(
     let mut all = SortedMap::new();
     let mut add = |site: &Site, baseline: &Baseline, guess: Option<&String>| {
         let is_old = |id: &str| site.hosts.get(id).is_some_and(|it| it.needs_netbios());
+        // An old system may log on to a domain, even if the scenario has no such lookup.
+        if site.hosts.values().any(|it| it.needs_netbios()) {
+            for id in site.controllers() {
+                all.entry(id.to_string()).or_insert_with(|| guess.cloned());
+            }
+        }
         for ((client, name), addresses) in baseline {
             for owner in site.owners(*name, addresses) {
                 if is_old(client) || is_old(owner) && name.suffix() == Suffix::SERVER {

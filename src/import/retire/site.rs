@@ -233,6 +233,18 @@ impl Site {
         active.find(|it| host.address.is_none() && it.subnet == host.subnet)
     }
 
+    /// Returns the hosts that are domain controllers by their role or according to DNS.
+    pub(super) fn controllers(&self) -> Vec<&str> {
+        let listed = self.zones.iter().filter_map(|it| {
+            self.addresses_in_dns(&format!("_ldap._tcp.dc._msdcs.{}", it.zone.name).parse().ok()?)
+        });
+        let listed = listed.flatten().filter_map(|&it| Some(self.plan.name_of(self.host_at(it)?)));
+        let has_role = |id: &&str| {
+            matches!(self.setting(id, "nbt.role").and_then(Item::text), Some("pdc" | "bdc"))
+        };
+        self.hosts.keys().map(String::as_str).filter(has_role).chain(listed).collect()
+    }
+
     /// Returns the hosts that have the computer name `name` or one of `addresses`.
     pub(super) fn owners(&self, name: NetbiosName, addresses: &[Ipv4Addr]) -> Vec<&str> {
         let owners = addresses.iter().filter_map(|&address| self.host_at(address));

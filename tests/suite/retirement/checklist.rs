@@ -463,8 +463,12 @@ fn many_members_of_a_template_get_their_own_settings() {
 #[test]
 fn the_servers_of_an_old_client_keep_netbios() {
     let old = guess("the system", "'host.press.profile' = 'nt40'");
+    let listed =
+        SITE.replace("records.erp = \"10.0.1.23\"", "records.'_ldap._tcp.dc._msdcs' = '10.0.1.21'");
+    let for_erp = press().replace("w10", "nt40").replace("ARCHIVE", "ERP");
     for (parts, why) in [
         ([SITE, &press().replace("w10", "nt40"), ""], "connection: archive."),
+        ([&listed, &for_erp, ""], "connection: archive."),
         ([SITE, &press(), &old], "archive, press. Needed only if this guess is wrong: the system"),
     ] {
         let retired = retire(0, &parts, &["--plan", "netbios-llmnr-off"]);
@@ -538,11 +542,10 @@ fn two_guesses_may_set_the_same_key() {
 #[test]
 fn a_server_that_only_a_guess_keeps_labels_the_steps_of_its_clients() {
     let site = SITE.replace("LABEL_PRINTER", "OLD PC");
-    let press = press().replace("ARCHIVE#", "OLD PC#");
-    let press = press.replace("nbt.servers = ['wins']", "nbt.servers = ['wins', '10.0.1.9']");
-    let linux = guess("the system", "'host.press.profile' = 'samba'");
-    let retired = retire(0, &[&site, &press, &linux], &[]);
-    assert_contains(retired.step("Use only")["guess"].as_str().unwrap(), &["the system"]);
+    let press = press().replace("w10", "samba").replace("['wins']", "['wins', '10.0.1.9']");
+    let other = guess("the names", "'workload.pressARCHIVE20.lookups.names' = ['OLD PC#20']");
+    let retired = retire(0, &[&site, &press, &other], &[]);
+    assert_contains(retired.step("Use only")["guess"].as_str().unwrap(), &["the names"]);
     assert!(!retired.checklist.contains("stopped servers"), "{}", retired.checklist);
 }
 
