@@ -92,7 +92,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     .map_err(report_fatal)?;
     let impact = result.impact.as_ref().expect("the plan has `impact.since`");
     let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-        Ok(simulate(&Arc::new(plan))?.impact.map(|it| it.pairs).unwrap_or_default())
+        Ok(simulate(&Arc::new(plan))?.impact.unwrap_or_default())
     });
     bar.finish_and_clear();
     signals.received().map_or(Ok(()), Err)?;

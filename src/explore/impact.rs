@@ -1,13 +1,13 @@
 //! Compares lookups before and after a change, to compute an [`Impact`].
 
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::impact::ImpactKind::{
-    Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower,
+    Elsewhere, FailedBefore, Interrupted, NotAsked, NotFound, Slower, Unaffected,
 };
 use winstorm_scenario::metrics::impact::{
     AdverseEffect, Evidence, Health, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
-    PairOutcome,
+    PairOutcome, ProgramOutcome,
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
 use winstorm_scenario::{
@@ -31,36 +31,52 @@ pub(super) struct ImpactCollector {
     since: SimTime,
     /// The time by which the last step has taken effect on every host.
     settled: SimTime,
-    needs: SortedMap<(GroupRef, NetbiosName), TrackedNeed>,
+    needs: SortedMap<(GroupRef, NetbiosName), TrackedName>,
     /// The hosts that had no address when they last took part in a lookup before the change.
     without_address: SortedSet<HostRef>,
 }
 
+/// The lookups of one name by one group of hosts.
+#[derive(Default)]
+struct TrackedName {
+    /// The strongest evidence among the workloads that look up the name.
+    evidence: Option<Evidence>,
+    /// The lookups of each kind of program. The kinds consult different sources, so the success of
+    /// one says nothing about another.
+    programs: SortedMap<u8, TrackedNeed>,
+}
+
+/// The lookups of one name by one kind of program in one group of hosts.
 #[derive(Default)]
 struct TrackedNeed {
     before: LookupPeriod,
     after: LookupPeriod,
     is_evaluated: bool,
-    /// The strongest evidence among the workloads that look up the name.
-    evidence: Option<Evidence>,
+    /// Whether a lookup began so late that even a cached answer dates from after the change.
+    has_late_lookup: bool,
     baselines: SortedMap<HostRef, HostBaseline>,
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
     harmed: SortedMap<HostRef, HostHarm>,
-    outcomes: SortedMap<HostRef, PairOutcome>,
+    outcomes: SortedMap<HostRef, ProgramOutcome>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
     /// to.
     healed: SimTime,
 }
 
 /// The lookup history of one host before the change. Hosts of the same entry may differ.
-#[derive(Copy, Clone, Default)]
+#[derive(Default)]
 struct HostBaseline {
     asked: u64,
     has_found: bool,
     /// Whether the latest lookup found no address.
     is_failing: bool,
     took_ns: Option<u64>,
+    /// The addresses of the latest lookup, if the host has only ever found addresses that the name's
+    /// owner does not have. These may still be the ones that the host needs.
+    other_addresses: Vec<Ipv4Addr>,
+    /// The source of `other_addresses`, unless they are former addresses of the owner.
+    other_source: Option<LookupOutcome>,
 }
 
 /// The effect of the change on one host's lookups of one name.
@@ -74,7 +90,7 @@ struct HostHarm {
 
 impl ImpactCollector {
     pub(crate) fn new(plan: &Plan) -> Option<ImpactCollector> {
-        let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedNeed>::new());
+        let (since, mut needs) = (plan.impact_since?, SortedMap::<_, TrackedName>::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
         for WorkloadPlan { workload, is_estimated, observed_in, .. } in &plan.workloads {
@@ -124,15 +140,22 @@ impl ImpactCollector {
         let (lookup, name) = (&ended.lookup, ended.name);
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
         if !EVALUATED_RESULTS.contains(&lookup.answer) {
-            need.is_evaluated = false;
+            need.programs.values_mut().for_each(|it| it.is_evaluated = false);
             return;
         }
+        let need = need.programs.entry(ended.program as u8).or_default();
+        need.has_late_lookup |= lookup.started >= self.settled + CACHE_MASKING_TIME;
         need.is_evaluated |= lookup.started >= self.settled && ended.method != LookupOutcome::Cache;
         // A host's address may change, and any member of a domain is a correct answer. For other
         // names, only the address identifies the target.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
-        let outcome = need.outcomes.entry(HostRef(lookup.client)).or_default();
+        let outcome = need.outcomes.entry(HostRef(lookup.client)).or_insert(ProgramOutcome {
+            program: ended.program,
+            before: Vec::new(),
+            after: None,
+            harm: None,
+        });
         if lookup.started >= self.since {
             outcome.after = Some(ended.found.to_vec());
         } else if !ended.found.is_empty() {
@@ -165,34 +188,54 @@ impl ImpactCollector {
             impact.caveats.push(format!("{caveat} {visible}"));
         }
         let (mut cut_off, mut touched) = (SortedSet::new(), SortedSet::new());
-        for ((group, name), mut tracked) in self.needs {
-            let (hosts, worst) = (entries[&group], tracked.worst(plan));
+        for ((group, name), TrackedName { evidence, programs }) in self.needs {
+            let mut programs = Vec::from_iter(programs.into_values());
+            programs.iter_mut().for_each(TrackedNeed::assume_recoveries);
+            sort_by_key(&mut programs, |it| it.harm().unwrap_or(Unaffected));
+            // Programs share caches, so one may always find the answer that another has fetched.
+            let is_judged = programs.iter().any(|it| it.is_evaluated)
+                && programs.iter().all(|it| it.is_evaluated || it.has_late_lookup);
             let need = NameNeed {
                 who: plan.groups[group.index()].name.clone(),
-                of: hosts.len() as u64,
+                of: entries[&group].len() as u64,
                 name: name.to_string(),
                 is_of_domain: name.suffix().is_domain_suffix(),
-                before: tracked.before,
-                after: tracked.after,
-                is_judged: tracked.is_evaluated,
-                worst,
-                evidence: tracked.evidence.unwrap_or_default(),
+                before: programs.first().map(|it| it.before.clone()).unwrap_or_default(),
+                after: programs.first().map(|it| it.after.clone()).unwrap_or_default(),
+                is_judged,
+                worst: worst_effect(plan, &programs),
+                evidence: evidence.unwrap_or_default(),
                 uncertain: Vec::new(),
             };
-            impact.health.pairs += tracked.baselines.len() as u64;
-            impact.health.failing_pairs +=
-                tracked.baselines.values().filter(|it| it.is_failing).count() as u64;
-            for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
-                touched.insert(host);
-                cut_off.extend((own.harm <= Elsewhere).then_some(host));
+            let mut is_failing: SortedMap<HostRef, bool> = SortedMap::new();
+            let mut outcomes: SortedMap<HostRef, Vec<ProgramOutcome>> = SortedMap::new();
+            for tracked in programs {
+                let is_uninformative = need.harm() == Some(NotAsked)
+                    || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
+                impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
+                for (&host, past) in &tracked.baselines {
+                    *is_failing.entry(host).or_default() |= past.is_failing;
+                }
+                for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
+                    touched.insert(host);
+                    cut_off.extend((own.harm <= Elsewhere).then_some(host));
+                }
+                for (host, outcome) in tracked.outcomes {
+                    let harm = tracked.harmed.get(&host).map(|own| own.harm);
+                    outcomes.entry(host).or_default().push(ProgramOutcome { harm, ..outcome });
+                }
             }
-            for (host, mut outcome) in tracked.outcomes {
-                outcome.harm = tracked.harmed.get(&host).map(|own| own.harm);
+            impact.health.pairs += is_failing.len() as u64;
+            impact.health.failing_pairs += is_failing.values().filter(|it| **it).count() as u64;
+            for (host, mut programs) in outcomes {
+                sort_by_key(&mut programs, |it| {
+                    (it.harm.unwrap_or(Unaffected), it.after.is_none())
+                });
+                let ProgramOutcome { before, after, harm, .. } = programs[0].clone();
+                let uncertain = Vec::new();
+                let outcome = PairOutcome { before, after, harm, uncertain, is_judged, programs };
                 impact.pairs.insert((plan.name_of(host).into(), name), outcome);
             }
-            let is_uninformative = matches!(need.harm(), Some(NotAsked))
-                || need.harm() == Some(FailedBefore) && need.before.always_failed();
-            impact.lookups += if is_uninformative { 0 } else { need.after.asked };
             impact.needs.extend(need.harm().map(|_| need));
         }
         let slowed = (touched.len() - cut_off.len()) as u64;
@@ -214,12 +257,18 @@ impl TrackedNeed {
         // Keep the latest lookup, because the first ones run while the network is still starting.
         if took.is_some() && (is_right || before.missed == before.asked) {
             (before.took_ns, before.way) = (took, ended.method.description().into());
+            before.is_misdirected = !is_right && !ended.found.is_empty();
         }
         let past = self.baselines.entry(HostRef(ended.lookup.client)).or_default();
         past.asked += 1;
         past.has_found |= is_right;
         past.is_failing = ended.lookup.answer == LookupResult::Failed;
         past.took_ns = took.or(past.took_ns);
+        past.other_addresses = if past.has_found { Vec::new() } else { ended.found.to_vec() };
+        if took.is_some() {
+            past.other_source =
+                (ended.lookup.answer == LookupResult::Wrong).then_some(ended.method);
+        }
         self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
     }
 
@@ -246,23 +295,29 @@ impl TrackedNeed {
         if took > self.after.took_ns {
             (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
         }
-        let past = self.baselines.get(&host).copied().unwrap_or_default();
+        let mut unknown = HostBaseline::default();
+        let past = self.baselines.get_mut(&host).unwrap_or(&mut unknown);
         let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
             .then_some(Slower);
-        let harm = match self.before.always_failed() || past.asked > 1 && !past.has_found {
-            true => slower.or(missed.and(Some(FailedBefore))),
-            false => missed.or(slower),
+        let (lost, harm) = if !past.other_addresses.is_empty() {
+            let lost = past.compare_with_other_addresses(ended);
+            (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))
+        } else if self.before.always_failed() || past.asked > 1 && !past.has_found {
+            (missed, slower.or(missed.and(Some(FailedBefore))))
+        } else {
+            (missed, missed.or(slower))
         };
         match (self.harmed.get_mut(&host), harm) {
-            (Some(own), _) if missed.is_none() && own.harm <= Elsewhere => {
+            (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
                 (own.harm, self.healed) = (Interrupted, at)
             }
             (Some(own), None) if own.harm == FailedBefore => _ = self.harmed.remove(&host),
             (Some(own), Some(harm))
                 if harm == own.harm || harm < Interrupted && own.harm <= Interrupted =>
             {
-                let method =
-                    if ended.method == LookupOutcome::Cache { own.method } else { ended.method };
+                let is_repeated =
+                    ended.method == LookupOutcome::Cache && [harm, Interrupted].contains(&own.harm);
+                let method = if is_repeated { own.method } else { ended.method };
                 *own = HostHarm { harm, last: at, method, ..*own };
             }
             (Some(own), Some(harm)) if harm > own.harm => {}
@@ -274,27 +329,53 @@ impl TrackedNeed {
         }
     }
 
-    fn worst(&mut self, plan: &Plan) -> Option<AdverseEffect> {
-        // Assume that a host that has not retried has recovered like most of its peers, if no
-        // lookup has failed since they recovered.
+    /// Assumes that a host that has not retried has recovered like most of its peers, if no lookup
+    /// has failed since they recovered.
+    fn assume_recoveries(&mut self) {
         let healed = self.harmed.values().filter(|own| own.harm == Interrupted).count();
         let mut missing =
             Vec::from_iter(self.harmed.values_mut().filter(|it| it.harm <= Elsewhere));
         if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
             missing.iter_mut().for_each(|own| own.harm = Interrupted);
         }
-        let harm = self.harmed.values().map(|own| own.harm).min()?;
-        let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));
-        let (_, latest) = hosts.iter().max_by_key(|(_, own)| own.last).expect("one has this harm");
-        let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
-        Some(AdverseEffect {
-            harm,
-            hosts: hosts.len() as u64,
-            named: few.map(|(host, _)| plan.name_of(**host).into()).collect(),
-            first_ns: hosts.iter().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
-            last_ns: latest.last.0,
-            way: latest.method.description().into(),
-            cause: None,
-        })
     }
+
+    fn harm(&self) -> Option<ImpactKind> {
+        self.harmed.values().map(|own| own.harm).min()
+    }
+}
+
+impl HostBaseline {
+    /// Returns the effect on a host that found `other_addresses` before the change.
+    fn compare_with_other_addresses(&mut self, ended: &CompletedLookup<'_>) -> Option<ImpactKind> {
+        // If the same source now gives the owner's address, its record has been corrected.
+        if ended.lookup.answer == LookupResult::Right
+            && self.other_source.is_none_or(|it| it == ended.method)
+        {
+            self.other_addresses = ended.found.to_vec();
+        }
+        match ended.found {
+            [] => Some(NotFound),
+            found if found.iter().any(|it| self.other_addresses.contains(it)) => None,
+            _ => Some(Elsewhere),
+        }
+    }
+}
+
+/// Returns the worst effect on any of `programs`.
+fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> {
+    let harm = programs.iter().filter_map(TrackedNeed::harm).min()?;
+    let harmed = || programs.iter().flat_map(|it| &it.harmed).filter(|(_, own)| own.harm == harm);
+    let (_, latest) = harmed().max_by_key(|(_, own)| own.last)?;
+    let hosts = SortedSet::from_iter(harmed().map(|(host, _)| *host));
+    let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
+    Some(AdverseEffect {
+        harm,
+        hosts: hosts.len() as u64,
+        named: few.map(|host| plan.name_of(*host).into()).collect(),
+        first_ns: harmed().map(|(_, own)| own.first.0).fold(u64::MAX, u64::min),
+        last_ns: latest.last.0,
+        way: latest.method.description().into(),
+        cause: None,
+    })
 }

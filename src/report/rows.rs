@@ -37,6 +37,9 @@ pub(super) fn explanation(kind: ImpactKind, needs: &[&NameNeed]) -> String {
     let found = needs.iter().filter(|it| it.before.missed < it.before.asked);
     let ways = found.map(|it| it.before.way.as_str());
     let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
+        ways if ways.is_empty() && needs[0].before.is_misdirected => {
+            format!("was resolved by {} to an address other than the owner's", needs[0].before.way)
+        }
         ways if ways.is_empty() => "not resolved before the change".into(),
         ways => format!("was resolved by {ways}"),
     };

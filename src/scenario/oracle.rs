@@ -101,6 +101,8 @@ pub struct CompletedLookup<'a> {
     pub found: &'a [Ipv4Addr],
     /// The resolution method that produced the addresses.
     pub method: LookupOutcome,
+    /// The kind of program that asked.
+    pub program: winstorm_wire::name_calls::CallerKind,
 }
 
 impl From<&CompletedLookup<'_>> for FailedLookup {

@@ -9,4 +9,5 @@ mod messy_files;
 mod routers;
 mod samba_wins;
 mod uncertainty;
+mod verification;
 mod windows;

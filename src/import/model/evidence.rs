@@ -84,7 +84,18 @@ impl ImportedNetwork {
             self.findings.add_conflict(what, (&"name not found", at), (&comma_list(&data), &by));
             return true;
         }
-        lookup.skips_dns && !lookup.is_for_dns && self.explain_skipped_dns(lookup)
+        // A client that was seen to get one address from WINS is unlikely to use another from DNS.
+        let skips_dns =
+            lookup.skips_dns || lookup.needs_wins && self.has_other_address_in_dns(lookup);
+        skips_dns && !lookup.is_for_dns && self.explain_skipped_dns(lookup)
+    }
+
+    /// Returns `true` if DNS would answer `lookup` only with addresses that the name's holder lacks.
+    fn has_other_address_in_dns(&self, lookup: &LookupFact) -> bool {
+        let holder = self.holder_of(lookup.name).map(|it| self.primary_address(it));
+        holder.zip(self.dns_answer(lookup)).is_some_and(|(holder, (_, data))| {
+            data.iter().all(|it| it.parse().is_ok_and(|it| self.primary_address(it) != holder))
+        })
     }
 
     /// Returns the address to which NetBIOS resolves each computer name and static mapping,

@@ -1,9 +1,8 @@
 //! The alternatives of a scenario's guesses, under which a fix must work too.
 
+use super::baseline::{Baseline, Pair, baseline};
 use super::changes::Changes;
-use super::remedies::{Baseline, Pair};
 use super::rollout::client_settings;
-use super::search::baseline;
 use super::site::{Site, host_path};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::Plan;
@@ -43,6 +42,12 @@ impl Alternative {
             description: format!("{unknown} (to settle it: {sources})"),
             baseline,
         }
+    }
+
+    /// Returns `true` if one of the guesses, which are those of `base`, concerns a pair of `site`.
+    pub(super) fn concerns(&self, base: &Plan, site: &Site, (id, name): &Pair) -> bool {
+        let mut guesses = self.chosen.iter().filter_map(|it| base.impact_guesses.get(it.0));
+        site.hosts.get(id).is_some_and(|host| guesses.any(|it| it.concerns(host.index, *name)))
     }
 }
 

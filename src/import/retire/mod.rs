@@ -7,6 +7,7 @@
 //! This module runs no simulation itself and applies nothing.
 
 mod alternatives;
+mod baseline;
 mod changes;
 mod checklist;
 mod commands;
@@ -19,4 +20,4 @@ mod site;
 pub use alternatives::Alternative;
 pub use report::Fix;
 pub use rollout::scenario_text;
-pub use search::{Pairs, Simulate};
+pub use search::Simulate;

@@ -3,6 +3,7 @@
 //! A prediction may be wrong, because the search verifies it. An existing DNS record is never
 //! changed: clients that the scenario does not show may rely on it.
 
+use super::baseline::{Answer, Baseline, Pair, overlap};
 use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
 use super::site::{Goal, Host, HostedZone, Site};
 use crate::audit::fits_dns;
@@ -14,19 +15,11 @@ use winstorm_scenario::HostProfile;
 use winstorm_scenario::document::Toml;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A host and a name that it looks up.
-pub(super) type Pair = (String, NetbiosName);
-/// The addresses that each pair resolved to before the change, in ascending order.
-pub(super) type Baseline = SortedMap<Pair, Vec<Ipv4Addr>>;
 /// Changes that restore a lookup only together.
 pub(super) type Remedy = Vec<Change>;
 
 /// Names that Windows DNS servers do not answer for by default (the global query block list).
 const BLOCKED_LABELS: [&str; 2] = ["wpad", "isatap"];
-
-pub(super) fn overlap(one: &[Ipv4Addr], other: &[Ipv4Addr]) -> bool {
-    one.iter().any(|it| other.contains(it))
-}
 
 pub(super) struct Advisor<'a> {
     site: &'a Site,
@@ -50,7 +43,8 @@ impl<'a> Advisor<'a> {
     ) -> Self {
         let (expected, known, zones_in_need, found_in) = Default::default();
         let mut advisor = Advisor { site, goal, expected, known, zones_in_need, found_in };
-        for ((id, name), wanted) in baseline {
+        let answers = baseline.iter().flat_map(|(pair, all)| all.iter().map(move |it| (pair, it)));
+        for ((id, name), Answer { addresses: wanted, .. }) in answers {
             let Some((host, label)) = site.hosts.get(id).zip(advisor.label(*name)) else {
                 continue;
             };
@@ -62,7 +56,9 @@ impl<'a> Advisor<'a> {
             let Some((host, label)) = site.hosts.get(id).zip(advisor.label(*name)) else {
                 continue;
             };
-            if let Some(zone) = advisor.zone_that_has(&label, &baseline[pair]) {
+            let mut answers = baseline[pair].iter();
+            if let Some(zone) = answers.find_map(|it| advisor.zone_that_has(&label, &it.addresses))
+            {
                 let (hosts, labels) = advisor.found_in.entry(zone.zone.name.as_str()).or_default();
                 hosts.insert(id.clone());
                 labels.insert(label.clone());
@@ -73,10 +69,10 @@ impl<'a> Advisor<'a> {
         advisor
     }
 
-    /// Returns the remedies to try for `pair`, the most central one first.
-    pub(super) fn remedies(&self, (id, name): &Pair, wanted: &[Ipv4Addr]) -> Vec<Remedy> {
+    /// Returns the remedies that may restore `answer` for a pair, the most central one first.
+    pub(super) fn remedies(&self, (id, name): &Pair, answer: &Answer) -> Vec<Remedy> {
         let Some(host) = self.site.hosts.get(id) else { return Vec::new() };
-        let caller = self.site.caller(host, *name);
+        let (caller, wanted) = (answer.program, &answer.addresses[..]);
         let mut all = self.through_dns(id, host, *name, caller, wanted);
         let has_netbios = !self.goal.disables_netbios || host.needs_netbios();
         // Samba's lmhosts is not read by nss_wins, which serves socket programs.

@@ -1,21 +1,21 @@
 //! A fix, and its presentation as a summary, a Markdown checklist and JSON.
 
 use super::alternatives::{Alternative, guesses_override};
+use super::baseline::{Answer, Pair, Pairs, overlap};
 use super::changes::{Change, HostChange, touched};
 use super::checklist::{Step, steps};
 use super::commands::{Script, Shell, join};
-use super::remedies::{Pair, overlap};
 use super::rollout::{complete, overrides, time_text};
-use super::search::{OMITTED, Outcome, Pairs, Simulate, search};
+use super::search::{OMITTED, Outcome, Simulate, search};
 use super::site::{Goal, Host};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::text::{hanging, one_line};
-use winstorm_base::{SortedMap, unique_in_order};
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::impact::{Impact, ImpactKind};
+use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
 
 /// The maximum number of steps or unfixed names in the summary. The checklist has all of them.
 const SUMMARY_ITEMS_MAX: usize = 20;
@@ -66,10 +66,34 @@ struct Remaining {
 enum Reason {
     NotFound,
     Elsewhere,
-    /// The name was not looked up after the last step.
+    /// No lookup after the last step shows whether the name resolves.
     Untested,
     /// The lookup fails if this guess is wrong.
     Guess(String),
+}
+
+impl Reason {
+    /// Returns the reason for which `effect` prevents verification, if it does.
+    fn of(effect: Option<ImpactKind>) -> Option<Reason> {
+        match effect? {
+            ImpactKind::NotFound => Some(Reason::NotFound),
+            ImpactKind::Elsewhere => Some(Reason::Elsewhere),
+            ImpactKind::NotAsked => Some(Reason::Untested),
+            _ => None,
+        }
+    }
+
+    /// Returns the reason for which `outcome` does not show that `answer` is preserved, if any.
+    fn against(answer: &Answer, outcome: &PairOutcome) -> Option<Reason> {
+        match answer.result_in(outcome) {
+            None => Some(Reason::Untested),
+            Some(_) if !answer.is_lost_in(outcome) => None,
+            Some(after) if after.is_empty() || overlap(after, &answer.addresses) => {
+                Some(Reason::NotFound)
+            }
+            Some(_) => Some(Reason::Elsewhere),
+        }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -115,12 +139,14 @@ impl Fix {
         let outcome = search(base, &goal, impact, alternatives, runs_max, simulate)?;
         let (site, fix) = (&outcome.variant.site, &outcome.trial.changes);
         let all = complete(site, &goal, fix);
-        let (pairs, remaining) = outcomes(&outcome, &impact.pairs);
         let mut settings =
             Vec::from_iter(OMITTED.iter().filter_map(|it| base.source.removal_of(it)));
         settings.extend(overrides(site, &goal, &all));
         settings.push(format!("impact.since={}", time_text(goal.since)));
         settings.extend(guesses_override(base, site, &outcome.sites, &all));
+        // The verdict must agree with a run of the fixed scenario, which is not one of the trials.
+        let fixed = simulate(base.with_overrides(&settings).map_err(|it| it.to_string())?)?;
+        let (pairs, remaining) = outcomes(&outcome, &impact.pairs, &fixed);
         let limits = limits(impact);
         let verified_pairs = pairs.iter().filter(|it| it.is_fixed).count();
         Ok(Fix {
@@ -239,7 +265,8 @@ impl Fix {
                 Reason::NotFound => format!("Not fixed: {name} is not found by {hosts}."),
                 Reason::Elsewhere => format!("Not fixed: {name} is misdirected for {hosts}."),
                 Reason::Untested => {
-                    format!("Untested: {name} was not looked up by {hosts} after the last step.")
+                    format!("Untested: {name} for {hosts}. After the last step, the name was not looked up, \
+                     only caches answered, or its owner was down.")
                 }
                 Reason::Guess(guess) => format!(
                     "Not fixed if a guess is wrong: {name} for {hosts}. The guess is {guess}."
@@ -290,7 +317,13 @@ fn limits(impact: &Impact) -> Vec<String> {
         .collect()
 }
 
-fn outcomes(outcome: &Outcome<'_>, original: &Pairs) -> (Vec<PairRow>, Vec<Remaining>) {
+/// Returns the row of each pair, and the names that are not known to work. `original` is from the
+/// plan without the fix, and `fixed` is the impact of the fixed scenario.
+fn outcomes(
+    outcome: &Outcome<'_>,
+    original: &Pairs,
+    fixed: &Impact,
+) -> (Vec<PairRow>, Vec<Remaining>) {
     let name_of = |(_, name): &Pair| {
         let mut text = name.to_string();
         outcome.variant.site.plan.code_page.decode_escapes(&mut text);
@@ -304,32 +337,44 @@ fn outcomes(outcome: &Outcome<'_>, original: &Pairs) -> (Vec<PairRow>, Vec<Remai
             .push(pair.0.clone());
     }
     let mut rows = Vec::new();
-    for (pair, own) in original {
-        let after_fix = outcome.trial.pairs.get(pair).and_then(|it| it.after.clone());
-        let reason = match &after_fix {
-            _ if own.before.is_empty() => None,
-            None => Some(Reason::Untested),
-            Some(_) if !outcome.trial.failing.contains(pair) => None,
-            Some(after) if after.is_empty() || overlap(after, &own.before) => {
-                Some(Reason::NotFound)
-            }
-            Some(_) => Some(Reason::Elsewhere),
+    let (baseline, unasked) = (&outcome.variant.baseline, PairOutcome::default());
+    for pair in SortedSet::from_iter(original.keys().chain(baseline.keys())) {
+        let [own, tried, rerun] = [original, &outcome.trial.pairs, &fixed.pairs]
+            .map(|it| it.get(pair).unwrap_or(&unasked));
+        let answers = baseline.get(pair).map_or(&[][..], Vec::as_slice);
+        let reason = (answers.iter().filter_map(|it| Reason::against(it, tried)))
+            .chain(Reason::of(rerun.harm))
+            .chain((!answers.is_empty() && !rerun.is_judged).then_some(Reason::Untested))
+            .min();
+        // Show the program that the plan affects most.
+        let worst = own.programs.first().map(|it| it.program);
+        let answer = answers.iter().min_by_key(|it| Some(it.program) != worst);
+        let after_fix = match answer {
+            Some(answer) => answer.result_in(tried).map(<[_]>::to_vec),
+            None => tried.after.clone(),
         };
         rows.push(PairRow {
             host: pair.0.clone(),
             name: name_of(pair),
-            before: own.before.clone(),
+            before: answer.map(|it| it.addresses.clone()).unwrap_or_default(),
             after: own.after.clone(),
             effect: own.harm,
             is_uncertain: !own.uncertain.is_empty(),
             after_fix,
-            is_fixed: !own.before.is_empty()
+            is_fixed: answer.is_some()
                 && reason.is_none()
                 && !outcome.uncertain.contains_key(pair)
                 && outcome.unchecked.iter().all(|it| !it.baseline.contains_key(pair)),
         });
         if let Some(reason) = reason {
             remaining.entry((reason, name_of(pair))).or_default().push(pair.0.clone());
+        }
+    }
+    let listed = SortedSet::from_iter(remaining.keys().cloned());
+    for need in &fixed.needs {
+        let key = Reason::of(need.harm()).map(|reason| (reason, need.name.clone()));
+        if let Some(key) = key.filter(|it| !listed.contains(it)) {
+            remaining.entry(key).or_default().push(need.who.clone());
         }
     }
     let remaining =

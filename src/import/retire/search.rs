@@ -5,19 +5,18 @@
 //! pairs are left out in the same run, so the number of runs hardly depends on the number of hosts.
 
 use super::alternatives::Alternative;
+use super::baseline::{Baseline, Pair, Pairs, baseline, fill_gaps, has_gaps};
 use super::changes::{Change, Changes, HostChange};
-use super::remedies::{Advisor, Baseline, Pair, Remedy, overlap};
+use super::remedies::{Advisor, Remedy};
 use super::rollout::{SETTLED_AFTER, complete, overrides, time_text};
 use super::site::{Goal, Site};
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
-use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairOutcome};
+use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{HostProfile, Plan};
-use winstorm_wire::{CodePage, NetbiosName};
+use winstorm_wire::CodePage;
 
-/// The outcome of each host's lookups of each name in one run.
-pub type Pairs = SortedMap<(String, NetbiosName), PairOutcome>;
-/// Runs a plan, and returns its pairs or an error message.
-pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Pairs, String> + 'a;
+/// Runs a plan, and returns its impact or an error message.
+pub type Simulate<'a> = dyn FnMut(Plan) -> Result<Impact, String> + 'a;
 
 /// The maximum number of rounds of remedies. No pair has more than five remedies, but a remedy may
 /// cause another pair to fail.
@@ -66,6 +65,8 @@ struct Search<'a, 'b> {
     runs: usize,
     runs_max: usize,
     unproven: usize,
+    /// The pairs whose baseline comes from a run without the plan.
+    late: Vec<Pair>,
 }
 
 /// Searches for a fix of the scenario `base`, in which no plan is selected. `original` is the
@@ -84,10 +85,16 @@ pub(super) fn search<'a>(
     runs_max: usize,
     simulate: &mut Simulate<'_>,
 ) -> Result<Outcome<'a>, String> {
-    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0 };
+    let mut search = Search { goal, simulate, runs: 0, runs_max, unproven: 0, late: Vec::new() };
     let site = Site::new(search.prepared(base, &[])?);
-    let variant = Variant { site, baseline: baseline(&original.pairs) };
-    let start = search.trial(&variant, Changes::new())?;
+    let mut variant = Variant { site, baseline: baseline(&original.pairs) };
+    let mut start = search.trial(&variant, Changes::new())?;
+    // Some lookups, such as those of a monthly job, first occur after the change.
+    if has_gaps(&variant.baseline, &start.pairs) {
+        let unchanged = search.pairs(&variant.site, &Changes::new())?;
+        search.late = fill_gaps(&mut variant.baseline, &unchanged);
+        start.failing = failing(&variant.baseline, &start.pairs);
+    }
     let trial = search.repair(&variant, start, &variant.baseline, false)?;
     // Keep half of the remaining runs for the guesses.
     let reserved =
@@ -124,9 +131,12 @@ pub(super) fn search<'a>(
     Ok(Outcome { unproven: search.unproven, runs: search.runs, ..outcome })
 }
 
-pub(super) fn baseline(pairs: &Pairs) -> Baseline {
-    let worked = pairs.iter().filter(|(_, it)| !it.before.is_empty());
-    worked.map(|(pair, it)| (pair.clone(), sorted_by_key(it.before.clone(), |it| *it))).collect()
+/// Returns the pairs for which a program does not get its answer in `baseline`.
+fn failing(baseline: &Baseline, pairs: &Pairs) -> SortedSet<Pair> {
+    let failing = baseline.iter().filter(|(pair, answers)| {
+        pairs.get(*pair).is_some_and(|own| answers.iter().any(|it| it.is_lost_in(own)))
+    });
+    failing.map(|it| it.0.clone()).collect()
 }
 
 impl Search<'_, '_> {
@@ -148,20 +158,18 @@ impl Search<'_, '_> {
         Variant { site, baseline }: &Variant,
         changes: Changes,
     ) -> Result<Trial, String> {
-        let mut all = overrides(site, self.goal, &complete(site, self.goal, &changes));
+        let pairs = self.pairs(site, &complete(site, self.goal, &changes))?;
+        Ok(Trial { failing: failing(baseline, &pairs), changes, pairs })
+    }
+
+    /// Simulates `site` with `changes` in place of the plan.
+    fn pairs(&mut self, site: &Site, changes: &Changes) -> Result<Pairs, String> {
+        let mut all = overrides(site, self.goal, changes);
         // Only a lookup after the last step shows that a name is still found.
         all.push(format!("impact.since={}", time_text(self.goal.since + SETTLED_AFTER)));
         let plan = site.plan.with_overrides(&all).map_err(|errors| errors.to_string())?;
         self.runs += 1;
-        let pairs = (self.simulate)(plan)?;
-        let failing = baseline.iter().filter(|(pair, wanted)| {
-            pairs.get(*pair).is_some_and(|it| {
-                // If two programs look a name up in different ways, only one of them may fail.
-                it.harm == Some(ImpactKind::Interrupted)
-                    || it.after.as_ref().is_some_and(|after| !overlap(after, wanted))
-            })
-        });
-        Ok(Trial { failing: failing.map(|it| it.0.clone()).collect(), changes, pairs })
+        Ok((self.simulate)(plan)?.pairs)
     }
 
     /// Adds remedies to the changes of `start` until no failing pair has another one. A pair that
@@ -177,19 +185,23 @@ impl Search<'_, '_> {
         let advisor = Advisor::new(&variant.site, self.goal, &variant.baseline, &lost);
         let given = start.changes.clone();
         let is_compatible = |remedy: &Remedy| remedy.iter().all(|it| !conflicts(it, &given));
-        // The remedies of each pair that have not failed yet, with the current one last.
-        let mut untried: SortedMap<Pair, Vec<Remedy>> = SortedMap::new();
+        // The remedies of each answer that have not failed yet, with the current one last.
+        let mut untried: SortedMap<(Pair, usize), Vec<Remedy>> = SortedMap::new();
         let mut trial = start;
         for _ in 0..ROUNDS_MAX {
             let mut has_advanced = false;
             for pair in &trial.failing {
-                let wanted = &variant.baseline[pair];
-                if let Some(remedies) = untried.get_mut(pair) {
-                    has_advanced |= remedies.pop().is_some();
-                } else if likeliest.get(pair).is_none_or(|it| overlap(it, wanted)) {
-                    let remedies = advisor.remedies(pair, wanted).into_iter().rev();
-                    untried.insert(pair.clone(), remedies.filter(is_compatible).collect());
-                    has_advanced = true;
+                let answers = variant.baseline[pair].iter().enumerate();
+                for (index, answer) in answers.filter(|it| it.1.is_lost_in(&trial.pairs[pair])) {
+                    let (key, mut likely) =
+                        ((pair.clone(), index), likeliest.get(pair).into_iter().flatten());
+                    if let Some(remedies) = untried.get_mut(&key) {
+                        has_advanced |= remedies.pop().is_some();
+                    } else if !likely.any(|it| it.contradicts(answer)) {
+                        let remedies = advisor.remedies(pair, answer).into_iter().rev();
+                        untried.insert(key, remedies.filter(is_compatible).collect());
+                        has_advanced = true;
+                    }
                 }
             }
             let current = untried.values().filter_map(|it| it.last()).flatten();
@@ -251,7 +263,11 @@ impl Search<'_, '_> {
         outcome: &mut Outcome<'a>,
     ) {
         let mut checked = Vec::new();
-        for alternative in alternatives.iter().filter(|it| !it.baseline.is_empty()) {
+        for alternative in alternatives {
+            let is_concerned = |pair| alternative.concerns(base, &outcome.variant.site, pair);
+            if alternative.baseline.is_empty() && !self.late.iter().any(is_concerned) {
+                continue;
+            }
             match self.cover(base, alternative, outcome) {
                 Some((variant, trial)) => checked.push((alternative, variant, trial)),
                 None => outcome.unchecked.push(alternative),
@@ -294,7 +310,13 @@ impl Search<'_, '_> {
             return None;
         }
         let site = Site::new(self.prepared(base, &alternative.overrides).ok()?);
-        let variant = Variant { site, baseline: alternative.baseline.clone() };
+        let mut variant = Variant { site, baseline: alternative.baseline.clone() };
+        let is_concerned = |pair: &Pair| alternative.concerns(base, &outcome.variant.site, pair);
+        if self.late.iter().any(is_concerned) {
+            let mut unchanged = self.pairs(&variant.site, &Changes::new()).ok()?;
+            unchanged.retain(|pair, _| is_concerned(pair));
+            fill_gaps(&mut variant.baseline, &unchanged);
+        }
         let given = outcome.trial.changes.clone();
         let start = self.trial(&variant, given.clone()).ok()?;
         let unrepaired =

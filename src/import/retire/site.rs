@@ -6,13 +6,13 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap};
 use winstorm_dns::model::plan::DnsPlanExt;
-use winstorm_dns::{CallerKind, DnsName, ResolverConfig, Zone, ZoneData};
+use winstorm_dns::{DnsName, ResolverConfig, Zone, ZoneData};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::expand::{expand, matches};
-use winstorm_scenario::{HostProfile, HostRef, NamesWanted, Plan, parse_interval, path_of};
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_scenario::{HostProfile, HostRef, Plan, parse_interval, path_of};
+use winstorm_wire::NetbiosName;
 
 /// The lease duration that is assumed if a scenario gives none: the default since Windows 2000.
 const DEFAULT_LEASE: SimDuration = SimDuration::from_days(8);
@@ -124,8 +124,6 @@ pub(super) struct Site {
     pub wins_servers: SortedMap<String, Ipv4Addr>,
     by_computer: SortedMap<String, HostRef>,
     by_address: SortedMap<Ipv4Addr, HostRef>,
-    /// The workloads that name a kind of program other than the default for a name's suffix.
-    callers: Vec<(usize, CallerKind)>,
 }
 
 /// Returns the path of `key` in the entry of the host `id`, as an override writes it.
@@ -141,7 +139,6 @@ impl Site {
             wins_servers: plan.wins_servers().map(server).collect(),
             scopes: plan.by_group().flat_map(|(host, _)| scopes_of(&plan, host)).collect(),
             zones: zones_of(&plan),
-            callers: callers_of(&plan),
             plan,
             hosts,
             by_computer,
@@ -277,22 +274,6 @@ impl Site {
         host.resolver.as_ref().map(|it| it.suffixes(leased)).unwrap_or_default()
     }
 
-    /// Returns the kind of program with which `host` looks up `name`. If there are several, a kind
-    /// that a workload names explicitly is preferred, because it uses fewer sources.
-    pub(super) fn caller(&self, host: &Host, name: NetbiosName) -> CallerKind {
-        let named = self.callers.iter().find(|(index, _)| {
-            let workload = &self.plan.workloads[*index].workload;
-            workload.hosts.binary_search(&host.index).is_ok()
-                && workload.facts.of::<NamesWanted>().any(|it| it.0.contains(&name))
-        });
-        match (named, name.suffix()) {
-            (Some(&(_, caller)), _) => caller,
-            (None, Suffix::SERVER) => CallerKind::Smb,
-            (None, Suffix::WORKSTATION) => CallerKind::Sockets,
-            (None, _) => CallerKind::Netbios,
-        }
-    }
-
     /// Returns the addresses that the zones have for the fully qualified `name`, following aliases.
     /// Returns `None` if the name has no record.
     pub(super) fn addresses_in_dns(&self, name: &DnsName) -> Option<&[Ipv4Addr]> {
@@ -368,18 +349,4 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
         }
     }
     all
-}
-
-fn callers_of(plan: &Plan) -> Vec<(usize, CallerKind)> {
-    let caller = |name: &str| {
-        let path = path_of(&["workload", name, "lookups", "by"].map(String::from));
-        Some(match plan.source.get(&path)?.text()? {
-            "sockets" => CallerKind::Sockets,
-            "smb" => CallerKind::Smb,
-            "locator" => CallerKind::Locator,
-            _ => CallerKind::Netbios,
-        })
-    };
-    let workloads = plan.workloads.iter().enumerate();
-    workloads.filter_map(|(index, it)| Some((index, caller(&it.name)?))).collect()
 }

@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key, unique_in_order};
 use winstorm_wire::NetbiosName;
+use winstorm_wire::name_calls::CallerKind;
 
 metrics! {
     CUT_OFF = latest "impact.cut_off", "Hosts that lose a name", "hosts", Less, has_impact,
@@ -115,7 +116,8 @@ pub struct Uncertainty {
     pub settled_by: String,
 }
 
-/// The results of one host's last lookups of one name before and after the change.
+/// The results of one host's last lookups of one name before and after the change. If several kinds
+/// of program look up the name, they are those of the kind that is affected most.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct PairOutcome {
     /// The addresses that the last successful lookup before the change returned, if any.
@@ -127,6 +129,23 @@ pub struct PairOutcome {
     pub harm: Option<ImpactKind>,
     /// The outcomes under the alternatives that change the outcome. Empty if the pair is certain.
     pub uncertain: Vec<Uncertainty>,
+    /// The value of [`NameNeed::is_judged`] for the host's entry.
+    pub is_judged: bool,
+    /// The results of each kind of program, starting with the one that is affected most.
+    pub programs: Vec<ProgramOutcome>,
+}
+
+/// The part of a [`PairOutcome`] that concerns one kind of program.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ProgramOutcome {
+    /// The kind of program.
+    pub program: CallerKind,
+    /// See [`PairOutcome::before`].
+    pub before: Vec<Ipv4Addr>,
+    /// See [`PairOutcome::after`].
+    pub after: Option<Vec<Ipv4Addr>>,
+    /// See [`PairOutcome::harm`].
+    pub harm: Option<ImpactKind>,
 }
 
 impl PairOutcome {
@@ -145,7 +164,8 @@ impl PairOutcome {
     }
 }
 
-/// The lookup results for one name, requested by the hosts of one scenario entry.
+/// The lookup results for one name, requested by the hosts of one scenario entry. If several kinds of
+/// program look up the name, the periods describe the kind that is affected most.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct NameNeed {
     /// The host entry, such as `client-{1..40}`.
@@ -182,6 +202,10 @@ pub struct LookupPeriod {
     pub asked: u64,
     /// The number of lookups that did not lead to the right host.
     pub missed: u64,
+    /// Whether the representative lookup before the change returned an address that the name's
+    /// owner does not have.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_misdirected: bool,
     /// The duration of a representative uncached lookup in nanoseconds, or `None` if there was no
     /// uncached lookup. For the period before the change, this is the latest such lookup. For the
     /// period after the change, it is the slowest.
@@ -290,6 +314,7 @@ impl NameNeed {
             own.missed = own.missed.saturating_add(other.missed);
             if other.took_ns > own.took_ns {
                 (own.took_ns, own.way) = (other.took_ns, other.way.clone());
+                own.is_misdirected = other.is_misdirected;
             }
         }
         self.is_judged |= other.is_judged && other.worst.is_none();

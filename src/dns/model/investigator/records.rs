@@ -224,11 +224,11 @@ impl Case<'_, '_> {
             Some(key) => (key, "static"),
             None => (global_key(name), "in GlobalNames"),
         };
+        let blame = Blame::key(key).wanted(self.right_address(name));
+        self.blame(server, "dns.static-record", format!("{has}. The record is {kind}."), blame);
         if let Some((_, at, Err(why))) = update.filter(|_| is_static) {
             self.refused_update(at, name, why);
         }
-        let blame = Blame::key(key).wanted(self.right_address(name));
-        self.blame(server, "dns.static-record", format!("{has}. The record is {kind}."), blame);
     }
 
     /// Explains why the dynamic record of `name` on `from` has not reached `to`. `state` is a

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 
 /// The event log entries that NetBT can write (Q120752).
 pub const EVENTS: [LogEntry; 2] = [
@@ -17,10 +17,11 @@ pub const EVENTS: [LogEntry; 2] = [
 /// An event that concerns a host's names or lookups.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub enum NbtProtocolEvent {
-    /// A lookup has started. The fields are its request number and the name to look up.
-    LookupStarted(u32, LookupTarget),
+    /// A lookup has started. The fields are its request number, the name to look up and the kind of
+    /// program that asks.
+    LookupStarted(u32, LookupTarget, CallerKind),
     /// A lookup was due, but a fault had stopped or paused the host.
-    LookupMissed(LookupTarget),
+    LookupMissed(LookupTarget, CallerKind),
     /// A lookup has completed.
     Resolved {
         /// The request number.

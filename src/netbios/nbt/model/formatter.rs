@@ -17,7 +17,7 @@ impl EventFormatter for NbtFormatter {
     fn describe(&mut self, host_event: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         let who = |address| host_name_at(&self.0, world, address);
         let (kind, description, name) = match *host_event.kind.protocol_event()? {
-            NbtProtocolEvent::LookupStarted(_, target) => {
+            NbtProtocolEvent::LookupStarted(_, target, _) => {
                 (Routine, format!("looks up {}", target.name), Some(target.name))
             }
             NbtProtocolEvent::Name(name, state) => {
@@ -43,7 +43,7 @@ impl EventFormatter for NbtFormatter {
                 (Decision, format!("switches from WINS server {} to {}", who(from), who(to)), None)
             }
             // These events are reported later, with the outcome of the lookup.
-            NbtProtocolEvent::Resolved { .. } | NbtProtocolEvent::LookupMissed(_) => return None,
+            NbtProtocolEvent::Resolved { .. } | NbtProtocolEvent::LookupMissed(..) => return None,
         };
         Some(Annotation::new(kind, description, name.iter().map(ToString::to_string).collect()))
     }

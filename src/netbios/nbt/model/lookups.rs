@@ -282,15 +282,21 @@ pub(super) fn look_up(
     by: Option<CallerKind>,
     use_cache: bool,
 ) {
+    let usual = match target.name.suffix() {
+        Suffix::SERVER => CallerKind::Smb,
+        Suffix::WORKSTATION => CallerKind::Sockets,
+        _ => CallerKind::Netbios,
+    };
+    let by = by.unwrap_or(usual);
     if context.world.host(client.id()).state() != HostState::On {
         if context.state.is_down_by_fault(client, context.world) {
-            let missed = NbtProtocolEvent::LookupMissed(target);
+            let missed = NbtProtocolEvent::LookupMissed(target, by);
             context.world.events.emit(context.now(), client.id(), missed);
         }
         return;
     }
     let request = context.next_request();
-    let started = NbtProtocolEvent::LookupStarted(request, target);
+    let started = NbtProtocolEvent::LookupStarted(request, target, by);
     context.world.events.emit(context.now(), client.id(), started);
     context.track_request(request);
     if !use_cache {
@@ -300,15 +306,10 @@ pub(super) fn look_up(
     if let Some(hook) = context.plan.part_of_group::<ResolverHook>(client)
         && !context.world.host(client.id()).address().is_unspecified()
     {
-        let by = by.filter(|&by| {
-            by != CallerKind::Locator || is_own_domain(context.plan, context.world, client, target)
-        });
-        let by = by.unwrap_or(match target.name.suffix() {
-            Suffix::SERVER => CallerKind::Smb,
-            Suffix::WORKSTATION => CallerKind::Sockets,
-            _ => CallerKind::Netbios,
-        });
-        let lookup = LookupRequest { request, name: target.name, program: by, use_cache };
+        let is_foreign = by == CallerKind::Locator
+            && !is_own_domain(context.plan, context.world, client, target);
+        let program = if is_foreign { usual } else { by };
+        let lookup = LookupRequest { request, name: target.name, program, use_cache };
         return (hook.resolve)(client.id(), lookup, context.world, context.sched);
     }
     let input = NbtInput::Resolve { request, name: target.name };

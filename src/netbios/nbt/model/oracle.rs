@@ -19,7 +19,7 @@ use winstorm_scenario::metrics::lookups::LookupResult::ClientDown;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
 use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, World};
-use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 use winstorm_wire::{NetbiosName, Suffix};
 
 pub(super) struct NbtOracle {
@@ -32,7 +32,7 @@ pub(super) struct NbtOracle {
     /// The servers that have lost their database and have not started since.
     wiped: SortedSet<HostRef>,
     /// The outstanding lookups and their start times, by host and request number.
-    asked: SortedMap<(HostRef, u32), (LookupTarget, SimTime)>,
+    asked: SortedMap<(HostRef, u32), (LookupTarget, CallerKind, SimTime)>,
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
@@ -147,7 +147,7 @@ impl Oracle for NbtOracle {
                 format!("{host} switches to WINS server {to}")
             }
             NbtProtocolEvent::LookupStarted(..)
-            | NbtProtocolEvent::LookupMissed(_)
+            | NbtProtocolEvent::LookupMissed(..)
             | NbtProtocolEvent::Resolved { .. } => return None,
         })
     }
@@ -163,21 +163,22 @@ impl NbtOracle {
         out: &mut dyn OracleSink,
     ) {
         match *event {
-            NbtProtocolEvent::LookupStarted(request, target) => {
-                _ = self.asked.insert((host, request), (target, at))
+            NbtProtocolEvent::LookupStarted(request, target, program) => {
+                _ = self.asked.insert((host, request), (target, program, at))
             }
-            NbtProtocolEvent::LookupMissed(target) => {
-                out.lookup_completed(&self.unanswered(host, (target, at), at, ClientDown, world))
+            NbtProtocolEvent::LookupMissed(target, program) => {
+                let asked = (target, program, at);
+                out.lookup_completed(&self.unanswered(host, asked, at, ClientDown, world))
             }
             NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
                 // A lookup ends when its host goes down.
-                let Some((asked, _)) = self.asked.remove(&(host, request)) else { return };
+                let Some((asked, program, _)) = self.asked.remove(&(host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
-                let name = asked.name;
-                out.lookup_completed(&CompletedLookup { lookup, name, found, method: way });
+                let (name, method) = (asked.name, way);
+                out.lookup_completed(&CompletedLookup { lookup, name, found, method, program });
                 let who = &self.plan.hosts[host.index()].name;
                 out.request_completed(request, &|| Some(describe_found(who, found)));
             }
@@ -215,14 +216,15 @@ impl NbtOracle {
     fn unanswered(
         &self,
         host: HostRef,
-        (asked, started): (LookupTarget, SimTime),
+        (asked, program, started): (LookupTarget, CallerKind, SimTime),
         ended: SimTime,
         answer: LookupResult,
         world: &World,
     ) -> CompletedLookup<'static> {
         let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
         let lookup = Lookup { client: host.0, site, target, started, ended, answer };
-        CompletedLookup { lookup, name: asked.name, found: &[], method: LookupOutcome::DnsNotAsked }
+        let method = LookupOutcome::DnsNotAsked;
+        CompletedLookup { lookup, name: asked.name, found: &[], method, program }
     }
 
     fn update_all(&mut self, names: Vec<NetbiosName>, world: &World, out: &mut dyn OracleSink) {
