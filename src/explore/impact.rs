@@ -15,7 +15,7 @@ use winstorm_scenario::{
     WorkloadPlan,
 };
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::LookupOutcome;
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 
 /// The maximum number of affected hosts that an impact report lists by name. If more hosts are
 /// affected, the report names only their scenario entry.
@@ -143,7 +143,7 @@ impl ImpactCollector {
             need.programs.values_mut().for_each(|it| it.is_evaluated = false);
             return;
         }
-        let need = need.programs.entry(ended.program as u8).or_default();
+        let need = need.of_program(ended.program, lookup.started >= self.since);
         need.has_late_lookup |= lookup.started >= self.settled + CACHE_MASKING_TIME;
         need.is_evaluated |= lookup.started >= self.settled && ended.method != LookupOutcome::Cache;
         // A host's address may change, and any member of a domain is a correct answer. For other
@@ -246,6 +246,22 @@ impl ImpactCollector {
 fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
     (ended.method != LookupOutcome::Cache)
         .then(|| ended.lookup.ended.since(ended.lookup.started).nanos())
+}
+
+impl TrackedName {
+    /// Returns the lookups of `program`. A program that first asks after the change is compared with
+    /// another one that resolved the name before the change.
+    fn of_program(&mut self, program: CallerKind, is_after: bool) -> &mut TrackedNeed {
+        let key = program as u8;
+        if is_after && !self.programs.contains_key(&key) {
+            let other = self.programs.values().find(|it| it.before.missed < it.before.asked);
+            let (before, known_addresses) =
+                other.map(|it| (it.before.clone(), it.known_addresses.clone())).unwrap_or_default();
+            self.programs
+                .insert(key, TrackedNeed { before, known_addresses, ..Default::default() });
+        }
+        self.programs.entry(key).or_default()
+    }
 }
 
 impl TrackedNeed {

@@ -92,6 +92,12 @@ fn each_kind_of_program_is_judged_separately() {
 }
 
 #[test]
+fn a_program_that_starts_after_the_change_is_compared_with_the_others() {
+    let text = site(&BY_NETBIOS.replace("10min", "90min"));
+    assert_contains(&run(&text), &["not found for pc: was resolved by"]);
+}
+
+#[test]
 fn a_wrong_address_before_the_change_does_not_hide_a_different_result() {
     let after = |step: &str| run(&with_stale_record(SITE).replace("stop_wins = 'wins'", step));
     let record = |to| {
