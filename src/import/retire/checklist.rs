@@ -161,13 +161,7 @@ fn record_steps(
             format!("Add {} to the zone {zone}", abbreviate_list(added.iter().map(|it| it.0)));
         let mut servers = servers_of(site, zone);
         // dnsmasq has no zone transfers.
-        let mut others = servers.split_off(if software == "dnsmasq" { servers.len() } else { 1 });
-        if zone == GLOBAL_NAMES {
-            // A server that forwards in the scenario may stand in for a replica.
-            let all = site.plan.dns_servers().filter(|it| it.1.software == DnsSoftware::Windows);
-            let all = all.map(|it| site.plan.name_of(it.0).to_string());
-            others = all.filter(|it| !servers.contains(it)).collect();
-        }
+        let others = servers.split_off(if software == "dnsmasq" { servers.len() } else { 1 });
         let script = dns::add_records(software, zone, &records);
         let mut step = Step { guess, ..Step::new(Phase::Records, title, servers, script) };
         if software == "other" {

@@ -172,8 +172,8 @@ fn netbios_keepers(
                 all.entry(id.to_string()).or_insert_with(|| guess.cloned());
             }
         }
-        for ((client, name), addresses) in baseline {
-            for owner in site.owners(*name, addresses) {
+        for ((client, name), answers) in baseline {
+            for owner in answers.iter().flat_map(|it| site.owners(*name, &it.addresses)) {
                 if is_old(client) || is_old(owner) && name.suffix() == Suffix::SERVER {
                     for id in [client.as_str(), owner] {
                         all.entry(id.to_string()).or_insert_with(|| guess.cloned());

@@ -173,7 +173,7 @@ fn global_names_is_used_only_on_windows_for_several_domains() {
     };
     let replica = with_second("forwarders = ['ns']");
     assert_eq!(replica.step("GlobalNames")["hosts"], json!(["ns"]));
-    assert_contains(&replica.checklist, &["Enable GlobalNames on ns2 too"]);
+    assert_eq!(replica.step("Enable GlobalNames")["hosts"], json!(["ns2"]));
     let secondary = with_second("software = 'bind', zones = [{ name = 'corp.example' }]");
     assert!(!secondary.checklist.contains("GlobalNames"));
 }
