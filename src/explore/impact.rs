@@ -210,7 +210,7 @@ impl ImpactCollector {
             let mut is_failing: SortedMap<HostRef, bool> = SortedMap::new();
             let mut outcomes: SortedMap<HostRef, Vec<ProgramOutcome>> = SortedMap::new();
             for tracked in programs {
-                let is_uninformative = need.harm() == Some(NotAsked)
+                let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
                     || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
                 impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
                 for (&host, past) in &tracked.baselines {

@@ -8,7 +8,6 @@ use super::site::{Host, Scope, Site, dns_software};
 use serde::Serialize;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, unique_in_order};
-use winstorm_dns::DnsSoftware;
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::document::Toml;

@@ -99,11 +99,8 @@ fn only_a_static_record_with_a_version_is_sent() {
 
 #[test]
 fn a_substituted_operating_system_is_a_caveat_and_keeps_its_wins_server() {
-    let mut export = file(CONTROLLER);
-    let zone = "$ORIGIN globalnames.\n@ IN SOA dc1.corp.example. a.corp.example. 1 1 1 1 1\n\
-                @ IN NS dc1.corp.example.\nfiles [AGE:3636304] 1200 CNAME nas.corp.example.\n";
-    export.clients[0].options.dns = Some(vec![[10, 7, 9, 1].into()]);
-    let text = scenario(&[export, file(zone)]);
+    let windows_dhcp = "Dhcp Server 10.7.9.1 add scope 10.7.3.0 255.255.255.0 \"hall\" \"\"\n";
+    let text = scenario(&[file(CONTROLLER), file(windows_dhcp)]);
     assert_contains(&text, &["software = \"samba-ad\""]);
     assert_contains(&lab::plan(&text).impact_caveats.concat(), &["simulated as Windows Server"]);
 }
