@@ -9,8 +9,8 @@ WORK = Path(sys.argv[1])
 SERVERS = {"10.97.0.2": "dca", "10.97.0.3": "dcb"}
 # The script itself asks from here.
 ROUTER = "10.97.0.1"
-# Every machine of an imported network is up by then, and no plan has begun.
-SETTLED = 'from = "1h 50min"\nuntil = "1h 55min"'
+# Every machine of an imported network of this size is up and looks up names by then, and no plan has begun.
+SETTLED = 'from = "2h 50min"\nuntil = "2h 55min"'
 
 
 def read(name):

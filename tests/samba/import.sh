@@ -144,7 +144,7 @@ pull dca && pull dcb || die "the controllers cannot be pulled from"
 once "the network is imported" at admin "$winstorm" import --server $dca,$dcb "$work/live.pcapng" --out "$work/live.toml"
 simulated() { # what import.py expects
     { cat "$work/live.toml" && verify "$1"; } > "$work/$1.toml" || return
-    "$winstorm" run "$work/$1.toml" --until 2h > "$work/$1.log" 2>&1 || { grep -A 2 'FAIL\|^error' "$work/$1.log" | head -n 40; false; }
+    "$winstorm" run "$work/$1.toml" --until 3h > "$work/$1.log" 2>&1 || { grep -A 2 'FAIL\|^error' "$work/$1.log" | head -n 40; false; }
 }
 once "the simulated servers hold the records of the live ones" simulated records
 once "names resolve for the same clients" simulated lookups

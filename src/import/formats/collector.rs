@@ -6,6 +6,8 @@ use crate::facts::{Export, ExportWarning, ExportWarningKind};
 
 /// The source of the collector, in ASCII, for Windows PowerShell 5.1 or later.
 pub const COLLECTOR: &str = include_str!("collector.ps1");
+/// The format name of the list of sources that the script could not collect.
+pub(super) const FORMAT: &str = "collector log";
 
 /// The values of the first column, each with its warning.
 const KINDS: [(&str, &str); 7] = [

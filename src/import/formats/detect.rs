@@ -151,7 +151,7 @@ const FORMATS: &[TextFormat] = &[
     ("nbtstat output", Writer::Command, nbtstat::is_typical, nbtstat::read),
     ("adapter list", Writer::Command, adapter_csv::is_typical, adapter_csv::read),
     ("DNS record list", Writer::Command, dns_records::is_typical, dns_records::read),
-    ("collector log", Writer::Command, collector::is_typical, collector::read),
+    (collector::FORMAT, Writer::Command, collector::is_typical, collector::read),
 ];
 
 /// Reads a file that is not a packet capture.

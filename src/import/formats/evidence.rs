@@ -64,6 +64,10 @@ impl Sample {
     /// Unless typical lines are the majority, the parser must have found facts and must not have
     /// failed on most lines.
     pub(super) fn is_confirmed_by(&self, export: &Export, score: usize) -> bool {
+        // Each row of the collector's log is reported as something that was not read.
+        if export.format == super::collector::FORMAT {
+            return true;
+        }
         let failed = export.warnings.iter().filter(|it| {
             it.kind == ExportWarningKind::NotUnderstood && (1..=self.end).contains(&it.at.line)
         });
@@ -98,7 +102,8 @@ fn has_facts(export: &Export) -> bool {
 fn is_foreign(line: &str) -> bool {
     let words = Vec::from_iter(line.split_whitespace().take(8));
     let is_time = |word: &&str| word.matches(':').count() == 2 && word.contains(char::is_numeric);
-    let is_sentence = words.len() == 8 && line.ends_with(['.', ',']);
+    let is_csv_row = line.matches(',').count() > line.matches(", ").count() + 2;
+    let is_sentence = words.len() == 8 && line.ends_with(['.', ',']) && !is_csv_row;
     let is_log = words.len() > 4 && words[..3].iter().any(is_time);
     let is_comment = starts_with_any(line, &["//", "/*", "!", "rem ", "description ", "banner "]);
     !is_comment
