@@ -59,13 +59,21 @@ pub(super) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
 
 /// Returns the number of UDP sockets bound to exactly this address and port, according to
 /// `/proc/net/udp`. Returns `None` if the operating system has no such file.
-///
-/// The address is looked up in native byte order, as the file shows it.
 fn sockets_at(at: SocketAddrV4) -> Option<usize> {
-    let list = std::fs::read_to_string("/proc/net/udp").ok()?;
+    Some(count_sockets(&std::fs::read_to_string("/proc/net/udp").ok()?, at))
+}
+
+/// Counts the sockets at `at` in the kernel's `list`, which has addresses in native byte order.
+///
+/// The kernel may list a socket twice if other programs open sockets while the list is read, so
+/// sockets are told apart by their inode numbers.
+fn count_sockets(list: &str, at: SocketAddrV4) -> usize {
+    const INODE_COLUMN: usize = 9;
     let address = u32::from_ne_bytes(at.ip().octets());
     let local = format!("{address:08X}:{:04X}", at.port());
-    Some(list.lines().filter(|line| line.split_whitespace().nth(1) == Some(&local)).count())
+    let rows = list.lines().filter(|line| line.split_whitespace().nth(1) == Some(&local));
+    winstorm_base::SortedSet::from_iter(rows.map(|it| it.split_whitespace().nth(INODE_COLUMN)))
+        .len()
 }
 
 /// Opens the replication listener.
@@ -171,6 +179,14 @@ mod tests {
         assert!(received((&other).into()));
         let error = name_socket(one).expect_err("the very same address");
         assert!(error.contains("is in use by another program"), "{error}");
+    }
+
+    #[test]
+    fn a_socket_that_is_listed_twice_counts_once() {
+        let at = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 10), 137);
+        let row = |inode| format!("7: 0A00000A:0089 00000000:0000 07 0:0 00:0 0 0 0 {inode} 2\n");
+        assert_eq!(count_sockets(&(row(41) + &row(41)), at), 1);
+        assert_eq!(count_sockets(&(row(41) + &row(42)), at), 2);
     }
 
     #[test]
