@@ -45,9 +45,9 @@ impl FailureSelection {
         };
         let (seed, progress) = (self.run.seed, Some(&mut progress as _));
         let options = RunOptions { seed, progress, ..RunOptions::default() };
-        let mut result = run(&self.run.name(), &plan, options).map_err(report_fatal)?;
-        result.overrides = self.run.overrides();
+        let result = signals.interruptible(|| run(&self.run.name(), &plan, options));
         bar.finish_and_clear();
+        let result = RunResult { overrides: self.run.overrides(), ..result.map_err(report_fatal)? };
         signals.received().map_or(Ok(()), Err)?;
         let Some(first) = result.first_failure() else {
             if result.verdict() == Verdict::Inconclusive {
@@ -98,7 +98,8 @@ impl FailedRun {
         let stopped = || self.signals.received().is_some();
         let diagnosis = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
             .ok_or(Exit::Failed)?;
-        question(&diagnosis)
+        self.signals
+            .interruptible(|| question(&diagnosis))
             .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(error)))
     }
 }

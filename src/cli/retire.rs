@@ -83,17 +83,20 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
         if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
     };
     let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
-    let mut result = simulate(&plan).map_err(fail)?;
-    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
-    let mut alternatives = Vec::new();
-    weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
-        alternatives.push(Alternative::new(&plan, &chosen, &impact));
-    })
-    .map_err(report_fatal)?;
-    let impact = result.impact.as_ref().expect("the plan has `impact.since`");
-    let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-        Ok(simulate(&Arc::new(plan))?.impact.unwrap_or_default())
-    });
+    let (result, fix) = signals.interruptible(|| {
+        let mut result = simulate(&plan).map_err(fail)?;
+        explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
+        let mut alternatives = Vec::new();
+        weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
+            alternatives.push(Alternative::new(&plan, &chosen, &impact));
+        })
+        .map_err(report_fatal)?;
+        let impact = result.impact.as_ref().expect("the plan has `impact.since`");
+        let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
+            Ok(simulate(&Arc::new(plan))?.impact.unwrap_or_default())
+        });
+        Ok::<_, Exit>((result, fix))
+    })?;
     bar.finish_and_clear();
     signals.received().map_or(Ok(()), Err)?;
     let fix = fix.map_err(fail)?;

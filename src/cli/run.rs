@@ -7,8 +7,9 @@ use super::run_selection::{RunSelection, parse_time_option};
 use super::signals::Signals;
 use super::trace::TraceFiles;
 use clap::{Args, ValueEnum};
+use std::mem::ManuallyDrop;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
@@ -116,48 +117,78 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(report_fatal)?;
-    // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
-    if arguments.twice || result.first_failure().is_some() || result.impact.is_some() {
-        drop(world);
-    } else {
-        std::mem::forget(world);
-    }
+    let outcome = signals.interruptible(|| run_keeping_world(&name, &plan, options));
+    bar.finish_and_clear();
+    let (mut result, world) = outcome.map_err(report_fatal)?;
     result.overrides = arguments.chosen.overrides();
     result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
-    bar.finish_and_clear();
     let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
     pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
     let wall_s = Some(started.elapsed().as_secs_f64());
 
+    let pending = Mutex::new(pending);
+    let write_and_show = |result: &RunResult| {
+        let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
+            let mut pending = pending.lock().expect("the results are written once");
+            let pending = pending.drain(..).collect::<Result<_, _>>()?;
+            let files = [&render_all(result, Some(&plan), wall_s)[..], &exported].concat();
+            folder.replace(&files, pending)
+        });
+        // Print the result even if the output files could not be written.
+        show(result, arguments, wall_s, written.as_ref().cloned().unwrap_or_default())?;
+        if arguments.format == SummaryFormat::Text {
+            super::retire::print_hint(&arguments.chosen.file, &plan)?;
+        }
+        written.map_err(report_fatal)
+    };
+
+    // Dropping a million hosts takes seconds. Do so only if further runs need the memory.
+    let mut world = ManuallyDrop::new(Some(world));
     let stopped = || signals.received().is_some();
-    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
-    weigh_guesses(&plan, &mut result, &stopped).map_err(report_fatal)?;
-    let failure = result.first_failure();
-    let diagnosis = failure.and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
-    // If the user interrupts the diagnosis, the result is still printed.
-    result.why = diagnosis.and_then(|diagnosis| diagnosis.quick().why().ok());
-    let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
-        let pending = pending.into_iter().collect::<Result<_, _>>()?;
-        folder.replace(&[render_all(&result, Some(&plan), wall_s), exported].concat(), pending)
-    });
-    // Print the result even if the output files could not be written.
-    let files = written.as_ref().cloned().unwrap_or_default();
+    if result.impact.is_some() {
+        signals
+            .interruptible(|| {
+                *world = None;
+                explain_impact(&plan, &mut result, &stopped)?;
+                weigh_guesses(&plan, &mut result, &stopped)
+            })
+            .map_err(report_fatal)?;
+    }
+    if let Some(failure) = result.first_failure().filter(|_| !stopped()) {
+        let diagnose = || {
+            *world = None;
+            Diagnosis::new(&plan, &result, failure, &stopped)?.quick().why().ok()
+        };
+        // If the user interrupts the diagnosis, the result is still printed.
+        result.why = signals.interruptible_with(diagnose, || {
+            let _already_reported = write_and_show(&result);
+            true
+        });
+    }
+    signals.finishing(|| write_and_show(&result))?;
+    signals.received().map_or(Ok(()), Err)?;
+    if arguments.twice {
+        signals.interruptible(|| {
+            *world = None;
+            check_determinism(arguments.chosen.seed, &name, &plan, until, &result)
+        })?;
+    }
+    Ok(result.verdict().into())
+}
+
+/// Prints the summary of `result`. `files` are the files that were written.
+fn show(
+    result: &RunResult,
+    arguments: &RunArguments,
+    wall_s: Option<f64>,
+    files: Vec<PathBuf>,
+) -> Result<(), Exit> {
     let extras =
         SummaryExtras { wall_s, files, verbose: arguments.verbose, ..SummaryExtras::default() };
     match arguments.format {
-        SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
-        SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
+        SummaryFormat::Json => print_json(&winstorm_report::json(result, wall_s)),
+        SummaryFormat::Text => print_styled(&winstorm_report::text(result, &extras, style())),
     }
-    if arguments.format == SummaryFormat::Text {
-        super::retire::print_hint(&arguments.chosen.file, &plan)?;
-    }
-    written.map_err(report_fatal)?;
-    signals.received().map_or(Ok(()), Err)?;
-    if arguments.twice {
-        check_determinism(arguments.chosen.seed, &name, &plan, until, &result)?;
-    }
-    Ok(result.verdict().into())
 }
 
 fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {

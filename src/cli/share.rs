@@ -4,7 +4,9 @@
 use super::exit::{Exit, not_deterministic, output_failure, progress_bar, report_fatal};
 use super::run::SummaryFormat;
 use super::signals::Signals;
-use super::sweep::{RUNS_MAX, print_identical_settings, sweep_failure, write_and_show};
+use super::sweep::{
+    RUNS_MAX, abandon_runs, print_identical_settings, sweep_failure, write_and_show,
+};
 use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -51,7 +53,7 @@ impl SharedSweepWorker<'_> {
         share.request_seeds(&self.options.seeds).map_err(report_fatal)?;
         for _ in 0..ROUNDS_MAX {
             self.work(&share)?;
-            if self.merge(&share)? {
+            if self.signals.interruptible_with(|| self.merge(&share), abandon_runs)? {
                 return Ok(Exit::Success);
             }
         }
@@ -76,11 +78,12 @@ impl SharedSweepWorker<'_> {
             }
             Ok(())
         };
-        on_threads(self.options.threads, || {
+        let worker = || {
             if let Err(exit) = blocks() {
                 failed.get_or_init(|| exit);
             }
-        });
+        };
+        self.signals.interruptible_with(|| on_threads(self.options.threads, worker), abandon_runs);
         bar.finish_and_clear();
         noteln!("this process completed {} of {}", made.into_inner(), pluralize(planned, "run"));
         let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };

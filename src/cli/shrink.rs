@@ -6,6 +6,7 @@ use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, io};
 use winstorm_base::SimDuration;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink, threads};
@@ -45,6 +46,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         None => (began.elapsed().as_nanos() * 100 / u128::from(arguments.budget.0)).min(100) as u32,
     };
     let (bar, mut lines) = (progress_bar(100, "{wide_bar} {pos} % of the time limit"), Vec::new());
+    let has_result = AtomicBool::new(false);
     let mut log = |tried: &TriedChange| {
         let seconds = began.elapsed().as_secs_f64();
         let line = match &tried.outcome {
@@ -53,13 +55,24 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         };
         bar.set_position(spent().into());
         if tried.outcome.is_ok() {
+            has_result.store(true, Ordering::Relaxed);
             bar.suspend(|| note!("{line}"));
         }
         lines.push(line);
     };
     let threads = arguments.jobs.map_or_else(threads, usize::from);
     let options = ShrinkOptions { threads, spent: &spent, log: &mut log };
-    let shrunk = shrink(&failed.plan, &failed.result, &failed.failure, options);
+    let search = || shrink(&failed.plan, &failed.result, &failed.failure, options);
+    let shrunk = failed.signals.interruptible_with(search, || {
+        let has_result = has_result.load(Ordering::Relaxed);
+        match has_result {
+            true => noteln!(
+                "interrupted; saving the best result so far (interrupt again to discard it)"
+            ),
+            false => noteln!("interrupted before a smaller scenario was found"),
+        }
+        !has_result
+    });
     bar.finish_and_clear();
     if let Some(file) = &arguments.log {
         fs::write(file, lines.concat()).map_err(cannot_write(file))?;

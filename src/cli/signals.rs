@@ -1,5 +1,6 @@
 //! Handles Ctrl-C and SIGTERM, and their Windows counterparts: work in progress stops at its next
-//! step and keeps its completed results.
+//! step and keeps its completed results. Work that is too large to stop quickly is abandoned; see
+//! [`Signals::interruptible`].
 //!
 //! Installing a handler also lets the program be stopped as process 1 of a container, where the
 //! system ignores unhandled signals. A second signal ends the program immediately.
@@ -7,6 +8,14 @@
 use super::exit::Exit;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+/// How often the watchdog of [`Signals::interruptible`] checks for a signal.
+const POLL: Duration = Duration::from_millis(20);
+/// The time that work has to stop after a signal. The rest of a second is left for the operating
+/// system to release gigabytes of memory. Unoptimized builds are about ten times slower.
+const GRACE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 5000 } else { 500 });
 
 /// Flags that record whether a termination signal has been received.
 #[derive(Clone, Default)]
@@ -26,6 +35,49 @@ impl Signals {
     pub(super) fn received(&self) -> Option<Exit> {
         let terminated = self.terminated.load(Ordering::Relaxed).then_some(Exit::Terminated);
         self.interrupted.load(Ordering::Relaxed).then_some(Exit::Interrupted).or(terminated)
+    }
+
+    /// Calls `work`, which should return soon after a signal, and ends the process if it does not.
+    ///
+    /// Building, evaluating and dropping a world cannot be interrupted, and each takes seconds with
+    /// a million hosts. Results must therefore be written outside of `work`.
+    pub(super) fn interruptible<T>(&self, work: impl FnOnce() -> T) -> T {
+        self.interruptible_with(work, || {
+            noteln!("interrupted; the run in progress was discarded");
+            true
+        })
+    }
+
+    /// Calls `write`, which writes results that must not be lost. If it is still running some time
+    /// after a signal, tells the user why the program has not ended.
+    pub(super) fn finishing<T>(&self, write: impl FnOnce() -> T) -> T {
+        self.interruptible_with(write, || {
+            noteln!("interrupted; writing the results (interrupt again to exit at once)");
+            false
+        })
+    }
+
+    /// Like [`Signals::interruptible`], but calls `overdue` on another thread if `work` does not
+    /// return in time. The process ends only if `overdue` returns `true`.
+    pub(super) fn interruptible_with<T>(
+        &self,
+        work: impl FnOnce() -> T,
+        overdue: impl FnOnce() -> bool + Send,
+    ) -> T {
+        std::thread::scope(|scope| {
+            let (_working, finished) = channel::<()>();
+            scope.spawn(move || {
+                let outlasts = |time| finished.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+                while outlasts(POLL) {
+                    let Some(exit) = self.received() else { continue };
+                    if outlasts(GRACE) && overdue() {
+                        std::process::exit(exit as i32);
+                    }
+                    return;
+                }
+            });
+            work()
+        })
     }
 }
 

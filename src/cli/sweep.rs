@@ -130,9 +130,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         threads: arguments.jobs.unwrap_or_else(threads),
         stopped: &stopped,
     };
+    let begin = || signals.interruptible(|| begin_sweep(&plan, &options)).map_err(sweep_failure);
     if let Some(dir) = &arguments.share {
         ensure_output_apart_from("--share", dir, &plan.plan.files)?;
-        let empty_sweep = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
+        let empty_sweep = &begin()?;
         let format = arguments.format;
         let (plan, options, signals) = (&plan, &options, &signals);
         let worker = SharedSweepWorker {
@@ -151,13 +152,14 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let out = arguments.out.clone().unwrap_or_else(named);
     ensure_output_apart_from("--out", &out, &plan.plan.files)?;
     let folder = Folder::open(&out).map_err(output_failure)?;
-    let mut begun = begin_sweep(&plan, &options).map_err(sweep_failure)?;
+    let mut begun = begin()?;
     let mut rows = RowLog::resume(&folder, &mut begun)?;
     let template = match budget {
         None => "{wide_bar} {pos} of {len} runs, {msg}{eta} left",
         Some(_) => "{pos} runs, {msg}{elapsed}",
     };
-    let swept = run_logged(&plan, &options, begun, &mut rows, template, &unwritable)?;
+    let runs = || run_logged(&plan, &options, begun, &mut rows, template, &unwritable);
+    let swept = signals.interruptible_with(runs, abandon_runs)?;
     if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
         noteln!("the time budget ran out after seed {}", swept.seeds.end());
     }
@@ -169,7 +171,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         verbose,
         ..SummaryExtras::default()
     };
-    write_and_show(&swept, metrics, &folder, arguments.format, extras)?;
+    signals.finishing(|| write_and_show(&swept, metrics, &folder, arguments.format, extras))?;
     if arguments.format == SummaryFormat::Text {
         super::retire::print_hint(&arguments.file, &plan.plan)?;
     }
@@ -214,6 +216,13 @@ fn run_logged(
         return Err(report_fatal(error));
     }
     Ok(swept)
+}
+
+/// Reports that the runs in progress were too large to wait for, and returns `true` to end the
+/// process.
+pub(super) fn abandon_runs() -> bool {
+    noteln!("interrupted; the finished runs are saved; run the same command again to resume");
+    true
 }
 
 fn has_just_failed(sweep: &Sweep) -> bool {

@@ -9,10 +9,11 @@ use super::investigation::Investigation;
 use super::lanes::LaneRecorder;
 use super::name_history::NameHistory;
 use super::observers::RunObservers;
+use super::stall::StallDetector;
 use super::tracer::{TraceLine, Tracer};
 use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
+use winstorm_base::{ActorId, Event, Fork, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::cost::charge_interruptions;
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
 use winstorm_scenario::metrics::{EventOrigin, Readings, RunResult};
@@ -113,12 +114,15 @@ impl kernel::Actors for RunState {
 
 /// The number of slices in which a run is executed. Progress is reported after each.
 const SLICES: u64 = 200;
+/// The number of events after which progress is reported and checked within a slice.
+const BATCH: u64 = 16_384;
 
 /// Runs a plan once.
 ///
 /// # Errors
 ///
-/// Returns an error if the plan is inconsistent, which the loader should have detected.
+/// Returns an error if the run makes no progress in simulated time, or if the plan is inconsistent,
+/// which the loader should have detected.
 pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
     run_keeping_world(name, plan, options).map(|(result, _)| result)
 }
@@ -205,24 +209,34 @@ fn run_observed<O: Observer>(
     let end = options.until.unwrap_or(planned).min(planned);
     let step = SimDuration((end.0 / SLICES).max(1));
     let (mut at, mut events_by_time) = (SimTime::ZERO, Vec::new());
-    while at < end {
+    let (mut stalls, mut proceeds) = (StallDetector::default(), true);
+    let mut progress = |at| options.progress.as_mut().is_none_or(|progress| progress(at));
+    while proceeds && at < end {
         fork_guard = fork_guard.or_else(|| streams.activate_fork(at));
         at = (at + step).min(if fork_guard.is_some() { end } else { end.min(fork.at) });
-        if let Some(history) = &mut options.name_history {
-            state.world.called_hosts.get_or_insert_default();
-            kernel.run_until(at, &mut RunWithHistory { state: &mut state, history });
-        } else if options.tracers.is_empty() {
-            kernel.run_observed(at, &mut state, observer);
-        } else {
-            let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
-            kernel.run_until(at, &mut TracedRun { state: &mut state, tracers, names });
+        while proceeds {
+            let events = if let Some(history) = &mut options.name_history {
+                state.world.called_hosts.get_or_insert_default();
+                kernel.run_some(at, BATCH, &mut RunWithHistory { state: &mut state, history })
+            } else if options.tracers.is_empty() {
+                kernel.run_observed(at, BATCH, &mut state, observer)
+            } else {
+                let (tracers, names) = (&mut options.tracers[..], &actor_names[..]);
+                kernel.run_some(at, BATCH, &mut TracedRun { state: &mut state, tracers, names })
+            };
+            if events < BATCH {
+                proceeds = progress(at);
+                break;
+            }
+            if let Some(stall) = stalls.check(&kernel, &actor_names, plan.hosts.len()) {
+                return Err(BuildError::Stalled(stall));
+            }
+            // A run that stopped among its last events would appear to be complete.
+            if kernel.now() < end && !progress(kernel.now()) {
+                (at, proceeds) = (kernel.now(), false);
+            }
         }
         events_by_time.push((at, kernel.events_dispatched()));
-        if let Some(progress) = &mut options.progress
-            && !progress(at)
-        {
-            break;
-        }
     }
     if let Some(at_end) = &mut options.at_end {
         at_end(&state.world);

@@ -6,6 +6,7 @@ use super::fingerprint::role_of;
 use super::guesses::weigh_guesses;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
+use super::world_builder::BuildError;
 use std::fmt;
 use std::fmt::Write;
 use std::ops::RangeInclusive;
@@ -72,7 +73,7 @@ pub enum SweepError {
 /// # Errors
 ///
 /// Returns a [`SweepError`] if a plan cannot be reloaded or built. A run that fails its
-/// expectations or panics is not an error.
+/// expectations, panics or stalls is not an error.
 pub fn sweep(
     plan: &SweepPlan,
     options: &SweepOptions<'_>,
@@ -288,8 +289,12 @@ fn run_one(
     };
     let run_options =
         RunOptions { seed: Some(seed), progress: Some(&mut progress), ..RunOptions::default() };
-    let mut result = run(options.scenario, &plan, run_options)
-        .map_err(|error| SweepError::Build(error.to_string()))?;
+    let mut result = match run(options.scenario, &plan, run_options) {
+        Err(BuildError::Stalled(stall)) => {
+            return Ok(Some(FinishedRun::Panicked(stall.to_string())));
+        }
+        outcome => outcome.map_err(|error| SweepError::Build(error.to_string()))?,
+    };
     if on && seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED {
         explain_impact(&plan, &mut result, &options.stopped)
             .map_err(|error| SweepError::Build(error.to_string()))?;

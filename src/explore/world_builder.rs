@@ -1,5 +1,6 @@
 //! Builds a world from a plan: every part of the plan becomes a part of the network or of a host.
 
+use super::stall::Stall;
 use thiserror::Error;
 use winstorm_base::RngFactory;
 use winstorm_registry::Registry;
@@ -9,8 +10,8 @@ use winstorm_sim::net::{Network, TopologyError};
 use winstorm_sim::{HostSpec, SystemSpec, World};
 use winstorm_wire::NameError;
 
-/// An error in building a world. The loader has validated the plan, so this indicates a bug in
-/// winstorm.
+/// An error that prevents a run from finishing. The loader has validated the plan, so any error but
+/// a stall indicates a bug in winstorm.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum BuildError {
     /// The network rejected a subnet, router, link or host.
@@ -24,6 +25,9 @@ pub enum BuildError {
     /// A computer or domain name is not a valid NetBIOS name.
     #[error(transparent)]
     Name(#[from] NameError),
+    /// The run made no progress in simulated time.
+    #[error("{0}")]
+    Stalled(Stall),
 }
 
 /// A world that is ready to run, with its kernel.

@@ -111,26 +111,17 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     /// Dispatches every event up to and including `end`, and returns their number. The clock then
     /// advances to `end`, unless `end` is [`SimTime::MAX`].
     pub fn run_until<W: Actors<Self>>(&mut self, end: SimTime, world: &mut W) -> u64 {
-        self.run(end, u64::MAX, world, &mut ())
-    }
-
-    /// Runs like [`Engine::run_until`], and passes every dispatched event to `observer`.
-    pub fn run_observed<W: Actors<Self>>(
-        &mut self,
-        end: SimTime,
-        world: &mut W,
-        observer: &mut impl Observer,
-    ) -> u64 {
-        self.run(end, u64::MAX, world, observer)
+        self.run_some(end, u64::MAX, world)
     }
 
     /// Dispatches at most `count` events up to and including `end`, and returns their number. If
     /// `count` is reached, the clock stays at the time of the last event.
     pub fn run_some<W: Actors<Self>>(&mut self, end: SimTime, count: u64, world: &mut W) -> u64 {
-        self.run(end, count, world, &mut ())
+        self.run_observed(end, count, world, &mut ())
     }
 
-    fn run<W: Actors<Self>, O: Observer>(
+    /// Runs like [`Engine::run_some`], and passes every dispatched event to `observer`.
+    pub fn run_observed<W: Actors<Self>, O: Observer>(
         &mut self,
         end: SimTime,
         count: u64,

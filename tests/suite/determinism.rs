@@ -190,7 +190,7 @@ fn injected_external_state_is_found_with_its_cause() {
         let (mut world, mut seen) =
             (PassingTheBall { passes: 0, drift: &drift }, RunTrace::default());
         let end = SimTime::ZERO + SimDuration::from_mins(1);
-        kernel.run_observed(end, &mut world, &mut seen);
+        kernel.run_observed(end, u64::MAX, &mut world, &mut seen);
         (kernel.digest(), seen)
     };
     let ((first_digest, first), (second_digest, second)) = (run(), run());

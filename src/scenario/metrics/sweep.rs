@@ -183,7 +183,7 @@ pub enum FinishedRun {
     /// The run completed, with this result and these sampled series. Host digests and histograms
     /// may be omitted.
     Result(Box<RunResult>, Vec<SampledSeries>),
-    /// The run panicked with this message.
+    /// The run panicked or made no progress in simulated time. The string is the message.
     Panicked(String),
 }
 

@@ -113,12 +113,12 @@ fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64
         }
         let scale = world.pick(|it| &it.scales);
         let end = kernel.now() + SimDuration(world.draw(1 << scale));
-        kernel.run_observed(end, &mut world, &mut log);
+        kernel.run_observed(end, u64::MAX, &mut world, &mut log);
         seen.push(kernel.pending() as u64);
         let deadlines = world.timers.iter().map(|&t| kernel.deadline(t).map_or(0, |d| d.0));
         seen.extend(deadlines);
     }
-    kernel.run_observed(SimTime::MAX, &mut world, &mut log);
+    kernel.run_observed(SimTime::MAX, u64::MAX, &mut world, &mut log);
     seen.push(kernel.digest());
     seen.extend((0..world.actors).map(|actor| kernel.actor_digest(ActorId(actor))));
     (log.0, seen)
@@ -346,7 +346,7 @@ fn a_cause_can_be_named_and_a_difference_found() {
             let delay = if event.time.0 == 305 { change } else { 100 };
             kernel.schedule(event.time + SimDuration(delay), actors[0], event.payload + 1);
         });
-        kernel.run_observed(SimTime(2000), &mut react, &mut recording);
+        kernel.run_observed(SimTime(2000), u64::MAX, &mut react, &mut recording);
         recording
     };
     assert_eq!(record(100).difference(&record(100)), None);

@@ -1,0 +1,128 @@
+//! Detects a run that executes events without making progress in simulated time.
+//!
+//! The rule counts events and never reads a clock, so a run that stalls does so at the same event on
+//! every machine.
+
+use std::fmt;
+use winstorm_base::figures::grouped;
+use winstorm_base::{ActorId, Scheduler, SimDuration, SimTime};
+use winstorm_sim::kernel::Kernel;
+
+/// The simulated time that must pass before the limit on events is reached.
+const WINDOW: SimDuration = SimDuration::from_millis(100);
+/// The limit on the events within one [`WINDOW`], not counting [`EVENTS_PER_ACTOR`].
+const EVENTS_MAX: u64 = 5_000_000;
+/// The additional events allowed for each actor, so that a million hosts can act at once.
+const EVENTS_PER_ACTOR: u64 = 50;
+
+/// A description of a run that was aborted because it made no progress in simulated time.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Stall {
+    /// The simulated time at which the run was aborted.
+    pub at: SimTime,
+    /// The number of events that were executed within the last 100 ms of simulated time.
+    pub events: u64,
+    /// The name of the host that scheduled the most events at the end. If no host scheduled any,
+    /// this is the name of another actor, such as `router core`.
+    pub busiest: String,
+}
+
+impl fmt::Display for Stall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (at, events, busiest) = (self.at, grouped(self.events), &self.busiest);
+        write!(
+            f,
+            "the run makes no progress at {at}: {events} events took less than {WINDOW} of simulated \
+             time, and the busiest host is {busiest}; check its timers, and the delays of its network"
+        )
+    }
+}
+
+/// The state of the detection for one run.
+#[derive(Default)]
+pub(super) struct StallDetector {
+    /// The start of the current window.
+    since: SimTime,
+    /// The number of events dispatched before the current window.
+    events_before: u64,
+    /// The number of events that each actor had scheduled when the limit was exceeded. Empty until
+    /// then.
+    scheduled: Vec<u64>,
+}
+
+impl StallDetector {
+    /// Checks the progress of the run after a batch of events. `names` are the names of all actors,
+    /// of which the first `hosts` are hosts.
+    ///
+    /// A stall is reported one batch after the limit is exceeded. That batch shows which host is the
+    /// busiest.
+    pub(super) fn check(
+        &mut self,
+        kernel: &Kernel,
+        names: &[String],
+        hosts: usize,
+    ) -> Option<Stall> {
+        let (at, dispatched) = (kernel.now(), kernel.events_dispatched());
+        if at.since(self.since) >= WINDOW {
+            *self = StallDetector { since: at, events_before: dispatched, scheduled: Vec::new() };
+        }
+        let events = dispatched - self.events_before;
+        if events <= EVENTS_MAX + EVENTS_PER_ACTOR * names.len() as u64 {
+            return None;
+        }
+        let scheduled = |actor: usize| kernel.next_sequence(ActorId(actor as u32));
+        if self.scheduled.is_empty() {
+            self.scheduled = (0..names.len()).map(scheduled).collect();
+            return None;
+        }
+        let busiest = (0..names.len()).rev().max_by_key(|&actor| {
+            let recent = scheduled(actor) - self.scheduled[actor];
+            (actor < hosts && recent > 0, recent)
+        });
+        Some(Stall { at, events, busiest: names[busiest.expect("an actor is busy")].clone() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use winstorm_base::Event;
+    use winstorm_sim::kernel::Actors;
+
+    /// Actors that repeat each event after as many nanoseconds as its payload says.
+    struct Repeating;
+
+    impl Actors for Repeating {
+        fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
+            kernel.schedule(
+                event.time + SimDuration(event.payload.into()),
+                event.target,
+                event.payload,
+            );
+        }
+    }
+
+    /// Runs two hosts and a router with the given periods in nanoseconds, for longer than the limit.
+    fn stall(periods: [u32; 3]) -> Option<Stall> {
+        let (mut kernel, mut detector) = (Kernel::new(), StallDetector::default());
+        let names = ["first", "second", "router core"].map(String::from);
+        for period in periods {
+            let actor = kernel.add_actor();
+            kernel.schedule(SimTime::ZERO, actor, period);
+        }
+        (0..12).find_map(|_| {
+            kernel.run_some(SimTime::MAX, EVENTS_MAX / 10, &mut Repeating);
+            detector.check(&kernel, &names, 2)
+        })
+    }
+
+    #[test]
+    fn a_stall_names_the_busiest_host_even_if_a_router_is_busier() {
+        assert_eq!(stall([50, 10, 5]).unwrap().busiest, "second");
+    }
+
+    #[test]
+    fn a_busy_run_that_advances_does_not_stall() {
+        assert_eq!(stall([1000, 50, 1000]), None);
+    }
+}
