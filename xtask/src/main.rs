@@ -1,7 +1,9 @@
 //! Project automation, invoked as `cargo xtask`: continuous integration, regeneration of generated
 //! files, releases, and the measurements in `results/`.
 
+mod bench;
 mod book;
+mod checkout;
 mod ci;
 mod layers;
 mod measure;
@@ -19,6 +21,7 @@ const USAGE: &str = "\
 usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask regenerate
        cargo xtask release [--profile NAME] [--max-events N]
+       cargo xtask bench [COMMIT] [--only WORKLOAD,..]
        cargo xtask measure [TOPIC [ARGUMENT..]]";
 
 /// The options of `cargo test` for optimized tests. The benchmarks are excluded because their peers
@@ -40,6 +43,7 @@ fn run() -> Result<()> {
         ["ci", ref options @ ..] => ci::run(&sh, options),
         ["regenerate"] => regenerate(&sh),
         ["release", ref options @ ..] => release::run(&sh, options),
+        ["bench", ref options @ ..] => bench::run(&sh, options),
         ["measure", ref args @ ..] => measure::run(&sh, args),
         ["help" | "--help" | "-h"] => {
             println!("{USAGE}");

@@ -24,12 +24,12 @@ pub(crate) fn cost(command: Cmd<'_>, accepted: &[i32]) -> Result<Cost> {
     finish(start(command, &[])?, accepted)
 }
 
-/// Runs two commands at the same time on one core, so that noise affects both alike. Returns their
-/// processor times in seconds. The commands must print less than a pipe holds.
-pub(crate) fn side_by_side(commands: [Cmd<'_>; 2]) -> Result<[f64; 2]> {
+/// Runs two commands at the same time on one core, so that noise affects both alike. Only the
+/// processor times and the memory are meaningful.
+pub(crate) fn side_by_side(commands: [Cmd<'_>; 2]) -> Result<[Cost; 2]> {
     let [first, second] = commands.map(|command| start(command, &["taskset", "-c", "0"]));
     let [first, second] = [first, second].map(|child| finish(child?, ANY_VERDICT));
-    Ok([first?.cpu, second?.cpu])
+    Ok([first?, second?])
 }
 
 fn start(command: Cmd<'_>, prefix: &[&str]) -> Result<Child> {

@@ -18,7 +18,7 @@ topics (see results/README.md):
   admin [RECORDS]              how long `winstorm admin` commands delay queries
   audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
   browsers                     time and memory of the large browser scenarios
-  build COMMIT                 build and test times of HEAD against COMMIT, and then `speed`
+  build COMMIT                 build and test times of HEAD against COMMIT
   cluster [SEEDS]              what the cluster swarms find, and what they cover
   engines [ENGINE..]           one sweep on GNU parallel, HyperQueue and Slurm
   failure                      the cost of a large run that fails, beside one that passes
@@ -29,8 +29,7 @@ topics (see results/README.md):
   real-traffic FOLDER          our codecs and profiles against a folder of captures
   rehearsal [SEED..]           predictions and checklists against live Samba, BIND and dnsmasq
   scale                        100,000 and 1,000,000 clients
-  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba
-  speed COMMIT                 the main job and the network benchmark of HEAD against COMMIT";
+  serve [FOLDER]               the throughput of `winstorm serve wins` beside Samba";
 
 /// Measures the topic that `args` name, or lists the topics.
 pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
@@ -65,7 +64,6 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
         }
         ["scale"] => cost::scale(sh)?,
         ["serve", ref args @ ..] => cmd!(sh, "bash tests/samba/throughput.sh {args...}").run()?,
-        ["speed", commit] => build::speed(&build::Checkout::pair(sh, commit)?)?,
         _ => bail!("unknown topic or wrong arguments\n{TOPICS}"),
     }
     Ok(())

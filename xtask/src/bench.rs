@@ -1,0 +1,289 @@
+//! `cargo xtask bench`: the speed and memory of the working tree against those of another commit.
+//!
+//! Both programs run at the same time on one processor, so that noise affects them alike. Each runs
+//! the scenarios of its own commit, whose numbers of events may differ.
+
+#[path = "../../tests/support/scaled.rs"]
+#[allow(unreachable_pub, reason = "the file is also a module of a library")]
+mod scaled;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use serde_json::Value;
+use xshell::{Cmd, Shell, cmd};
+
+use self::Job::{Bench, Check, Run, Sweep};
+use self::Source::{Exports, Generated, Resized, Shipped, Site};
+use crate::checkout::Checkout;
+use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
+use crate::scenarios::{MAIN_JOB, MILLION};
+use crate::target_dir;
+
+/// The commit to which the targets in `results/speed/README.md` refer.
+const REFERENCE: &str = "1d2244a";
+const TABLE: &str = "results/speed/table.md";
+/// A comparison is repeated until it has used this many seconds, or [`ROUNDS_MAX`] rounds. The round
+/// with the median ratio is reported.
+const SECONDS: f64 = 15.0;
+const ROUNDS_MAX: usize = 5;
+/// The workload that is also timed alone, with every processor available.
+const ALONE: &str = "million";
+
+/// Where a scenario comes from.
+enum Source {
+    Shipped(&'static str),
+    /// A shipped scenario in which one text is replaced by another.
+    Resized(&'static str, &'static str, &'static str),
+    Generated(fn(usize) -> String, usize),
+    /// The import of the files in a folder.
+    Exports(&'static str),
+    /// The import of a generated site with this many machines.
+    Site(usize),
+}
+
+enum Job {
+    Run(Source),
+    Check(Source),
+    /// A sweep with a range of seeds.
+    Sweep(Source, &'static str),
+    /// A program in `benches`, with its arguments.
+    Bench(&'static str, &'static str),
+}
+
+const WORKLOADS: &[(&str, Job)] = &[
+    ("main-job", Sweep(Shipped(MAIN_JOB), "1..10")),
+    ("names-swarm", Sweep(Shipped("scenarios/swarms/names.toml"), "1..100")),
+    ("cluster-swarm", Sweep(Shipped(CLUSTER_SWARM), "1..60")),
+    ("idle-cluster", Run(Shipped("scenarios/cluster/quiet-day.toml"))),
+    ("monday-morning", Run(Shipped("scenarios/storms/monday-morning.toml"))),
+    ("storm-100000", Run(Resized(MILLION, "{1..125000}", "{1..12500}"))),
+    ("retirement", Sweep(Exports("docs/retire"), "1..5")),
+    ("site-500", Sweep(Site(500), "1")),
+    ("site-5000", Sweep(Site(5000), "1")),
+    ("failing-links-400", Run(Generated(scaled::failing_links, 400))),
+    ("cluster-groups-200", Run(Generated(scaled::cluster_groups, 200))),
+    ("registry-values-500", Run(Generated(scaled::registry_values, 500))),
+    ("scopes-200", Check(Generated(scaled::scopes, 200))),
+    ("mesh-32", Run(Generated(scaled::mesh, 32))),
+    (ALONE, Run(Shipped(MILLION))),
+    ("net", Bench("net", "--bench --hosts 1000 --datagrams 9000000")),
+];
+
+/// The swarm that is run without its injected bugs.
+const CLUSTER_SWARM: &str = "scenarios/swarms/cluster.toml";
+
+/// Compares the working tree with the commit that `options` name, and prints the table. A complete
+/// table is also written to [`TABLE`].
+pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
+    let (commit, only) = parse(options)?;
+    let profile = release_settings(sh)?;
+    let tree = cmd!(sh, "git describe --always --dirty --exclude=*").read()?;
+    let other = Checkout::new(sh, commit, &target_dir(sh).join("bench"))?;
+    let builds = [Build::new(&other.sh, &profile)?, Build::new(sh, &profile)?];
+    let mut table = format!(
+        "The working tree at {tree} against {}, written by `cargo xtask bench`. Pairs of figures are \
+         old / new.\n\n| workload | speed | speed per event | seconds | events | MiB |\n{}|\n",
+        other.commit,
+        "|---".repeat(6),
+    );
+    print!("{table}");
+    for (name, job) in WORKLOADS.iter().filter(|it| only.is_empty() || only.contains(&it.0)) {
+        let rows = compare(name, job, &builds).with_context(|| format!("workload {name}"))?;
+        print!("{rows}");
+        table += &rows;
+    }
+    if only.is_empty() {
+        sh.write_file(TABLE, table)?;
+    }
+    Ok(())
+}
+
+/// Returns the commit and the selected workloads.
+fn parse<'a>(options: &[&'a str]) -> Result<(&'a str, Vec<&'a str>)> {
+    let (commit, rest) = match options {
+        [commit, rest @ ..] if !commit.starts_with('-') => (*commit, rest),
+        _ => (REFERENCE, options),
+    };
+    let only = match rest {
+        [] => Vec::new(),
+        ["--only", names] => names.split(',').collect(),
+        _ => bail!("{}", crate::USAGE),
+    };
+    let known = Vec::from_iter(WORKLOADS.iter().map(|it| it.0));
+    for name in &only {
+        ensure!(known.contains(name), "unknown workload `{name}`; use {}", known.join(", "));
+    }
+    Ok((commit, only))
+}
+
+/// Returns the options that give a build the settings of the working tree's `release` profile. The
+/// settings of single packages are left out, because packages differ between commits.
+fn release_settings(sh: &Shell) -> Result<Vec<String>> {
+    let manifest: toml::Table = sh.read_file("Cargo.toml")?.parse()?;
+    let settings = manifest["profile"]["release"].as_table().context("no release profile")?;
+    let settings = settings.iter().filter(|(_, value)| !value.is_table());
+    Ok(settings.map(|(key, value)| format!("--config=profile.release.{key}={value}")).collect())
+}
+
+/// Returns the rows of the table for one workload.
+fn compare(name: &str, job: &Job, builds: &[Build<'_>; 2]) -> Result<String> {
+    let [old, new] = builds.each_ref().map(|build| build.command(job));
+    let commands = [old?, new?];
+    let (mut rounds, mut spent) = (Vec::new(), 0.0);
+    while rounds.len() < ROUNDS_MAX && (spent < SECONDS || rounds.len() % 2 == 0) {
+        builds.iter().try_for_each(|build| build.sh.remove_path(build.folder.join("sweep")))?;
+        let [old, new] = side_by_side([0, 1].map(|i| builds[i].cmd(&commands[i])))?;
+        spent += old.cpu + new.cpu;
+        rounds.push([old, new]);
+    }
+    rounds.sort_by(|a, b| (a[0].cpu / a[1].cpu).total_cmp(&(b[0].cpu / b[1].cpu)));
+    let costs = &rounds[rounds.len() / 2];
+    let events = builds[0].events(job, &costs[0])?.zip(builds[1].events(job, &costs[1])?);
+    let mut rows = row(name, costs, |cost| cost.cpu, events);
+    if name == ALONE {
+        let [old, new] = [0, 1].map(|i| cost(builds[i].cmd(&commands[i]), ANY_VERDICT));
+        rows += &row(&format!("{name}, alone, wall time"), &[old?, new?], |cost| cost.wall, events);
+    }
+    Ok(rows)
+}
+
+fn row(
+    name: &str,
+    costs: &[Cost; 2],
+    seconds: fn(&Cost) -> f64,
+    events: Option<(u64, u64)>,
+) -> String {
+    let ([old, new], [old_mib, new_mib]) =
+        (costs.each_ref().map(seconds), costs.each_ref().map(|it| it.memory));
+    let speed = old / new;
+    let per_event = events.map(|(old, new)| format!("{:.2}", speed * new as f64 / old as f64));
+    let events = events.map(|(old, new)| format!("{old} / {new}"));
+    let [per_event, events] = [per_event, events].map(Option::unwrap_or_default);
+    format!(
+        "| {name} | {speed:.2} | {per_event} | {old:.2} / {new:.2} | {events} | {old_mib:.0} / {new_mib:.0} |\n"
+    )
+}
+
+/// A source tree with its release build.
+struct Build<'a> {
+    sh: &'a Shell,
+    profile: &'a [String],
+    winstorm: PathBuf,
+    /// The folder for inputs, outputs and copies of programs.
+    folder: PathBuf,
+}
+
+impl<'a> Build<'a> {
+    fn new(sh: &'a Shell, profile: &'a [String]) -> Result<Self> {
+        let folder = sh.create_dir(target_dir(sh).join("bench-files"))?;
+        let mut build = Build { sh, profile, winstorm: PathBuf::new(), folder };
+        build.winstorm = build.compile("--bin", "winstorm")?;
+        Ok(build)
+    }
+
+    /// Builds one executable, and returns a copy that later builds leave alone.
+    fn compile(&self, kind: &str, name: &str) -> Result<PathBuf> {
+        let (sh, profile) = (self.sh, self.profile);
+        let has_package = kind == "--bench" && sh.path_exists("benches/Cargo.toml");
+        let manifest = if has_package { "benches/Cargo.toml" } else { "Cargo.toml" };
+        let build =
+            cmd!(sh, "cargo build --manifest-path {manifest} --release {profile...} {kind} {name}");
+        let messages = build.arg("--message-format=json-render-diagnostics").read()?;
+        let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let built = messages
+            .filter(|message| message["target"]["name"] == name)
+            .find_map(|message| message["executable"].as_str().map(String::from));
+        let copy = self.folder.join(name);
+        sh.copy_file(built.context("Cargo built no executable")?, &copy)?;
+        Ok(copy)
+    }
+
+    /// Prepares the inputs of `job`, and returns its program and arguments.
+    fn command(&self, job: &Job) -> Result<(PathBuf, Vec<String>)> {
+        let words = |text: &str| Vec::from_iter(text.split(' ').map(String::from));
+        let (mut arguments, source) = match job {
+            Bench(name, arguments) => {
+                return Ok((self.compile("--bench", name)?, words(arguments)));
+            }
+            Run(source) => (words("run --format json"), source),
+            Check(source) => (words("check"), source),
+            Sweep(source, seeds) => {
+                let mut arguments = words(&format!("sweep --seeds {seeds} --jobs 1 --out"));
+                arguments.push(self.folder.join("sweep").display().to_string());
+                (arguments, source)
+            }
+        };
+        if matches!(source, Shipped(CLUSTER_SWARM)) {
+            // The axis has another name in older commits.
+            let is_current = self.sh.read_file(CLUSTER_SWARM)?.contains("[vary.bug]");
+            let axis = if is_current { "bug" } else { "planted" };
+            arguments.push(format!("--set=vary.{axis}=nothing"));
+        }
+        arguments.push(self.scenario(source)?.display().to_string());
+        Ok((self.winstorm.clone(), arguments))
+    }
+
+    fn cmd(&self, (program, arguments): &(PathBuf, Vec<String>)) -> Cmd<'a> {
+        self.sh.cmd(program).args(arguments)
+    }
+
+    /// Returns the path of the scenario, which is written first if necessary.
+    fn scenario(&self, source: &Source) -> Result<PathBuf> {
+        let text = match *source {
+            Shipped(path) => return Ok(path.into()),
+            Resized(path, from, to) => self.sh.read_file(path)?.replace(from, to),
+            Generated(generate, size) => generate(size),
+            Exports(folder) => self.import(Path::new(folder))?,
+            Site(machines) => {
+                let folder = self.folder.join("site");
+                for (name, text) in scaled::site(machines) {
+                    self.sh.write_file(folder.join(name), text)?;
+                }
+                self.import(&folder)?
+            }
+        };
+        let path = self.folder.join("scenario.toml");
+        self.sh.write_file(&path, text)?;
+        Ok(path)
+    }
+
+    /// Imports the files in `folder`. The scenario is returned without its guesses, because the runs
+    /// that test them have no counterpart in older commits.
+    fn import(&self, folder: &Path) -> Result<String> {
+        let (winstorm, files) = (&self.winstorm, self.sh.read_dir(folder)?);
+        let text = cmd!(self.sh, "{winstorm} import {files...}").quiet().ignore_stderr().read()?;
+        let is_kept = |paragraph: &&str| !paragraph.lines().any(|line| line == "[[impact.guess]]");
+        Ok(Vec::from_iter(text.split("\n\n").filter(is_kept)).join("\n\n"))
+    }
+
+    /// Returns the number of events in the latest execution of `job`, if it simulates anything.
+    fn events(&self, job: &Job, cost: &Cost) -> Result<Option<u64>> {
+        let rows = match job {
+            Check(_) | Bench(..) => return Ok(None),
+            Run(_) => vec![serde_json::from_str::<Value>(&cost.stdout)?],
+            Sweep(..) => {
+                let text = self.sh.read_file(self.folder.join("sweep/rows.jsonl"))?;
+                text.lines().map(serde_json::from_str).collect::<Result<_, _>>()?
+            }
+        };
+        let events = rows.iter().filter_map(|row| row["events"].as_u64()).sum();
+        ensure!(events > 0, "the output has no events");
+        Ok(Some(events))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_select_the_commit_and_the_workloads() -> Result<()> {
+        assert_eq!(parse(&[])?, (REFERENCE, vec![]));
+        assert_eq!(parse(&["main", "--only", "net,mesh-32"])?, ("main", vec!["net", "mesh-32"]));
+        for bad in [&["--only"][..], &["--only", "mesh"], &["a", "b"]] {
+            assert!(parse(bad).is_err(), "{bad:?}");
+        }
+        Ok(())
+    }
+}
