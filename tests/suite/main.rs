@@ -32,6 +32,8 @@ mod forgiving_language;
 mod formats;
 mod fuzz;
 mod fuzzing;
+#[cfg(target_os = "linux")]
+mod growth;
 mod host_changes;
 mod impact;
 mod import;
@@ -82,6 +84,7 @@ mod share;
 mod show;
 mod shrink;
 mod starter;
+mod stopping;
 mod summaries;
 mod support;
 mod swarms;
