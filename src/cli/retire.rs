@@ -10,7 +10,7 @@ use super::signals::Signals;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, explain_impact, run, threads, weigh_guesses_with};
+use winstorm_explore::{RunOptions, explain_impact, run, weigh_guesses_with};
 use winstorm_import::retire::{Alternative, Fix, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
@@ -76,8 +76,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
     let simulate = |plan: &Arc<Plan>| {
         let mut progress = |_| !stopped();
-        let (progress, has_spare_core) = (Some(&mut progress as _), threads() > 1);
-        let options = RunOptions { progress, has_spare_core, ..RunOptions::default() };
+        let options = RunOptions { progress: Some(&mut progress), ..RunOptions::default() };
         let result = run(&file.display().to_string(), plan, options);
         bar.inc(1);
         if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }

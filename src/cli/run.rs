@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
-    run_keeping_world, threads, weigh_guesses,
+    run_keeping_world, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
@@ -37,10 +37,6 @@ pub(super) struct RunArguments {
     /// and exit with code 3.
     #[arg(long)]
     twice: bool,
-    /// The number of threads. With 2, metrics are collected on a separate thread; the result is the
-    /// same. Default: 2 if the computer has at least two processors.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
-    threads: Option<u8>,
     /// Write the HTML report, charts, metric tables and JSON summary to this folder.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -107,7 +103,6 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
-        has_spare_core: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),

@@ -72,10 +72,7 @@ impl Investigation {
         faults: &[Occurrence],
         ask: impl FnOnce(&mut Inquiry<'_>),
     ) -> Findings {
-        // `View` is invariant in its lifetime, so it is rebuilt with a shorter one.
-        let collectors = &|| (view.collectors)();
-        let view = View { plan: view.plan, world: view.world, oracles: view.oracles, collectors };
-        let mut inquiry = Inquiry::new(view, at, true, &self.investigators).with_faults(faults);
+        let mut inquiry = Inquiry::new(*view, at, true, &self.investigators).with_faults(faults);
         ask(&mut inquiry);
         inquiry.finish()
     }

@@ -12,7 +12,6 @@
 mod ablation;
 mod activity;
 mod caveats;
-mod collectors;
 mod damage;
 mod diagnosis;
 mod driver;

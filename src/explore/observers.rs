@@ -1,7 +1,6 @@
 //! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
 //! never affect the run.
 
-use super::collectors::Collectors;
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::formatting::describe_lookup;
@@ -46,17 +45,13 @@ pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
 }
 
 impl RunObservers {
-    pub(super) fn new(
-        plan: Arc<Plan>,
-        occurrences: &[Occurrence],
-        has_spare_core: bool,
-    ) -> RunObservers {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
             investigation: None,
             lanes: LaneRecorder::default(),
-            metrics: RunMetrics::new(plan.clone(), occurrences, has_spare_core),
+            metrics: RunMetrics::new(plan.clone(), occurrences),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator: Evaluator::new(plan.clone(), occurrences),
@@ -70,10 +65,7 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
-        let (oracles, collectors) = (&self.oracles, &mut self.metrics.collectors);
-        // Wait for the worker thread only if a condition queries the collectors.
-        let synced = std::cell::LazyCell::new(move || &Collectors::sync(collectors).all[..]);
-        let collectors = &|| *synced;
+        let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
         act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
     }
 

@@ -1,7 +1,6 @@
 //! Runs a plan with one seed and returns the result.
 
 use super::caveats::{assumptions, mark_assumed_metrics};
-use super::collectors::Collectors;
 use super::driver::Driver;
 use super::faults::occurrences;
 use super::formatting::formatters;
@@ -41,9 +40,6 @@ pub struct RunOptions<'a> {
     pub fork: Fork,
     /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
     pub lanes: bool,
-    /// Whether a second processor is available for the metric collectors. The result is the same
-    /// either way.
-    pub has_spare_core: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -185,7 +181,7 @@ fn run_observed<O: Observer>(
     let BuiltWorld { mut kernel, mut world, actors, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
-    let mut observers = RunObservers::new(plan.clone(), &occurrences, options.has_spare_core);
+    let mut observers = RunObservers::new(plan.clone(), &occurrences);
     if options.lanes {
         observers.lanes = LaneRecorder::new(plan, &occurrences);
     }
@@ -268,8 +264,6 @@ fn evaluate(
         .with_evaluator(world, |evaluator, view| evaluator.observe(end + SimDuration(1), view));
     let violations = observers.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
-    let mut collectors = observers.metrics.collectors.finish();
-    observers.timeline.add_notes(&mut collectors);
     let Readings {
         metrics,
         mut metric_caveats,
@@ -280,9 +274,7 @@ fn evaluate(
         lanes,
         warnings,
         impact,
-    } = observers.metrics.end(end, occurrences, &world.net.totals(), &mut collectors.all);
-    // Conditions on intervals still need to query the collectors.
-    observers.metrics.collectors = Collectors::new(collectors.all, false);
+    } = observers.metrics.end(end, occurrences, &world.net.totals());
     let metrics: Vec<_> =
         metrics.into_values().flatten().chain(driver.budgets.metrics(plan, occurrences)).collect();
     let assumptions = assumptions(plan);

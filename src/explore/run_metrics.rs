@@ -1,17 +1,16 @@
 //! Computes the metrics and charts of a run from its host events, without access to the world.
 
 use super::caveats::mark_lookup_metrics;
-use super::collectors::Collectors;
 use super::damage::{Damages, labels};
 use super::impact::ImpactCollector;
 use super::suspects::{FaultView, end_of};
 use super::timeline::Timeline;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult, Lookups};
 use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::metrics::{
-    Collector, Heading, IncidentKind, Metric, Readings, catalogue, faults, impact, network,
+    Collector, Heading, Metric, Readings, catalogue, faults, impact, network,
 };
 use winstorm_scenario::serving::{endpoint, is_serving};
 use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
@@ -36,16 +35,11 @@ pub(super) struct RunMetrics {
     pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
     logged: SortedMap<u16, (u64, Vec<LogEntry>)>,
-    pub(super) collectors: Collectors,
+    pub(super) collectors: Vec<Box<dyn Collector>>,
 }
 
 impl RunMetrics {
-    /// Creates the metrics of a run. With `has_spare_core`, the collectors may use another thread.
-    pub(super) fn new(
-        plan: Arc<Plan>,
-        occurrences: &[Occurrence],
-        has_spare_core: bool,
-    ) -> RunMetrics {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> RunMetrics {
         let plugins = plan.plugins().iter();
         let collectors = plugins.filter_map(|it| (it.instrumentation.collector)(&plan)).collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
@@ -58,15 +52,13 @@ impl RunMetrics {
             obstructing: Vec::new(),
             on: vec![None; plan.hosts.len()],
             logged: SortedMap::new(),
-            collectors: Collectors::new(collectors, has_spare_core),
+            collectors,
             plan,
         }
     }
 
-    /// Passes a host event to the metrics and the protocols' collectors.
-    ///
-    /// A collector may return a note about the event. Such a note is written to an active trace
-    /// immediately, and is added to the timeline at the end of the run.
+    /// Passes a host event to the metrics and the protocols' collectors, and adds the collectors'
+    /// notes about the event to the timeline.
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, timeline: &mut Timeline) {
         let host = host_event.host.0;
         match host_event.kind {
@@ -84,13 +76,9 @@ impl RunMetrics {
             }
             _ => {}
         }
-        if timeline.incidents.is_some() {
-            self.collectors.sync();
+        for text in self.collectors.iter_mut().filter_map(|it| it.on_event(host_event)) {
+            timeline.note(host_event.at, HostRef(host), text);
         }
-        let place = timeline.notable.len();
-        self.collectors.on_event(host_event, place, |text| {
-            timeline.trace_text(host_event.at, ActorId(host), IncidentKind::Notable, text)
-        });
     }
 
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>, run: FaultView<'_>) {
@@ -129,7 +117,6 @@ impl RunMetrics {
         end: SimTime,
         occurrences: &[Occurrence],
         net: &MediumCounters,
-        collectors: &mut [Box<dyn Collector>],
     ) -> Readings {
         let open = self.lookups.end(end, |client| self.on[client as usize] == Some(true));
         for (pair, outage) in self.lookups.failing_pairs().zip(open) {
@@ -153,7 +140,7 @@ impl RunMetrics {
         // So far, this heading has only the metrics of lookups.
         let of_lookups = out.metrics.entry(Heading::NAMES).or_default();
         mark_lookup_metrics(&mut out.metric_caveats, of_lookups, &self.plan);
-        self.fault_metrics(end, occurrences, net.sent, collectors, &mut out);
+        self.fault_metrics(end, occurrences, net.sent, &mut out);
         for (&id, (count, samples)) in &self.logged {
             let metric = network::EVENTS.count(&[&id.to_string()], *count as f64);
             out.labels.insert(metric.name.clone(), catalogue::describe_event(id.into(), samples));
@@ -163,7 +150,7 @@ impl RunMetrics {
         all.push(network::PACKETS.count(&[], net.sent as f64));
         all.push(network::BYTES.count(&[], net.bytes as f64));
         all.push(network::DROPPED.count(&[], net.dropped_total() as f64));
-        collectors.iter_mut().for_each(|collector| collector.end(end, &mut out));
+        self.collectors.iter_mut().for_each(|collector| collector.end(end, &mut out));
         out
     }
 
@@ -233,7 +220,6 @@ impl RunMetrics {
         end: SimTime,
         occurrences: &[Occurrence],
         sent: u64,
-        collectors: &[Box<dyn Collector>],
         out: &mut Readings,
     ) {
         let Readings { metrics, metric_caveats, .. } = out;
@@ -251,8 +237,9 @@ impl RunMetrics {
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
             if self.disturbing.contains(&index) {
                 let period = (occurrence.from, occurrence.until.filter(|&until| until <= end));
-                for metric in collectors.iter().filter_map(|it| it.after_fault(of[0], period, end))
-                {
+                let recoveries =
+                    self.collectors.iter().filter_map(|it| it.after_fault(of[0], period, end));
+                for metric in Vec::from_iter(recoveries) {
                     out.extend(self.attribute_recovery(metric, occurrence, occurrences, end));
                 }
             }

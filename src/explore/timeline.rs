@@ -1,6 +1,5 @@
 //! The timeline of a run: its notable events, and its faults as they occurred.
 
-use super::collectors::{CollectorNote, CollectorSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
@@ -14,7 +13,7 @@ use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
 
 /// The maximum number of notable events kept in the timeline. Without a limit, a burst of activity
 /// could add thousands of identical events.
-pub(super) const NOTABLE_MAX: usize = 400;
+const NOTABLE_MAX: usize = 400;
 /// The approximate maximum length in bytes of a step's line in the timeline. Outcomes of the step
 /// are appended to the line until it reaches this length. A trace still shows all outcomes.
 const STEP_TEXT_MAX: usize = 400;
@@ -179,26 +178,6 @@ impl Timeline {
     /// Adds an incident that concerns no particular object to the trace, if tracing is on.
     pub(super) fn trace_text(&mut self, at: SimTime, by: ActorId, kind: IncidentKind, text: &str) {
         self.trace(at, by, || Annotation::new(kind, text.into(), Vec::new()));
-    }
-
-    /// Merges the collectors' notes into the timeline at the end of the run.
-    pub(super) fn add_notes(&mut self, collectors: &mut CollectorSet) {
-        let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
-        let mut all = Vec::new();
-        for CollectorNote { index, at, host, text } in collectors.notes.drain(..) {
-            all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < index)).map(|it| it.1));
-            let who = self.plan.name_of(host).into();
-            all.push(NotableEvent { at, who, what: text, by: EventOrigin::Host });
-        }
-        all.extend(own.map(|it| it.1));
-        let mut of_hosts = 0;
-        all.retain(|event| {
-            of_hosts += usize::from(event.by != EventOrigin::Step);
-            event.by == EventOrigin::Step || of_hosts <= NOTABLE_MAX
-        });
-        self.notable = all;
-        self.notable_left_out +=
-            collectors.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
     /// Records that a step was executed, with the description `what`.

@@ -155,17 +155,16 @@ pub struct View<'a> {
     pub world: &'a World,
     /// The oracles, which track the ground truth.
     pub oracles: &'a [Box<dyn Oracle>],
-    /// Returns the metric collectors, synchronizing with their worker thread first if necessary.
-    pub collectors: &'a dyn Fn() -> &'a [Box<dyn Collector>],
+    /// The metric collectors.
+    pub collectors: &'a [Box<dyn Collector>],
 }
 
 impl<'a> View<'a> {
     /// Returns the oracle or collector of type `T`, if there is one.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
         let oracle = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
-        oracle.or_else(|| {
-            (self.collectors)().iter().find_map(|one| (&**one as &dyn Any).downcast_ref())
-        })
+        oracle
+            .or_else(|| self.collectors.iter().find_map(|one| (&**one as &dyn Any).downcast_ref()))
     }
 }
 

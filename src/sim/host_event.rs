@@ -66,25 +66,13 @@ pub enum HostEventKind<'a> {
 }
 
 /// A protocol-specific event, emitted to the observers of that protocol.
-pub trait ProtocolEvent: Any + Debug + Send + Sync + CopyEvent {
+pub trait ProtocolEvent: Any + Debug + Send {
     /// Returns `true` if the event may have moved a role to another host.
     ///
     /// A role is a function by which a scenario can select a host, such as being the owner of a
     /// cluster group.
     fn moves_roles(&self) -> bool {
         false
-    }
-}
-
-/// Copies a type-erased protocol event into another buffer.
-pub trait CopyEvent {
-    /// Appends a clone of this event to `list` with [`HostEvents::emit`].
-    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents);
-}
-
-impl<T: ProtocolEvent + Clone> CopyEvent for T {
-    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents) {
-        list.emit(at, host, self.clone());
     }
 }
 
@@ -197,29 +185,6 @@ impl HostEvents {
             all.downcast_mut().expect("each store is filed under the ID of its type");
         self.list.push((at, host, BufferedEvent::Stored { store, index: all.len() }));
         all.push(event);
-    }
-
-    /// Appends a copy of an event.
-    #[inline]
-    pub fn push_copy(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
-        let plain = match kind {
-            HostEventKind::Protocol(_, event) => return event.copy_into(at, host, self),
-            HostEventKind::Up => HostEventKind::Up,
-            HostEventKind::Down(how) => HostEventKind::Down(how),
-            HostEventKind::Paused(paused) => HostEventKind::Paused(paused),
-            HostEventKind::Moved => HostEventKind::Moved,
-            HostEventKind::Logged(entry) => HostEventKind::Logged(entry),
-            HostEventKind::QueueFull => HostEventKind::QueueFull,
-            HostEventKind::Program { program, runs } => HostEventKind::Program { program, runs },
-            HostEventKind::Registry => HostEventKind::Registry,
-            HostEventKind::BusReset { dropped, is_fault } => {
-                HostEventKind::BusReset { dropped, is_fault }
-            }
-            HostEventKind::ReservationLost => HostEventKind::ReservationLost,
-            HostEventKind::VolumeChecked { status } => HostEventKind::VolumeChecked { status },
-            HostEventKind::Violated(violation) => HostEventKind::Violated(violation),
-        };
-        self.push(at, host, plain);
     }
 
     /// Returns the events in the order in which they were emitted.

@@ -1,5 +1,4 @@
-//! Small-scale tests of what large runs rely on: a second thread changes no result, and overload is
-//! reported.
+//! Small-scale tests of what large runs rely on, such as the reporting of overload.
 
 use crate::lab;
 use crate::support::assert_contains;
@@ -7,34 +6,14 @@ use crate::support::runs::{plan_of, run_plan, summary_of};
 use winstorm_explore::RunOptions;
 use winstorm_report::Style;
 use winstorm_scenario::SMALL;
-use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_test_support::sized;
+use winstorm_scenario::metrics::RunResult;
 
-fn result(file: &str, overrides: &[&str], has_spare_core: bool) -> RunResult {
-    run_plan(&plan_of(file, overrides), RunOptions { has_spare_core, ..RunOptions::default() })
+fn result(file: &str, overrides: &[&str]) -> RunResult {
+    run_plan(&plan_of(file, overrides), RunOptions::default())
 }
 
 fn summary(result: &RunResult) -> String {
     summary_of(result, Style::PLAIN.width)
-}
-
-#[test]
-fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
-    // Cover collectors that are never queried, that a condition queries constantly, and that write
-    // to the timeline.
-    let cluster =
-        sized("scenarios/cluster/failover.toml", "scenarios/cluster/offline-edit-lost.toml");
-    for (file, overrides) in winstorm_test_support::sample([
-        (cluster, &[][..]),
-        (lab::MILLION, &[SMALL]),
-        ("scenarios/storms/power-return.toml", &[SMALL]),
-        ("scenarios/storms/monday-morning.toml", &[SMALL]),
-    ]) {
-        let [one, two] = [false, true].map(|spare_core| result(file, overrides, spare_core));
-        assert_eq!(one.verdict(), Verdict::Pass, "{}", summary(&one));
-        // Compare the `Debug` text, in which gaps in charts compare equal.
-        assert!(format!("{one:?}") == format!("{two:?}"), "{file}");
-    }
 }
 
 #[test]
@@ -47,12 +26,11 @@ fn the_summary_says_that_servers_are_overloaded() {
         summary(&result(
             lab::MILLION,
             &[SMALL, queue, boot, "workload.power-return.boot_storm.within=60ms", design],
-            false,
         ))
     };
     assert!(!warnings("vary.servers=of-today").contains("warnings"));
     // At full size, burst handling keeps the queues short.
-    let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).warnings.concat();
+    let burst = result("scenarios/storms/power-return.toml", &[SMALL]).warnings.concat();
     assert!(
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst mode"),
         "{burst}"

@@ -35,10 +35,10 @@ pub(crate) fn run_twice(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
-/// Runs a million clients on two threads, and again on one.
+/// Runs a million clients twice, and compares the runs.
 pub(crate) fn million(sh: &Shell) -> Result<()> {
     let winstorm = winstorm(sh, "release")?;
-    Ok(cmd!(sh, "{winstorm} run {MILLION} --threads 2 --twice").run()?)
+    Ok(cmd!(sh, "{winstorm} run {MILLION} --twice").run()?)
 }
 
 /// Checks that removing any entry of a scenario fails an expectation, unless the file says why not.

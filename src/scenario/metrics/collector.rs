@@ -9,7 +9,7 @@ use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::{HostEvent, HostId};
 
 /// Collects the metrics of one protocol from host events.
-pub trait Collector: Any + Send {
+pub trait Collector: Any {
     /// Handles a host event, and returns the text of its timeline entry, if it should have one.
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String>;
 

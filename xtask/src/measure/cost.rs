@@ -27,19 +27,17 @@ pub(super) fn scale(sh: &Shell) -> Result<()> {
     let (winstorm, million) = (winstorm(sh, "dist")?, sh.read_file(MILLION)?);
     let smaller = "out/hundred-thousand.toml";
     table_head(COLUMNS);
-    for (what, client_keys, threads) in [
-        ("one thread", "", "1"),
-        ("two threads", "", "2"),
-        ("DHCP, one thread", "dhcp = true", "1"),
-        ("DHCP and browsers, one thread", "dhcp = true\nbrowser = true\nprofile = \"w2k\"", "1"),
+    for (what, client_keys) in [
+        ("100,000 clients", ""),
+        ("100,000 clients, DHCP", "dhcp = true"),
+        ("100,000 clients, DHCP and browsers", "dhcp = true\nbrowser = true\nprofile = \"w2k\""),
     ] {
         sh.write_file(smaller, hundred_thousand(&million, client_keys)?)?;
-        let run = cmd!(sh, "{winstorm} run {smaller} --threads {threads}");
-        print_row(&format!("100,000 clients, {what}"), run)?;
+        print_row(what, cmd!(sh, "{winstorm} run {smaller}"))?;
     }
-    for options in [["--threads", "1"], ["--threads", "2"], ["--set", "vary.servers=of-1996"]] {
-        let what = format!("1,000,000 clients, `{}`", options.join(" "));
-        print_row(&what, cmd!(sh, "{winstorm} run {MILLION} {options...}"))?;
+    for servers in ["of-today", "of-1996"] {
+        let run = cmd!(sh, "{winstorm} run {MILLION} --set vary.servers={servers}");
+        print_row(&format!("1,000,000 clients, servers `{servers}`"), run)?;
     }
     Ok(())
 }
@@ -51,7 +49,7 @@ pub(super) fn failure(sh: &Shell) -> Result<()> {
     table_head("clients | passes, s | fails, s | ratio | passes, MiB | fails, MiB | ratio");
     for per_region in [625, 2500, 12_500] {
         sh.write_file(file, million.replace("125000", &per_region.to_string()))?;
-        let run = || cmd!(sh, "{winstorm} run {file} --threads 1");
+        let run = || cmd!(sh, "{winstorm} run {file}");
         let passes = cost(run(), ANY_VERDICT)?;
         let fails = cost(run().args(["--set", "expect.2.metric.at_most=1min"]), ANY_VERDICT)?;
         let cells = |a: f64, b: f64, digits| format!("{a:.digits$} | {b:.digits$} | {:.1}", b / a);
