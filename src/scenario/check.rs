@@ -10,7 +10,7 @@ use super::include::INCLUDE;
 use super::language::{
     AliasTarget, EACH_OF, HOST, SCENARIO, keys_for_alias, resolve_alias, tables_of,
 };
-use super::lower::enclosing_template;
+use super::lower::HostTemplates;
 use super::values::{self, ParseError};
 use winstorm_base::parse::{parse_error, split_unit};
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
@@ -32,7 +32,7 @@ pub(crate) fn check_scenario(
     out: &mut Diagnostics,
 ) {
     let page = code_page(root).unwrap_or_default();
-    Checker { vocabulary, page, hosts: root.inner("host"), out }
+    Checker { vocabulary, page, templates: HostTemplates::of(root.inner("host")), out }
         .check_table(root, &SCENARIO, "", start);
     if let Err(error) = code_page(root) {
         // This error lists the code pages, so it replaces one that only gives their range.
@@ -142,7 +142,7 @@ fn belongs_in(
 struct Checker<'a> {
     vocabulary: &'a Vocabulary,
     page: CodePage,
-    hosts: &'a Table,
+    templates: HostTemplates<'a>,
     out: &'a mut Diagnostics,
 }
 
@@ -169,7 +169,7 @@ impl Checker<'_> {
         // An entry for some members of a template inherits the template's required keys.
         let inherits = std::ptr::eq(spec, &HOST)
             && table.get("on").is_none()
-            && enclosing_template(self.hosts, name).is_some();
+            && self.templates.enclosing(name).is_some();
         let required = spec.required(vocabulary, inherits || table.get(EACH_OF).is_some());
         for key in required.filter(|key| table.get(key.name).is_none() && !may_be_meant(key)) {
             let error = Diagnostic::new(

@@ -345,7 +345,8 @@ impl Diagnostics {
     fn span_location(&self, span: Span) -> ResolvedLocation<'_> {
         let Sources { overrides, varied, .. } = &*self.sources;
         let n = span.source as usize;
-        let (name, text, first_line) = match self.sources.file(span.source) {
+        let file = self.sources.file(span.source);
+        let (name, text, first_line) = match file {
             Some(file) => (&*file.path, &*file.text, 1),
             None => match n.checked_sub(overrides.len() + 1) {
                 None => ("--set", overrides[n - 1].as_str(), n),
@@ -358,7 +359,10 @@ impl Diagnostics {
         let line_end = text[start..].find('\n').map_or(text.len(), |i| start + i);
         ResolvedLocation {
             name,
-            line: first_line + text[..start].matches('\n').count(),
+            line: match file {
+                Some(file) => file.line_at(start),
+                None => first_line + text[..start].matches('\n').count(),
+            },
             column: text[line_start..start].chars().count() + 1,
             marked: text[start..end.min(line_end)].chars().count().max(1),
             text: &text[line_start..line_end],

@@ -6,7 +6,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use toml_writer::{ToTomlKey, ToTomlValue, TomlKeyBuilder, TomlStringBuilder};
-use winstorm_base::sort_by_key;
+use winstorm_base::{SortedMap, sort_by_key};
 
 pub use super::types::Span;
 
@@ -299,8 +299,10 @@ impl Table {
     }
     /// Merges `later` into this table. Nested tables are merged, and other values are replaced.
     pub(crate) fn merge(&mut self, later: Table) {
-        for entry in later.entries {
-            let Some(old) = self.entries.iter_mut().find(|old| old.key == entry.key) else {
+        let places = SortedMap::from_iter(self.entries.iter().map(|it| it.key.as_str()).zip(0..));
+        let places = Vec::from_iter(later.entries.iter().map(|it| places.get(&*it.key).copied()));
+        for (entry, place) in later.entries.into_iter().zip(places) {
+            let Some(old) = place.map(|place: usize| &mut self.entries[place]) else {
                 self.entries.push(entry);
                 continue;
             };

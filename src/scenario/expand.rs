@@ -5,6 +5,8 @@
 //! product in which the last group varies fastest.
 
 use super::values::ParseError;
+use std::ops::Bound;
+use winstorm_base::SortedMap;
 
 /// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;
@@ -32,9 +34,14 @@ pub struct ExpandedName {
 /// Fails if braces are unmatched, nested or empty, if a range is invalid, or if there would be more
 /// than [`NAMES_MAX`] names, 64 MiB of text or 16 brace groups.
 pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
+    expand_first(template, usize::MAX)
+}
+
+/// Like [`expand`], but returns only the first `wanted` names. The whole template is validated.
+pub(crate) fn expand_first(template: &str, wanted: usize) -> Result<Vec<ExpandedName>, ParseError> {
     let bad = |why: String| ParseError { why, meant: None };
     let mut names = vec![ExpandedName { name: String::new(), number: String::new() }];
-    let mut rest = template;
+    let (mut rest, mut total) = (template, 1usize);
     if template.matches('{').count() > GROUPS_MAX {
         return Err(bad(format!("a template can have at most {GROUPS_MAX} pairs of braces")));
     }
@@ -48,16 +55,20 @@ pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
         if inner[close..].starts_with('{') {
             return Err(bad("braces cannot be nested".to_string()));
         }
-        let words = expand_group(&inner[..close], names_max).map_err(bad)?;
-        if names.len().saturating_mul(words.len()) > names_max {
+        let (words, count) = expand_group(&inner[..close], names_max, wanted).map_err(bad)?;
+        total = total.saturating_mul(count);
+        if total > names_max {
             return Err(bad(too_many(names_max)));
         }
-        let longer = |made: &ExpandedName, word: &String| ExpandedName {
-            name: format!("{}{before}{word}", made.name),
-            number: if made.number.is_empty() { word } else { &made.number }.to_string(),
-        };
-        names = names.iter().flat_map(|made| words.iter().map(|word| longer(made, word))).collect();
-        rest = &inner[close + 1..];
+        let mut longer = Vec::with_capacity(total.min(wanted));
+        for made in &names {
+            let room = wanted - longer.len();
+            for word in &words[..words.len().min(room)] {
+                let number = if made.number.is_empty() { word } else { &made.number }.clone();
+                longer.push(ExpandedName { name: [&made.name, before, word].concat(), number });
+            }
+        }
+        (names, rest) = (longer, &inner[close + 1..]);
     }
     for made in &mut names {
         made.name.push_str(rest);
@@ -122,6 +133,39 @@ pub(crate) fn may_overlap(a: &str, b: &str) -> bool {
     a.as_bytes()[..common] == b.as_bytes()[..common]
 }
 
+/// An index of templates and plain names by their text before the first brace.
+pub(crate) struct PrefixIndex<'a>(SortedMap<&'a [u8], Vec<usize>>);
+
+impl<'a> PrefixIndex<'a> {
+    /// The number of leading bytes that are indexed. It bounds the cost of a search.
+    const BYTES_MAX: usize = 32;
+
+    /// Creates an index of `templates`, each of which comes with the number that identifies it.
+    pub(crate) fn new(templates: &mut dyn Iterator<Item = (usize, &'a str)>) -> Self {
+        let mut index = SortedMap::<_, Vec<_>>::new();
+        for (number, template) in templates {
+            index.entry(Self::prefix(template)).or_default().push(number);
+        }
+        PrefixIndex(index)
+    }
+
+    /// Returns the numbers of the templates that [may overlap](may_overlap) with `template`, and
+    /// possibly of others, in ascending order.
+    pub(crate) fn candidates(&self, template: &str) -> Vec<usize> {
+        let prefix = Self::prefix(template);
+        let shorter = (0..prefix.len()).filter_map(|length| self.0.get(&prefix[..length]));
+        let longer = self.0.range::<[u8]>((Bound::Included(prefix), Bound::Unbounded));
+        let longer = longer.take_while(|it| it.0.starts_with(prefix)).map(|it| it.1);
+        let mut found = Vec::from_iter(shorter.chain(longer).flatten().copied());
+        found.sort_unstable();
+        found
+    }
+
+    fn prefix(template: &str) -> &[u8] {
+        &template.as_bytes()[..template.find('{').unwrap_or(template.len()).min(Self::BYTES_MAX)]
+    }
+}
+
 /// Returns `true` if two templates have a name in common. Expands at most the smaller one.
 pub(crate) fn overlaps(a: &str, b: &str) -> bool {
     let (a, b) = if size(a) <= size(b) { (a, b) } else { (b, a) };
@@ -154,25 +198,34 @@ fn too_many(names_max: usize) -> String {
     format!("a template can have at most {names_max} names{long}")
 }
 
-fn expand_group(inner: &str, names_max: usize) -> Result<Vec<String>, String> {
-    let mut words = Vec::new();
+/// Returns the first `wanted` words of a brace group, and the number of all its words.
+fn expand_group(
+    inner: &str,
+    names_max: usize,
+    wanted: usize,
+) -> Result<(Vec<String>, usize), String> {
+    let (mut words, mut count, wanted) = (Vec::new(), 0, wanted.min(names_max));
     for part in inner.split(',').map(str::trim) {
         match part.split_once("..") {
             Some((low, high)) => {
                 let (from, to, width) = parse_range(low, high, inner)?;
-                let numbers = (from..=to).take(names_max + 1 - words.len());
+                let numbers = (from..=to).take(wanted - words.len());
+                count += (to - from) as usize + 1;
                 words.extend(numbers.map(|n| format!("{n:0width$}")));
             }
             None if part.is_empty() => {
                 return Err(format!("`{{{inner}}}` has an empty item; write {{1..200}}"));
             }
-            None => words.push(part.to_string()),
+            None => {
+                count += 1;
+                words.extend((words.len() < wanted).then(|| part.to_string()));
+            }
         }
-        if words.len() > names_max {
+        if count > names_max {
             return Err(too_many(names_max));
         }
     }
-    Ok(words)
+    Ok((words, count))
 }
 
 /// Returns the first and last number of a range, and the width to which numbers are padded.
@@ -197,6 +250,26 @@ fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_first_names_are_those_of_the_whole_template() {
+        let template = "{n,s}-{1..3,x}.";
+        for wanted in 1..10 {
+            let all = expand(template).unwrap();
+            assert_eq!(expand_first(template, wanted).unwrap(), all[..wanted.min(8)]);
+        }
+        assert!(expand_first("{1..1001}-{1..1000}", 1).is_err());
+    }
+
+    #[test]
+    fn the_prefix_index_finds_the_templates_that_may_overlap() {
+        let all = ["d1-{1..3}", "d10-{1..3}", "d{1..9}", "{a,d}1", "d1-2", "e", "d2-{1..3}"];
+        let index = PrefixIndex::new(&mut all.into_iter().enumerate());
+        for key in all.into_iter().chain(["", "d1", "x"]) {
+            let expected = (0..all.len()).filter(|&it| may_overlap(all[it], key));
+            assert_eq!(index.candidates(key), Vec::from_iter(expected), "{key}");
+        }
+    }
 
     #[test]
     fn overlaps_are_found_without_expanding_if_possible() {

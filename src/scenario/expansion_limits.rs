@@ -7,7 +7,7 @@ use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Span, Table, Toml};
 use crate::expand::{TEXT_BYTES_MAX, longest, size};
 use crate::language::EACH_OF;
-use crate::lower::enclosing_template;
+use crate::lower::HostTemplates;
 use crate::plugins::Plugins;
 use crate::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 
@@ -59,7 +59,8 @@ pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Dia
     if fits {
         return Ok(());
     }
-    hosts.entries.iter().try_for_each(|entry| match enclosing_template(hosts, &entry.key) {
+    let templates = HostTemplates::of(hosts);
+    hosts.entries.iter().try_for_each(|entry| match templates.enclosing(&entry.key) {
         Some(parent) => {
             let inherited = memory_of(&hosts.entries[parent].node);
             totals.add_bytes(inherited.saturating_add(host_text(entry)), entry.key_span)

@@ -7,7 +7,7 @@
 
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{self, Entry, Item, Span, Table, Toml};
-use crate::expand::{covers, expand, may_overlap, size};
+use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
 use crate::expansion_limits::check_expansion;
 use crate::lower::enclosing_template;
 use crate::normalize::Normalizer;
@@ -156,7 +156,10 @@ pub(crate) fn confined(folder: &str, name: &str) -> Option<String> {
 
 /// Merges the top-level table of a later file into `base`.
 fn merge_files(base: &mut Table, mut later: Table, out: &mut Diagnostics) {
-    for key in Vec::from_iter(later.inner("host").entries.iter().map(|it| it.key.clone())) {
+    let old = base.inner("host").entries.iter().map(|it| it.key.as_str());
+    let old = PrefixIndex::new(&mut old.enumerate());
+    let new = later.inner("host").entries.iter().map(|it| &it.key);
+    for key in Vec::from_iter(new.filter(|key| !old.candidates(key).is_empty()).cloned()) {
         extend_template(base, &mut later, &key).unwrap_or_else(|error| out.add(error));
     }
     // Like `--set`, a value in the later file stops its path from varying.

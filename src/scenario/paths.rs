@@ -5,7 +5,7 @@ use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
 use crate::grammar::Vocabulary;
-use crate::lower::enclosing_template;
+use crate::lower::{HostTemplates, enclosing_template};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.
@@ -56,7 +56,8 @@ pub(crate) fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagn
         }
         // The overrides of a template are removed with it.
         let all = hosts.clone();
-        let parent = |key: &&str| Some(&*all.entries[enclosing_template(&all, key)?].key);
+        let templates = HostTemplates::of(&all);
+        let parent = |key: &&str| Some(&*all.entries[templates.enclosing(key)?].key);
         hosts.entries.retain(|it| successors(parent(&&*it.key), parent).all(|key| key != name));
     }
     take_from(root, &path)

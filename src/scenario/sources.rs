@@ -18,11 +18,25 @@ pub(crate) struct SourceFile {
     /// The path to show in messages.
     pub path: String,
     pub text: String,
+    /// The offset of each line feed in `text`.
+    line_ends: Vec<usize>,
+}
+
+impl SourceFile {
+    fn new(path: String, text: &str) -> SourceFile {
+        let line_ends = text.match_indices('\n').map(|(offset, _)| offset).collect();
+        SourceFile { path, text: text.into(), line_ends }
+    }
+
+    /// Returns the number of the line that contains the byte at `offset`. The first line is 1.
+    pub(crate) fn line_at(&self, offset: usize) -> usize {
+        1 + self.line_ends.partition_point(|&end| end < offset)
+    }
 }
 
 impl Sources {
     pub(crate) fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Sources {
-        let scenario = SourceFile { path: path.into(), text: text.into() };
+        let scenario = SourceFile::new(path.into(), text);
         let (overrides, varied) = (overrides.to_vec(), varied.to_vec());
         Sources { scenario, overrides, varied, included: Vec::new() }
     }
@@ -31,7 +45,7 @@ impl Sources {
     /// source number for spans in that file.
     pub(crate) fn include(&mut self, relative: &str, text: &str) -> u32 {
         let path = Path::new(&self.scenario.path).with_file_name(relative).display().to_string();
-        self.included.push((relative.into(), SourceFile { path, text: text.into() }));
+        self.included.push((relative.into(), SourceFile::new(path, text)));
         (self.overrides.len() + self.varied.len() + self.included.len()) as u32
     }
 

@@ -77,6 +77,7 @@ impl HostTarget {
         let mut hosts = self.hosts.clone();
         stream.shuffle(&mut hosts);
         hosts.truncate(count);
+        hosts.shrink_to_fit();
         hosts.sort();
         hosts
     }

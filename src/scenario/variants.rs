@@ -146,7 +146,7 @@ impl VariantChecker<'_> {
         out: &mut Diagnostics,
     ) {
         let new_errors = self.errors_added_to(root);
-        for variant in all {
+        for variant in all.filter(|it| !it.is_empty()) {
             match apply(self.plugins.vocabulary(), root, variant).map(|it| new_errors(&it)) {
                 Ok(errors) => errors.into_iter().for_each(|error| out.add(variant.locate(error))),
                 Err(error) => out.add(error),

@@ -232,6 +232,11 @@ fn alternative(
 }
 
 impl Variant {
+    /// Returns `true` if the variant leaves the scenario as it is.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.removed.is_empty() && self.set.is_empty()
+    }
+
     /// Returns the changes of this variant as `path=value` overrides.
     pub(crate) fn overrides(&self) -> Vec<String> {
         let removed = self.removed.iter().map(|(path, _)| format!("{path}="));

@@ -341,7 +341,8 @@ impl WorldPlan {
 
     /// Returns the number of hosts, excluding those that are part of a router.
     pub fn host_count(&self) -> usize {
-        self.hosts.iter().filter(|host| !host.computer.is_empty()).count()
+        // The hosts that run the services of routers come last.
+        self.hosts.partition_point(|host| !host.computer.is_empty())
     }
 
     /// Returns `true` if `host` is a server or cluster node with neither a boot time nor a timer

@@ -3,6 +3,7 @@
 use crate::document::Table;
 use crate::grammar::Kind::*;
 use crate::grammar::{Spec, key, required_key, spec};
+use crate::lower::AddressOwner;
 use crate::{
     Boots, HostRef, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
     values,
@@ -92,7 +93,8 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
             continue;
         }
         let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
-        let Some(address) = builder.require_free_address(to, &owner, to_node.span) else { break };
+        let owner = AddressOwner::Other(owner.into());
+        let Some(address) = builder.require_free_address(to, owner, to_node.span) else { break };
         addresses.push(address);
     }
     let subnet = &builder.plan.subnets[to.index()].name;

@@ -25,11 +25,12 @@ impl Describer<'_> {
             return format!("all {} hosts", hosts.len());
         }
         let is_client = |host: &HostRef| plan.group_of(*host).are_clients;
-        let clients = || plan.host_refs().filter(is_client).count();
+        let clients = || plan.host_refs().filter(is_client).take(hosts.len() + 1).count();
         if hosts.len() > 1 && hosts.iter().all(is_client) && hosts.len() == clients() {
             return "all clients".to_string();
         }
-        let set: SortedSet<HostRef> = hosts.iter().copied().collect();
+        let mut set = hosts.to_vec();
+        set.sort();
         let template = |h: HostRef| plan.group_of(h).template.as_str();
         let mut names: Vec<String> = Vec::new();
         let mut done: SortedSet<&str> = SortedSet::new();
@@ -38,7 +39,11 @@ impl Describer<'_> {
             if done.contains(own) {
                 continue;
             }
-            if plan.host_refs().filter(|h| template(*h) == own).all(|h| set.contains(&h)) {
+            // The hosts of a template are adjacent.
+            let is_member = |it: &HostRef| template(*it) == own;
+            let below = (0..host.0).rev().map(HostRef).take_while(is_member);
+            let above = (host.0..plan.hosts.len() as u32).map(HostRef).take_while(is_member);
+            if below.chain(above).all(|member| member.index_in(&set).is_some()) {
                 done.insert(own);
                 names.push(own.to_string());
             } else if names.len() <= Self::LISTED {

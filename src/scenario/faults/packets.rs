@@ -90,7 +90,7 @@ fn by_odds(
 /// only hosts. Returns a rule scope for each place, and a description of the whole list.
 fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
-    let link = |n: &&str| builder.plan.links.iter().any(|l| l.name == **n);
+    let link = |n: &&str| builder.network_part("link", n).is_some();
     if !names.is_empty() && names.iter().all(link) {
         let (links, description) = builder.target_links(node);
         return Some((links.into_iter().map(RuleScope::Link).collect(), description));
@@ -109,7 +109,7 @@ fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>,
     }
     // The name matches nothing, so suggest from hosts, links and subnets alike.
     if let Some(text) = names.iter().find(|name| !builder.means_hosts(name)) {
-        let known = builder.entity_kinds.keys().map(String::as_str);
+        let known = builder.entity_names().into_iter();
         let diagnostic =
             Diagnostic::new(node.span, format!("unknown link, subnet or host `{text}`"));
         builder.out.add(diagnostic.suggest(nearest(text, known)));

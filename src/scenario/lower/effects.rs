@@ -1,6 +1,7 @@
 //! Warnings for steps and faults that can have no effect. The scenario still runs.
 
 use super::PlanBuilder;
+use super::dead_ends::dead_end_links;
 use super::plan_builder::NoEffectReason;
 use crate::diagnose::Diagnostic;
 use crate::document::Item;
@@ -53,9 +54,9 @@ impl PlanBuilder<'_> {
     /// Warns that the fault has no effect if every one of the links leads to a part of the network
     /// without hosts.
     pub fn target_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
-        let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
-        let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
-        let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");
+        let links = Vec::from_iter(self.network_parts_in(node, "link").into_iter().map(LinkId));
+        let names = links.iter().map(|link| &*self.plan.links[link.index()].name);
+        let named = Vec::from_iter(names).join(", ");
         let same = links.clone();
         self.warn_no_effect_if(move |builder| {
             let message = "this fault has no effect: one side of the link has no hosts".to_string();
@@ -68,14 +69,10 @@ impl PlanBuilder<'_> {
     /// Returns whether one side of `link` has no hosts. Always `false` if any host moves during the
     /// run.
     fn is_dead_end(&self, link: LinkId) -> bool {
-        if self.plan.facts::<Moves>().next().is_some() {
-            return false;
-        }
-        let islands = self.islands(Some(link));
-        self.plan.links[link.index()].ends.iter().any(|end| {
-            let island = islands[self.plan.subnets.len() + end.index()];
-            let mut adapters = self.plan.hosts.iter().flat_map(|host| host.adapters());
-            !adapters.any(|(subnet, _)| islands[subnet.index()] == island)
-        })
+        let all = self.dead_end_links.get_or_init(|| match self.plan.facts::<Moves>().next() {
+            Some(_) => vec![false; self.plan.links.len()],
+            None => dead_end_links(&self.plan),
+        });
+        all[link.index()]
     }
 }

@@ -103,8 +103,7 @@ impl PlanBuilder<'_> {
                 hint,
             );
         }
-        let mut numbered = (2u32..).map(|n| format!("{label} ({n})"));
-        numbered.find(|it| self.find_similar_label(it).is_none()).expect("the numbers never end")
+        self.numbered_label("fault", label, |this, it| this.find_similar_label(it).is_none())
     }
 
     /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.

@@ -1,12 +1,12 @@
 //! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
 //! an entry share into groups.
 
-use super::PlanBuilder;
 use super::interfaces::extra_adapters;
-use super::names::netbios_uppercase;
+use super::name_map::NameMap;
+use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Entry, Item, Table, Toml};
-use crate::expand::{ExpandedName, covers, label};
+use crate::expand::{ExpandedName, expand, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
 use crate::types::{GroupRef, HostRef, Span};
@@ -15,7 +15,7 @@ use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::iter::successors;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SortedMap, TimerPhase};
+use winstorm_base::{SortedMap, TimerPhase, sort_by_key};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -23,14 +23,13 @@ use winstorm_wire::{NameError, NetbiosName, Suffix};
 /// The number of errors after which the remaining hosts of a template are skipped.
 const TEMPLATE_ERRORS_MAX: usize = 1000;
 
+/// The overrides of one host entry. Each name maps to the index of the first entry that overrides
+/// it, and of the second if there is one.
+type Overrides = NameMap<(usize, Option<usize>)>;
+
 impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
-        let mut members: SortedMap<usize, Vec<usize>> = SortedMap::new();
-        for (index, entry) in self.host_entries.iter().enumerate() {
-            if let Some(parent) = entry.parent {
-                members.entry(parent).or_default().push(index);
-            }
-        }
+        let members = self.overrides();
         for (index, entry) in self.named("host").iter().enumerate() {
             if self.host_entries[index].parent.is_some() {
                 continue;
@@ -40,19 +39,17 @@ impl PlanBuilder<'_> {
                 self.out.refuse_literal(entry.key_span, "a host name cannot contain `*`", hint);
                 continue;
             }
-            let Some(mut names) = self.template(&entry.key, entry.key_span) else { continue };
+            let count = entry.node.keys().count("count");
+            let wanted = count.and_then(|it| usize::try_from(it).ok()).unwrap_or(usize::MAX).max(1);
+            let Some(mut names) = self.template(&entry.key, wanted, entry.key_span) else {
+                continue;
+            };
             let Some(table) = entry.node.table() else { continue };
-            if let (Some(count), Some(node)) = (table.count("count"), table.get("count")) {
-                if count > names.len() as u64 {
-                    let hosts = pluralize(names.len() as u64, "host");
-                    let message = format!("`{}` defines only {hosts}", entry.key);
-                    self.out.refuse_literal(
-                        node.span,
-                        message,
-                        "lower `count`, or extend the template",
-                    );
-                }
-                names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
+            if count > Some(names.len() as u64) {
+                let hosts = pluralize(names.len() as u64, "host");
+                let message = format!("`{}` defines only {hosts}", entry.key);
+                let hint = "lower `count`, or extend the template";
+                self.out.refuse_literal(table.span("count"), message, hint);
             }
             // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
             // host's name still resolves.
@@ -63,7 +60,9 @@ impl PlanBuilder<'_> {
             let first_group = self.plan.groups.len();
             let first_host = self.plan.hosts.len();
             let errors_before = self.out.len();
-            for made in &names {
+            let count = names.len();
+            self.plan.hosts.reserve(count);
+            for made in names {
                 if self.out.len() >= errors_before + TEMPLATE_ERRORS_MAX {
                     break;
                 }
@@ -75,7 +74,8 @@ impl PlanBuilder<'_> {
                     self.plan.groups.push(group(self.plugins, entry, merged.node.keys()));
                     self.group_entries.push(own);
                 }
-                self.add_host(merged, made, names.len(), subnet);
+                self.add_host(merged, made, count, subnet);
+                self.hosts_of_entries[index] = first_host as u32..self.plan.hosts.len() as u32;
             }
             let is_split = self.plan.groups.len() > first_group + 1;
             for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
@@ -89,6 +89,20 @@ impl PlanBuilder<'_> {
                 }
             }
         }
+    }
+
+    /// Returns the overrides of each entry that has any, by the index of that entry.
+    fn overrides(&self) -> SortedMap<usize, Overrides> {
+        let mut all = SortedMap::<_, Overrides>::new();
+        for (index, entry) in self.named("host").iter().enumerate() {
+            let Some(parent) = self.host_entries[index].parent else { continue };
+            let overrides = all.entry(parent).or_default();
+            for made in expand(&entry.key).unwrap_or_default() {
+                let (first, second) = overrides.or_insert(&made.name, (index, None));
+                *second = second.or((*first != index).then_some(index));
+            }
+        }
+        all
     }
 
     /// Reports a template that shares only some of its `names` with an earlier template, and
@@ -109,15 +123,15 @@ impl PlanBuilder<'_> {
     /// `members` lists the entries that override each entry.
     fn innermost_entry(
         &mut self,
-        members: &SortedMap<usize, Vec<usize>>,
+        members: &SortedMap<usize, Overrides>,
         index: usize,
         name: &str,
     ) -> usize {
         let entries = self.named("host");
-        let mut inner =
-            members.get(&index).into_iter().flatten().filter(|&&it| covers(&entries[it].key, name));
-        let Some(&first) = inner.next() else { return index };
-        if let Some(&second) = inner.next() {
+        let Some(&(first, second)) = members.get(&index).and_then(|it| it.get(name)) else {
+            return index;
+        };
+        if let Some(second) = second {
             let Entry { key, key_span, .. } = &entries[second];
             let message = format!("`{key}` overlaps with `{}`", entries[first].key);
             let hint = "overrides of a template must be disjoint, or one must contain the other";
@@ -141,23 +155,25 @@ impl PlanBuilder<'_> {
         self.out.refuse(span, error.to_string(), format!("set `computer` to {other} name"));
     }
 
-    fn add_host(&mut self, entry: &Entry, made: &ExpandedName, count: usize, subnet: SubnetId) {
+    fn add_host(&mut self, entry: &Entry, made: ExpandedName, count: usize, subnet: SubnetId) {
         let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
-        if !self.claim(&made.name, "host", entry.key_span) {
+        if !self.check_name_is_free(&made.name, entry.key_span) {
             return;
         }
-        let fill = |text: &str| text.replace("{n}", &made.number);
-        let computer = table.text("computer").map_or(made.name.clone(), fill);
-        let computer = netbios_uppercase(&computer, self.plan.code_page);
-        let span = table.span_or("computer", entry.key_span);
+        let written = table.text("computer").map(|text| text.replace("{n}", &made.number));
+        let (written, page) = (written.as_ref().unwrap_or(&made.name), self.plan.code_page);
+        let name = NetbiosName::new_in(written, Suffix::SERVER, page);
+        let computer = name.as_ref().map_or_else(|_| written.clone(), |name| name.text_in(page));
+        let span = || table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
-        if let Err(error) = NetbiosName::new_in(&computer, Suffix::SERVER, self.plan.code_page) {
-            self.refuse_computer_name(span, &error);
-        } else if let Some(other) = self.hosts_by_computer.get(&computer) {
-            let other = self.plan.name_of(*other);
+        let first_user = *self.hosts_by_computer.or_insert(&computer, host);
+        if let Err(error) = name {
+            self.refuse_computer_name(span(), &error);
+        } else if first_user != host {
+            let other = self.plan.name_of(first_user);
             let message = format!("the computer name {computer} is already used by host `{other}`");
             let hint = if count > 1 { "include {n} in the name" } else { "choose another name" };
-            self.out.refuse(span, message, hint);
+            self.out.refuse(span(), message, hint);
         }
         let boot = match table.get("boot") {
             Some(node) if node.text() == Some("off") => Boot::Off,
@@ -168,9 +184,8 @@ impl PlanBuilder<'_> {
             }
             None => Boot::Unspecified,
         };
-        self.hosts_by_name.insert(made.name.clone(), host);
-        self.hosts_by_computer.entry(computer.clone()).or_insert(host);
-        let plan = HostPlan::new(made.name.clone(), group, subnet, Ipv4Addr::UNSPECIFIED);
+        self.hosts_by_name.or_insert(&made.name, host);
+        let plan = HostPlan::new(made.name, group, subnet, Ipv4Addr::UNSPECIFIED);
         self.plan.hosts.push(HostPlan { computer, boot, ..plan });
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
@@ -200,6 +215,10 @@ impl PlanBuilder<'_> {
         self.assign_remaining_addresses(&templates);
         templates.iter().for_each(|(table, hosts)| self.interfaces(table, hosts, false, &[]));
         members.values().for_each(|level| self.readdress_members(level));
+        self.hosts_by_subnet = vec![Vec::new(); self.plan.subnets.len()];
+        for (host, plan) in self.plan.host_refs().zip(&self.plan.hosts) {
+            self.hosts_by_subnet[plan.subnet.index()].push(host);
+        }
     }
 
     fn assign_written_addresses(&mut self, table: &Table, hosts: &[HostRef]) {
@@ -211,7 +230,7 @@ impl PlanBuilder<'_> {
             let on = table.items("on").first().and_then(Item::text);
             let is_certain = on.is_some_and(|name| self.subnet_named(name) == Some(subnet));
             let basis = if is_certain { Basis::Nearby } else { Basis::Around };
-            if !self.take_address_based_on(subnet, address, &owner, node.span, basis) {
+            if !self.take_address_based_on(subnet, address, owner, node.span, basis) {
                 break;
             }
             self.plan.hosts[host].address = address;
@@ -259,7 +278,7 @@ impl PlanBuilder<'_> {
             for host in hosts.iter().map(|host| host.index()).filter(|_| is_automatic) {
                 let (subnet, owner) = self.owner_of(host);
                 if self.plan.hosts[host].address.is_unspecified()
-                    && let Some(free) = self.require_free_address(subnet, &owner, merged.key_span)
+                    && let Some(free) = self.require_free_address(subnet, owner, merged.key_span)
                 {
                     self.plan.hosts[host].address = free;
                 }
@@ -346,15 +365,20 @@ impl PlanBuilder<'_> {
         all
     }
 
-    /// Returns the subnet of `host`, and the phrase by which errors name it as an address's owner.
-    fn owner_of(&self, host: usize) -> (SubnetId, String) {
-        let host = &self.plan.hosts[host];
-        (host.subnet, format!("host `{}`", host.name))
+    /// Returns the subnet of `host`, and the host as the owner of an address.
+    fn owner_of(&self, host: usize) -> (SubnetId, AddressOwner) {
+        (self.plan.hosts[host].subnet, AddressOwner::Host(HostRef(host as u32)))
     }
 
     fn assign_remaining_addresses(&mut self, templates: &[(&Table, Vec<HostRef>)]) {
         let pools = |host| self.plugins.setups().flat_map(move |setup| setup.address_pools(host));
         self.address_pools = self.host_entries.iter().flat_map(|entry| pools(entry.own)).collect();
+        sort_by_key(&mut self.address_pools, |pool| pool.0);
+        let mut highest = Ipv4Addr::UNSPECIFIED;
+        for (_, last) in &mut self.address_pools {
+            highest = highest.max(*last);
+            *last = highest;
+        }
         for (table, hosts) in templates {
             let obtains_address = self.obtains_address(table);
             hosts
@@ -373,7 +397,7 @@ impl PlanBuilder<'_> {
             if full[subnet.index()] || prefix.network().is_unspecified() {
                 continue;
             }
-            if let Some(address) = self.free_address(subnet, &owner) {
+            if let Some(address) = self.free_address(subnet, owner) {
                 self.plan.hosts[host.index()].address = address;
                 continue;
             }

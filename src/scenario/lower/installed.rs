@@ -19,7 +19,8 @@ impl PlanBuilder<'_> {
         self.plugins
             .keywords(|p| p.keywords.routers)
             .find_map(|keyword| table.get(keyword.key.name))?;
-        let attached = self.plan.routers.iter().find(|own| own.name == entry.key)?.attached.clone();
+        let router = self.network_part("router", &entry.key)?;
+        let attached = self.plan.routers[router as usize].attached.clone();
         let (&(subnet, address), more) = attached.split_first()?;
         let boot_takes = DurationRange::default();
         self.plan.groups.push(GroupPlan { boot_takes, ..group(self.plugins, entry, table) });

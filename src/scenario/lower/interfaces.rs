@@ -1,6 +1,7 @@
 //! Lowers the additional adapters of hosts, such as those on a cluster interconnect.
 
-use super::PlanBuilder;
+use super::{AddressOwner, PlanBuilder};
+use crate::diagnose::Basis;
 use crate::document::{Item, Span, Table, text_node};
 use crate::types::HostRef;
 use crate::values;
@@ -55,14 +56,15 @@ impl PlanBuilder<'_> {
                 self.report_error(span, message);
                 return;
             }
-            let owner = format!("host `{}`", plan.name);
+            let owner = AddressOwner::Host(HostRef(host as u32));
             let found = match (address, start) {
                 (Some(node), Some(start)) => {
                     let address = Ipv4Addr::from_bits(start.to_bits().saturating_add(n as u32));
-                    self.take_address(subnet, address, &owner, node.span).then_some(address)
+                    self.take_address_based_on(subnet, address, owner, node.span, Basis::Around)
+                        .then_some(address)
                 }
                 (Some(_), None) => None, // The invalid address has been reported.
-                (None, _) => self.require_free_address(subnet, &owner, span),
+                (None, _) => self.require_free_address(subnet, owner, span),
             };
             let Some(address) = found else { return };
             self.plan.hosts[host].interfaces.push(AdapterSpec { subnet, address, bound: true });

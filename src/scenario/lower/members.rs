@@ -6,26 +6,50 @@
 
 use super::plan_builder::HostEntry;
 use crate::document::{Entry, Table, Toml};
-use crate::expand::{covers, expand, may_overlap, size};
+use crate::expand::{PrefixIndex, covers, expand, may_overlap, size};
 use crate::plugins::Plugins;
 
-/// Returns the index of the smallest template in `hosts` that has all the names of `key` and more.
-/// A plain name also belongs to a template that has no other name.
+/// The templates among the entries of a `host` table.
+pub(crate) struct HostTemplates<'a> {
+    entries: &'a [Entry],
+    /// The number of names of each entry, or `None` if the entry is not a valid template.
+    sizes: Vec<Option<usize>>,
+    index: PrefixIndex<'a>,
+}
+
+impl<'a> HostTemplates<'a> {
+    pub(crate) fn of(hosts: &'a Table) -> Self {
+        let keys = || hosts.entries.iter().map(|entry| entry.key.as_str());
+        let sizes = Vec::from_iter(keys().map(|key| key.find('{').and_then(|_| size(key))));
+        let index = PrefixIndex::new(&mut keys().enumerate().filter(|it| sizes[it.0].is_some()));
+        HostTemplates { entries: &hosts.entries, sizes, index }
+    }
+
+    /// Returns the entry index of the smallest template that has all the names of `key` and more.
+    /// A plain name also belongs to a template that has no other name.
+    pub(crate) fn enclosing(&self, key: &str) -> Option<usize> {
+        let size_min = size(key)? + usize::from(key.contains('{'));
+        let names = std::cell::LazyCell::new(|| expand(key).unwrap_or_default());
+        let larger = self.index.candidates(key).into_iter().filter_map(|index| {
+            let size = self.sizes[index].filter(|size| *size >= size_min)?;
+            let other = &self.entries[index].key;
+            let encloses =
+                may_overlap(other, key) && names.iter().all(|it| covers(other, &it.name));
+            encloses.then_some((size, index))
+        });
+        larger.min().map(|(_, index)| index)
+    }
+}
+
+/// Returns [`HostTemplates::enclosing`] for a single key.
 pub(crate) fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
-    let (own_size, names) =
-        (size(key)?, std::cell::LazyCell::new(|| expand(key).unwrap_or_default()));
-    let keys = hosts.entries.iter().map(|entry| &entry.key).enumerate();
-    let templates = keys.filter(|(_, other)| other.contains('{') && may_overlap(other, key));
-    let larger = templates.filter_map(|(index, other)| {
-        let size = size(other).filter(|size| *size > own_size || !key.contains('{'))?;
-        names.iter().all(|made| covers(other, &made.name)).then_some((size, index))
-    });
-    larger.min().map(|(_, index)| index)
+    HostTemplates::of(hosts).enclosing(key)
 }
 
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {
-    let parents = Vec::from_iter(hosts.entries.iter().map(|it| enclosing_template(hosts, &it.key)));
+    let templates = HostTemplates::of(hosts);
+    let parents = Vec::from_iter(hosts.entries.iter().map(|it| templates.enclosing(&it.key)));
     let entry = |(index, entry): (usize, &'a Entry)| {
         let merged = parents[index].map(|_| {
             let mut merged = entry.clone();

@@ -6,6 +6,7 @@
 //! and is not reported again.
 
 mod bundles;
+mod dead_ends;
 mod effects;
 mod expects;
 mod faults;
@@ -17,6 +18,7 @@ mod keywords;
 mod members;
 mod metrics;
 mod moments;
+mod name_map;
 mod names;
 mod network;
 mod plan_builder;
@@ -28,18 +30,21 @@ mod workloads;
 
 pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
-pub(crate) use members::enclosing_template;
+pub(crate) use members::{HostTemplates, enclosing_template};
 pub use names::netbios_uppercase;
 pub use plan_builder::PlanBuilder;
-pub(crate) use plan_builder::ReadFile;
+pub(crate) use plan_builder::{AddressOwner, ReadFile};
 pub(crate) use steps::default_step_label;
 
 use super::diagnose::Diagnostics;
 use super::document::{Span, Table};
+use super::expand::PrefixIndex;
 use super::plan::Plan;
 use super::setup::ReadPass;
 use super::values;
 use crate::plugins::Plugins;
+use name_map::NameMap;
+use std::cell::OnceCell;
 use winstorm_base::{Digest, SimDuration, SortedMap, SortedSet};
 
 /// Converts a scenario document into a plan. All errors are added to `out`, including errors that
@@ -74,6 +79,7 @@ pub(crate) fn lower(
         );
     }
     let host_entries = members::host_entries(plugins, root.inner("host"));
+    let entry_keys = root.inner("host").entries.iter().map(|entry| entry.key.as_str());
     let mut builder = PlanBuilder {
         plugins,
         root,
@@ -82,8 +88,14 @@ pub(crate) fn lower(
         source_digest: Digest::default(),
         plan,
         entity_kinds: SortedMap::new(),
-        hosts_by_name: SortedMap::new(),
-        hosts_by_computer: SortedMap::new(),
+        network_parts: SortedMap::new(),
+        hosts_by_name: NameMap::default(),
+        hosts_by_computer: NameMap::default(),
+        hosts_by_subnet: Vec::new(),
+        entry_index: PrefixIndex::new(&mut entry_keys.enumerate()),
+        hosts_of_entries: vec![0..0; host_entries.len()],
+        dead_end_links: OnceCell::new(),
+        label_numbers: SortedMap::new(),
         addresses: SortedMap::new(),
         written_addresses: SortedSet::new(),
         reserved: SortedSet::new(),

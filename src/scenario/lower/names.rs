@@ -1,13 +1,13 @@
 //! Resolves references to hosts (by name, pattern or selector) and to addresses.
 
-use super::PlanBuilder;
+use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Span, Table, text_node};
 use crate::expand;
 use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedSet, sort_by_key};
+use winstorm_base::sort_by_key;
 use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -21,7 +21,7 @@ const SELECTED_MAX: usize = 50_000_000;
 impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
-        let mut hosts = SortedSet::new();
+        let mut hosts = Vec::new();
         let mut selection = Selection::All;
         let mut failed = false;
         let items = node.items();
@@ -53,7 +53,9 @@ impl PlanBuilder<'_> {
         if hosts.is_empty() && !failed {
             self.report_error(node.span, "expected at least one host");
         }
-        (!hosts.is_empty()).then(|| HostTarget { hosts: hosts.into_iter().collect(), selection })
+        hosts.sort();
+        hosts.dedup();
+        (!hosts.is_empty()).then_some(HostTarget { hosts, selection })
     }
 
     /// Reads a fixed set of hosts. A random or dynamic selection is an error.
@@ -105,25 +107,25 @@ impl PlanBuilder<'_> {
         if self.selected > SELECTED_MAX {
             return None; // The selector that exceeded the limit has been reported.
         }
-        let all = self.plan.host_refs();
         let mut found: Vec<HostRef> = if let Some(name) = text.strip_prefix("subnet ") {
             let subnet = self.subnet(&text_node(name.trim(), span))?;
-            all.filter(|h| self.plan.hosts[h.index()].subnet == subnet).collect()
+            self.hosts_by_subnet.get(subnet.index()).cloned().unwrap_or_default()
         } else if let Some(set) =
             self.plugins.setups().find_map(|setup| setup.select(self, text, span))
         {
             set.ok()?
         } else if text.contains('{') {
-            let names = self.template(text, span)?;
+            let names = self.template(text, usize::MAX, span)?;
             self.count_selected(names.len(), span)?;
             return names.iter().map(|made| self.host(&text_node(&made.name, span))).collect();
+        } else if text == "hosts" || text == "clients" {
+            let is_meant =
+                |host: &HostRef| text == "hosts" || self.plan.group_of(*host).are_clients;
+            self.plan.host_refs().filter(is_meant).collect()
         } else {
-            let is_meant = |host: &HostRef| match text {
-                "hosts" => true,
-                "clients" => self.plan.group_of(*host).are_clients,
-                _ => expand::matches(text, self.plan.name_of(*host)),
-            };
-            all.filter(is_meant).collect()
+            let entries = self.entry_index.candidates(text.split_once('*').map_or(text, |it| it.0));
+            let hosts = entries.into_iter().flat_map(|entry| self.hosts_of_entries[entry].clone());
+            hosts.map(HostRef).filter(|it| expand::matches(text, self.plan.name_of(*it))).collect()
         };
         // A router's services have a host only internally; scenarios cannot select it.
         found.retain(|host| !self.plan.hosts[host.index()].computer.is_empty());
@@ -148,10 +150,17 @@ impl PlanBuilder<'_> {
         Some(())
     }
 
-    /// Expands a template to its names, or reports an error.
-    pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::ExpandedName>> {
+    /// Expands a template to its first `wanted` names, or reports an error.
+    pub(super) fn template(
+        &mut self,
+        text: &str,
+        wanted: usize,
+        span: Span,
+    ) -> Option<Vec<expand::ExpandedName>> {
         let message = || format!("invalid template `{text}`");
-        expand::expand(text).map_err(|error| self.out.refuse(span, message(), error.why)).ok()
+        expand::expand_first(text, wanted)
+            .map_err(|error| self.out.refuse(span, message(), error.why))
+            .ok()
     }
 
     /// Returns whether `text` refers to hosts: a host name, a pattern or a selector.
@@ -173,7 +182,7 @@ impl PlanBuilder<'_> {
             true => format!("`{text}` matches no host"),
             false => format!("unknown host `{text}`"),
         };
-        let known = self.hosts_by_name.keys().map(String::as_str);
+        let known = self.hosts_by_name.keys();
         let near = nearest(text, known.filter(|_| !text.contains('*'))).map(str::to_string);
         let mut entries: Vec<&str> = self.plan.groups.iter().map(|g| g.template.as_str()).collect();
         entries.dedup();
@@ -216,8 +225,7 @@ impl PlanBuilder<'_> {
         let text = node.text()?;
         let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
-            let host =
-                self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address));
+            let host = self.host_with(address);
             return Some((address, host.or(server.map(|(_, server)| server))));
         }
         if let Some((address, server)) = server.filter(|_| !self.hosts_by_name.contains_key(text)) {
@@ -231,6 +239,20 @@ impl PlanBuilder<'_> {
             self.out.add(Diagnostic::new(node.span, message).hint(hint).based_on(Basis::Around));
         }
         Some((address, Some(host)))
+    }
+
+    /// Returns the first host that has `address` in the plan.
+    fn host_with(&self, address: Ipv4Addr) -> Option<HostRef> {
+        let search =
+            || self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address));
+        let found = match self.addresses.get(&address) {
+            Some(AddressOwner::Host(host)) if !address.is_unspecified() => Some(*host),
+            None if !address.is_unspecified() => None,
+            // A router may have a host for its services, and hosts without an address have 0.0.0.0.
+            _ => search(),
+        };
+        debug_assert_eq!(found, search());
+        found
     }
 
     /// Reads a list of addresses. A pattern expands to the addresses of the matching hosts.
@@ -256,7 +278,7 @@ impl PlanBuilder<'_> {
 
     /// Returns the subnet called `name`, if any.
     pub fn subnet_named(&self, name: &str) -> Option<SubnetId> {
-        self.plan.subnets.iter().position(|s| s.name == name).map(|at| SubnetId(at as u32))
+        self.network_part("subnet", name).map(SubnetId)
     }
 }
 

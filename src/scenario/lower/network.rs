@@ -1,6 +1,6 @@
 //! Lowers subnets, routers and links, and tracks the assignment of addresses.
 
-use super::PlanBuilder;
+use super::{AddressOwner, PlanBuilder};
 use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Span, Table};
 use crate::types::DurationRange;
@@ -8,8 +8,8 @@ use crate::values;
 use crate::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
-use winstorm_base::{Odds, Prefix, SimDuration};
-use winstorm_sim::net::{LinkId, MediumConfig, RouterConfig, RouterId, SubnetId};
+use winstorm_base::{Odds, Prefix, SimDuration, SortedMap};
+use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId};
 
 /// The default queue size of a bandwidth-limited medium, in bytes.
 const QUEUE_BYTES: u64 = 64 << 10;
@@ -19,6 +19,8 @@ const FIRST_HOST: u32 = 10;
 
 impl PlanBuilder<'_> {
     pub(super) fn subnets(&mut self) {
+        // The last address of each network by its first, as long as no two networks overlap.
+        let mut disjoint = Some(SortedMap::new());
         for entry in self.named("subnet") {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
                 continue;
@@ -30,7 +32,14 @@ impl PlanBuilder<'_> {
             let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
             let medium = medium(entry.node.keys(), SimDuration::from_micros(100));
             let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium };
-            let overlap = self.plan.subnets.iter().find(|other| other.prefix.overlaps(prefix));
+            disjoint = disjoint.and_then(|mut all| {
+                let below = all.range(..=prefix.broadcast()).next_back();
+                let is_apart = below.is_none_or(|(_, &last)| last < prefix.network());
+                all.insert(prefix.network(), prefix.broadcast());
+                is_apart.then_some(all)
+            });
+            let others = if disjoint.is_some() { &[][..] } else { &self.plan.subnets };
+            let overlap = others.iter().find(|other| other.prefix.overlaps(prefix));
             if let Some((SubnetPlan { name, prefix: other, .. }, node)) =
                 overlap.zip(cidr.and(node))
             {
@@ -38,6 +47,7 @@ impl PlanBuilder<'_> {
                 self.report_error(node.span, message);
             }
             self.next_address.push(0);
+            self.index_network_part("subnet", &entry.key, self.plan.subnets.len());
             self.plan.subnets.push(subnet);
         }
         if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
@@ -61,17 +71,19 @@ impl PlanBuilder<'_> {
                 },
                 implied: false,
             };
+            let mut places = SortedMap::new();
             for node in table.items("on") {
                 let Some(subnet) = self.subnet(node) else { continue };
-                if router.attached.iter().any(|(s, _)| *s == subnet) {
+                if places.contains_key(&subnet) {
                     self.report_error(node.span, "the router is already attached to this subnet");
                     continue;
                 }
+                places.insert(subnet, router.attached.len());
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
             }
             for entry in &table.inner("addresses").entries {
-                let subnet = self.subnet_named(&entry.key);
-                let place = router.attached.iter_mut().find(|(s, _)| Some(*s) == subnet);
+                let place = self.subnet_named(&entry.key).and_then(|subnet| places.get(&subnet));
+                let place = place.map(|&place| &mut router.attached[place]);
                 let Some((subnet, place)) = place else {
                     let message = format!("the router is not attached to `{}`", entry.key);
                     let diagnostic = Diagnostic::new(entry.key_span, message);
@@ -84,17 +96,25 @@ impl PlanBuilder<'_> {
                     self.take_address(*subnet, address, &owner, entry.node.span);
                 }
             }
+            self.index_network_part("router", &entry.key, self.plan.routers.len());
             self.plan.routers.push(router);
         }
     }
 
     pub(super) fn links(&mut self) {
+        let mut routers_on = vec![Vec::new(); self.plan.subnets.len()];
+        for (index, router) in self.plan.routers.iter().enumerate() {
+            router.attached.iter().for_each(|(subnet, _)| routers_on[subnet.index()].push(index));
+        }
         for entry in self.named("link") {
             let Some(table) = entry.node.table() else { continue };
             self.claim(&entry.key, "link", entry.key_span);
             let Some(joins) = table.get("joins") else { continue };
-            let ends: Vec<RouterId> =
-                joins.items().iter().filter_map(|node| self.link_end(node)).collect();
+            let ends: Vec<RouterId> = joins
+                .items()
+                .iter()
+                .filter_map(|node| self.link_end(node, &mut routers_on))
+                .collect();
             if joins.items().len() != 2 {
                 self.report_error(joins.span, "a link must join exactly two routers or subnets");
             }
@@ -103,19 +123,21 @@ impl PlanBuilder<'_> {
                 self.report_error(joins.span, "both ends of the link are the same router");
             }
             let medium = medium(table, SimDuration::from_millis(5));
+            self.index_network_part("link", &entry.key, self.plan.links.len());
             self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], medium });
         }
-        self.islands = self.islands(None);
+        self.islands = self.islands();
     }
 
     /// Returns the router at one end of a link. `node` names either a router or a subnet.
     ///
     /// A subnet stands for the router attached to it. If the subnet has no router, one is created.
-    /// If the subnet has several, an error is reported.
-    fn link_end(&mut self, node: &Item) -> Option<RouterId> {
+    /// If the subnet has several, an error is reported. `routers_on` holds the indices of the
+    /// routers on each subnet.
+    fn link_end(&mut self, node: &Item, routers_on: &mut [Vec<usize>]) -> Option<RouterId> {
         let name = node.text()?;
-        if let Some(i) = self.plan.routers.iter().position(|r| r.name == name) {
-            return Some(RouterId(i as u32));
+        if let Some(index) = self.network_part("router", name) {
+            return Some(RouterId(index));
         }
         let Some(subnet) = self.subnet_named(name) else {
             let subnets = self.plan.subnets.iter().map(|s| &s.name);
@@ -125,9 +147,7 @@ impl PlanBuilder<'_> {
             self.out.add(diagnostic.suggest_among(name, "subnets and routers", &known));
             return None;
         };
-        let stands_on = |r: &RouterPlan| r.attached.iter().any(|(s, _)| *s == subnet);
-        let there: Vec<usize> =
-            (0..self.plan.routers.len()).filter(|&r| stands_on(&self.plan.routers[r])).collect();
+        let there = &mut routers_on[subnet.index()];
         match there.as_slice() {
             [one] => Some(RouterId(*one as u32)),
             [] => {
@@ -138,6 +158,8 @@ impl PlanBuilder<'_> {
                     implied: true,
                 };
                 self.claim(&router.name, "router", node.span);
+                there.push(self.plan.routers.len());
+                self.index_network_part("router", &router.name, self.plan.routers.len());
                 self.plan.routers.push(router);
                 Some(RouterId(self.plan.routers.len() as u32 - 1))
             }
@@ -152,10 +174,10 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Divides the network into connected components, treating the link `without` as absent.
+    /// Divides the network into connected components.
     ///
     /// Returns a component ID for every subnet, followed by a component ID for every router.
-    pub(super) fn islands(&self, without: Option<LinkId>) -> Vec<usize> {
+    fn islands(&self) -> Vec<usize> {
         let subnets = self.plan.subnets.len();
         let mut all = UnionFind::new(subnets + self.plan.routers.len());
         for (place, router) in (subnets..).zip(&self.plan.routers) {
@@ -163,8 +185,7 @@ impl PlanBuilder<'_> {
                 all.union(place, subnet.index());
             }
         }
-        for (_, link) in (0..).zip(&self.plan.links).filter(|(at, _)| Some(LinkId(*at)) != without)
-        {
+        for link in &self.plan.links {
             all.union(subnets + link.ends[0].index(), subnets + link.ends[1].index());
         }
         all.into_labeling()
@@ -175,13 +196,30 @@ impl PlanBuilder<'_> {
         self.islands[a.index()] == self.islands[b.index()]
     }
 
-    /// Returns the index in `names` of each name that `node` lists.
-    pub fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
+    fn index_network_part(&mut self, kind: &'static str, name: &str, index: usize) {
+        self.network_parts.entry(kind).or_default().or_insert(name, index as u32);
+    }
+
+    /// Returns the index in the plan of the `"subnet"`, `"router"` or `"link"` called `name`.
+    pub(crate) fn network_part(&self, kind: &str, name: &str) -> Option<u32> {
+        self.network_parts.get(kind)?.get(name).copied()
+    }
+
+    /// Returns the index in the plan of each `"router"` or `"link"` that `node` lists.
+    pub(crate) fn network_parts_in(&mut self, node: &Item, kind: &str) -> Vec<u32> {
         if node.items().is_empty() {
-            self.report_error(node.span, format!("expected at least one {what}"));
+            self.report_error(node.span, format!("expected at least one {kind}"));
         }
-        let none = format!("the scenario has no {what}");
-        node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
+        let resolve = |item: &Item| {
+            self.network_part(kind, item.text()?).or_else(|| {
+                let names = match kind {
+                    "link" => Vec::from_iter(self.plan.links.iter().map(|it| it.name.clone())),
+                    _ => Vec::from_iter(self.plan.routers.iter().map(|it| it.name.clone())),
+                };
+                self.one_of(item, kind, &names, &format!("the scenario has no {kind}"))
+            })
+        };
+        node.items().iter().filter_map(resolve).collect()
     }
 
     /// Returns the index in `names` of the name written in `node`, or reports an error if the name
@@ -213,6 +251,7 @@ impl PlanBuilder<'_> {
         owner: &str,
         span: Span,
     ) -> bool {
+        let owner = AddressOwner::Other(owner.into());
         self.take_address_based_on(subnet, address, owner, span, Basis::Around)
     }
 
@@ -221,7 +260,7 @@ impl PlanBuilder<'_> {
         &mut self,
         subnet: SubnetId,
         address: Ipv4Addr,
-        owner: &str,
+        owner: AddressOwner,
         span: Span,
         basis: Basis,
     ) -> bool {
@@ -232,9 +271,14 @@ impl PlanBuilder<'_> {
             let which = if address == prefix.network() { "network" } else { "broadcast" };
             format!("{address} is the {which} address of subnet `{name}` ({prefix})")
         } else if let Some(other) = self.addresses.get(&address) {
-            format!("{address} already belongs to {other}")
+            match other {
+                AddressOwner::Host(host) => {
+                    format!("{address} already belongs to host `{}`", self.plan.name_of(*host))
+                }
+                AddressOwner::Other(other) => format!("{address} already belongs to {other}"),
+            }
         } else {
-            self.addresses.insert(address, owner.to_string());
+            self.addresses.insert(address, owner);
             self.written_addresses.insert(address);
             return true;
         };
@@ -252,7 +296,11 @@ impl PlanBuilder<'_> {
     }
 
     /// Assigns the next free address of `subnet` to `owner`. Returns `None` if the subnet is full.
-    pub fn free_address(&mut self, subnet: SubnetId, owner: &str) -> Option<Ipv4Addr> {
+    pub(super) fn free_address(
+        &mut self,
+        subnet: SubnetId,
+        owner: AddressOwner,
+    ) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let first = if prefix.bits() <= 24 { FIRST_HOST } else { 1 };
         let address =
@@ -263,10 +311,10 @@ impl PlanBuilder<'_> {
 
     /// Assigns the next free address of the subnet `on` to `owner`, or reports at `span` that the
     /// subnet is full.
-    pub fn require_free_address(
+    pub(crate) fn require_free_address(
         &mut self,
         on: SubnetId,
-        owner: &str,
+        owner: AddressOwner,
         span: Span,
     ) -> Option<Ipv4Addr> {
         let found = self.free_address(on, owner);
@@ -279,16 +327,20 @@ impl PlanBuilder<'_> {
 
     /// Assigns the first free address at or after host number `start`, wrapping around to the start
     /// of the subnet.
-    fn take_free(&mut self, subnet: SubnetId, start: u32, owner: &str) -> Option<Ipv4Addr> {
+    fn take_free(&mut self, subnet: SubnetId, start: u32, owner: AddressOwner) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let (network, end) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
         let mut all = (network + start..end).chain(network + 1..end).map(Ipv4Addr::from_bits);
+        let is_in_pool = |address: &Ipv4Addr| {
+            let begun = self.address_pools.partition_point(|(first, _)| first <= address);
+            self.address_pools[..begun].last().is_some_and(|(_, last)| address <= last)
+        };
         let address = all.find(|address| {
             !self.addresses.contains_key(address)
                 && !self.reserved.contains(address)
-                && !self.address_pools.iter().any(|(a, b)| (a..=b).contains(&address))
+                && !is_in_pool(address)
         })?;
-        self.addresses.insert(address, owner.to_string());
+        self.addresses.insert(address, owner);
         Some(address)
     }
 
@@ -297,7 +349,8 @@ impl PlanBuilder<'_> {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {
-                *address = self.take_free(*on, 1, &format!("router `{name}`")).unwrap_or(*address);
+                let owner = AddressOwner::Other(format!("router `{name}`").into());
+                *address = self.take_free(*on, 1, owner).unwrap_or(*address);
             }
         }
         self.plan.routers = routers;

@@ -1,14 +1,18 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
+use super::name_map::NameMap;
 use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
+use crate::expand::PrefixIndex;
 use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
 use crate::values::{self, is_article};
+use std::cell::OnceCell;
 use std::net::Ipv4Addr;
-use winstorm_base::{Digest, SimTime, SortedMap, SortedSet};
+use std::ops::Range;
+use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};
 
 /// The number of bytes after which a scenario cannot read further files.
 const READ_BYTES_MAX: usize = 256 << 20;
@@ -30,6 +34,15 @@ pub(super) struct HostEntry<'a> {
     pub merged: Option<Entry>,
 }
 
+/// The holder of an assigned address.
+#[derive(Clone)]
+pub(crate) enum AddressOwner {
+    /// A host, one of whose adapters has the address in the plan.
+    Host(HostRef),
+    /// Any other holder, given by the phrase that names it in errors.
+    Other(Box<str>),
+}
+
 /// The state kept while a scenario document is converted into a `Plan`.
 pub struct PlanBuilder<'a> {
     /// The plugins whose keys the scenario may use.
@@ -42,19 +55,32 @@ pub struct PlanBuilder<'a> {
     pub(super) source_digest: Digest,
     /// The plan built so far.
     pub plan: Plan,
-    /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
-    pub entity_kinds: SortedMap<String, &'static str>,
+    /// The kind of each subnet, router and link, by name. They share one namespace with hosts.
+    pub(super) entity_kinds: SortedMap<String, &'static str>,
+    /// The index in the plan of each subnet, router and link, by kind and name.
+    pub(super) network_parts: SortedMap<&'static str, NameMap<u32>>,
     /// The hosts by their names in the scenario.
-    pub hosts_by_name: SortedMap<String, HostRef>,
+    pub hosts_by_name: NameMap<HostRef>,
     /// The hosts by their NetBIOS computer names, in uppercase.
-    pub hosts_by_computer: SortedMap<String, HostRef>,
+    pub hosts_by_computer: NameMap<HostRef>,
+    /// The hosts whose primary adapter is on each subnet, once the addresses are assigned.
+    pub(super) hosts_by_subnet: Vec<Vec<HostRef>>,
+    /// The indices of the entries of the `host` table, by the start of their names.
+    pub(super) entry_index: PrefixIndex<'a>,
+    /// For each entry of the `host` table, the indices of the hosts that it adds to the plan.
+    pub(super) hosts_of_entries: Vec<Range<u32>>,
+    /// Whether each link is a dead end. Only the checks of the complete plan use this.
+    pub(super) dead_end_links: OnceCell<Vec<bool>>,
+    /// The last number that was appended to a label to make it unique, by kind and label.
+    pub(super) label_numbers: SortedMap<(&'static str, String), u32>,
     /// The owner of each assigned address.
-    pub(super) addresses: SortedMap<Ipv4Addr, String>,
+    pub(super) addresses: SortedMap<Ipv4Addr, AddressOwner>,
     /// The addresses that the scenario assigns explicitly.
     pub(super) written_addresses: SortedSet<Ipv4Addr>,
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: SortedSet<Ipv4Addr>,
-    /// The address ranges that servers lease to clients, each given by its first and last address.
+    /// The address ranges that servers lease to clients, in ascending order of their first address.
+    /// Each is given by that address and the highest last address of the ranges up to it.
     pub(super) address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The position at which the search for a free address resumes, by subnet.
     pub(super) next_address: Vec<u32>,
@@ -190,17 +216,44 @@ impl<'a> PlanBuilder<'a> {
         Describer { plan: &self.plan }
     }
 
-    /// Claims `name` for an entity of the kind `what`. Reports an error and returns `false` if a
-    /// subnet, router, link or host already has the name.
+    /// Returns the names of all subnets, routers, links and hosts, in ascending order.
+    pub(crate) fn entity_names(&self) -> Vec<&str> {
+        let all = self.entity_kinds.keys().map(String::as_str).chain(self.hosts_by_name.keys());
+        sorted_by_key(all, |name| *name)
+    }
+
+    /// Claims `name` for a subnet, router or link, as given by `what`. Returns `false` if the name
+    /// is not [free](Self::check_name_is_free).
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
-        if let Some(other) = self.entity_kinds.get(name) {
-            let message = format!("the name `{name}` is already used by a {other}");
-            let error = Diagnostic::new(span, message).hint("choose another name");
-            self.out.add(error.note("subnets, routers, links and hosts share one namespace"));
-            return false;
-        }
-        self.entity_kinds.insert(name.to_string(), what);
-        true
+        let is_free = self.check_name_is_free(name, span);
+        self.entity_kinds.extend(is_free.then(|| (name.to_string(), what)));
+        is_free
+    }
+
+    /// Reports an error and returns `false` if a subnet, router, link or host has the name `name`.
+    pub(super) fn check_name_is_free(&mut self, name: &str, span: Span) -> bool {
+        let host = || self.hosts_by_name.contains_key(name).then_some("host");
+        let Some(other) = self.entity_kinds.get(name).copied().or_else(host) else { return true };
+        let message = format!("the name `{name}` is already used by a {other}");
+        let error = Diagnostic::new(span, message).hint("choose another name");
+        self.out.add(error.note("subnets, routers, links and hosts share one namespace"));
+        false
+    }
+
+    /// Appends to `label` the lowest number from 2 that gives a label that `is_free` accepts.
+    /// `kind` identifies that test. A label that it has once rejected must never become free.
+    pub(super) fn numbered_label(
+        &mut self,
+        kind: &'static str,
+        label: String,
+        is_free: fn(&Self, &str) -> bool,
+    ) -> String {
+        let key = (kind, label);
+        let first = self.label_numbers.get(&key).copied().unwrap_or(2);
+        let mut all = (first..).map(|number| (number, format!("{} ({number})", key.1)));
+        let (number, label) = all.find(|it| is_free(self, &it.1)).expect("the numbers never end");
+        self.label_numbers.insert(key, number);
+        label
     }
 
     /// Reads the time at `key`, and reports an error if it is after the end of the run.

@@ -31,10 +31,11 @@ impl PlanBuilder<'_> {
                 continue;
             };
             self.warn_if_never_on(what.performed_by.clone());
-            let mut all =
-                [label.clone()].into_iter().chain((2..).map(|n| format!("{label} ({n})")));
-            let unique = all.find(|own| !self.step_labels.contains_key(own));
-            let unique = unique.expect("the numbers never end");
+            let is_free = |this: &Self, label: &str| !this.step_labels.contains_key(label);
+            let unique = match is_free(self, &label) {
+                true => label,
+                false => self.numbered_label("step", label, is_free),
+            };
             self.plain_labels.insert(slug(&unique), unique.clone());
             self.step_labels.insert(unique.clone(), Some(StepRef(self.plan.steps.len() as u32)));
             let is_named = table.text("label").is_some();

@@ -132,7 +132,7 @@ fn targets_of(builder: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<Look
         return vec![LookupTarget { name, host: None, resource }];
     }
     if !builder.means_hosts(text) {
-        let near = nearest(text, builder.hosts_by_name.keys().map(String::as_str));
+        let near = nearest(text, builder.hosts_by_name.keys());
         let diagnostic =
             Diagnostic::new(span, format!("the scenario has no host named `{text}`")).suggest(near);
         let name = text.to_uppercase();
