@@ -57,7 +57,7 @@ pub(super) fn add_caveats(
     assumptions: &[Assumption],
 ) {
     let inherited = match &expect.condition.evaluation {
-        ConditionEvaluation::Tally(_) | ConditionEvaluation::Lookup(_) => {
+        ConditionEvaluation::Tally(_) | ConditionEvaluation::Lookup(..) => {
             has_estimated_workload(plan).then_some(ESTIMATED)
         }
         ConditionEvaluation::Metric(metric) => metric_caveats.get(&metric.name).map(String::as_str),

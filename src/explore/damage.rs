@@ -106,7 +106,7 @@ impl Damages {
         if harm.is_none() && is_local && outage.is_none() {
             return;
         }
-        let previous = self.episodes.remove(&pair);
+        let previous = if self.episodes.is_empty() { None } else { self.episodes.remove(&pair) };
         if let Some(Episode { harm: Harm::Failed, causes }) = &previous
             && let Some(outage) = outage.take()
         {

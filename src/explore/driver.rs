@@ -24,6 +24,8 @@ pub(super) struct Driver {
     pub(super) action_state: ActionState,
     /// All fault occurrences, in order of start time.
     pub(super) occurrences: Vec<Occurrence>,
+    /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
+    stopping: Vec<usize>,
     pub(super) budgets: Budgets,
     /// For each workload, the random number stream of each of its hosts, in the workload's order.
     workload_rngs: Vec<RngStreamPool>,
@@ -55,6 +57,7 @@ impl Driver {
             peers: hosts.filter(is_peer).collect(),
             action_state: ActionState::new(actors, streams.clone()),
             occurrences,
+            stopping: Vec::new(),
             workload_rngs: workload_rngs.collect(),
             without: None,
             budgets: Budgets::new(&plan, streams),
@@ -144,6 +147,9 @@ impl Driver {
                     return;
                 }
                 fault.begin(occurrence, &mut context);
+                if occurrence.stops_hosts {
+                    self.stopping.insert(self.stopping.partition_point(|&it| it < index), index);
+                }
                 for host in booting {
                     if context.world.host(host.id()).state() == HostState::Off {
                         context.world.events.emit(now, host.id(), BootAborted);
@@ -218,7 +224,9 @@ impl Driver {
 
     /// Records the end of each outage without `lasts` whose hosts a step has powered on again.
     fn note_repairs(&mut self, now: SimTime) {
-        for it in &mut self.occurrences {
+        self.forget_ended_stops(now);
+        for &index in &self.stopping {
+            let it = &mut self.occurrences[index];
             if it.prevents_boot
                 && it.until.or(it.repaired_at).is_none()
                 && !it.hosts.iter().any(|&host| self.action_state.is_down_indefinitely(host))
@@ -226,6 +234,13 @@ impl Driver {
                 it.repaired_at = Some(now);
             }
         }
+    }
+
+    fn forget_ended_stops(&mut self, now: SimTime) {
+        self.stopping.retain(|&index| {
+            let it = &self.occurrences[index];
+            it.until.or(it.repaired_at).is_none_or(|end| now < end)
+        });
     }
 
     /// Ensures that one of the faults that keep `host` from booting (if `is_boot`) or pause it counts
@@ -237,17 +252,16 @@ impl Driver {
         now: SimTime,
         world: &World,
     ) {
-        let is_active = |it: &Occurrence| {
-            let has_ended = it.until.or(it.repaired_at).is_some_and(|end| end <= now);
-            it.stops_hosts && it.prevents_boot == is_boot && !has_ended
-        };
-        let holds = |it: &Occurrence| is_active(it) && it.hosts.contains(&host);
-        let all = &mut self.occurrences;
+        self.forget_ended_stops(now);
+        let stopping = self.stopping.iter().map(|&index| &self.occurrences[index]);
+        let active = stopping.filter(|it| it.prevents_boot == is_boot);
+        let holds = |it: &&Occurrence| it.hosts.contains(&host);
         // The first test avoids searching the hosts of a large fault for each of them.
-        if all.iter().any(|it| is_active(it) && !it.took_effect())
-            && !all.iter().any(|it| it.took_effect() && holds(it))
-            && let Some(first) = all.iter_mut().find(|it| holds(it))
+        if active.clone().any(|it| !it.took_effect())
+            && !active.clone().any(|it| it.took_effect() && holds(&it))
+            && let Some(index) = active.clone().find(holds).map(|it| it.index)
         {
+            let first = &mut self.occurrences[index];
             (first.no_effect_reason, first.effective_from) = (None, Some(now));
             if is_boot {
                 first.silences_hosts(world);
@@ -256,6 +270,7 @@ impl Driver {
     }
 
     /// Returns whether `event` is suppressed in this run.
+    #[inline]
     pub(super) fn suppresses(&self, event: Event) -> bool {
         let index = (event.payload & kind::INDEX) as usize;
         if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()

@@ -2,13 +2,16 @@
 //! end.
 
 use super::caveats::add_caveats;
-use super::faults::{intervals_of, times_of};
+use super::faults::Moments;
 use super::formatting::describe_lookup;
-use super::signal::{Mode, Signal, Truth, VerdictWithDetail};
+use super::signal::{Mode, Signal, VerdictWithDetail};
+use super::subscribers::Subscribers;
 use super::tallies::{
-    CountedLookups, account_for_empty_windows, count, evaluate_intervals, evaluate_metric,
-    evaluate_tallies, interval_violation_time, metric_is_final, windows_of,
+    account_for_empty_windows, count, evaluate_intervals, evaluate_metric, evaluate_tallies,
+    interval_violation_time, metric_is_final,
 };
+use super::tracking::{Members, Tracking};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
@@ -17,41 +20,32 @@ use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::serving::{Hung, Isolated, Reachable, is_silent_change};
 use winstorm_scenario::{
     Assumption, CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan,
-    FailedLookup, HostRef, Level, Moment, Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
+    FailedLookup, HostRef, Level, Moment, Occurrence, Plan, StepRef, View, hosts_by_name,
 };
 use winstorm_sim::{HostEvent, HostEventKind, World};
-
-/// The way in which a condition is tracked during a run.
-enum Tracking {
-    Signal(Signal),
-    /// The condition limits a count of lookups, and is evaluated at the end of the run. The fields
-    /// are the time intervals and the lookups counted in each.
-    Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
-    /// The condition is evaluated at the end, from the metrics alone.
-    Metric,
-    /// The condition is evaluated at the end of the run, from the observations made in these time
-    /// intervals.
-    Intervals(Vec<(SimTime, SimTime)>),
-}
 
 struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     tracking: Tracking,
-    /// The condition's current value on each host, indexed by host, if the condition is evaluated
-    /// per host. An item is `None` if the condition does not apply to that host.
-    members: Vec<Option<bool>>,
-    /// The number of `Some(true)` items in `members`.
-    good: usize,
+    /// The condition's current value on each host, if the condition is evaluated per host.
+    members: Members,
     /// The checks that tell whether each step that this goal waits for has taken full effect. The
     /// goal's time limit starts only when all of the checks pass.
     awaits: Vec<EffectCheck>,
-    /// The time and description of lookups that may have violated the expectation, kept for the
-    /// failure report. Only the earliest such lookups and the most recent one are kept.
-    suspect_lookups: Vec<(SimTime, String, FailedLookup)>,
+    /// The lookups that may have violated the expectation, kept for the failure report. Only the
+    /// earliest such lookups and the most recent one are kept.
+    suspect_lookups: Vec<SuspectLookup>,
     /// The number of lookups that are overdue at the end of the run, and would count against the
     /// condition if they failed.
     overdue: u64,
+}
+
+/// A lookup that may have violated an expectation.
+struct SuspectLookup {
+    /// The lookup without its addresses, which it can only borrow.
+    ended: CompletedLookup<'static>,
+    found: Vec<Ipv4Addr>,
 }
 
 /// Tracks and evaluates the expectations of a run.
@@ -59,10 +53,14 @@ pub(super) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
     /// The expectations whose conditions change with host events.
-    watched: Vec<Arc<ExpectPlan>>,
-    /// The number of goals whose time limit has not started yet. Each of these goals is waiting for
-    /// a step that has been executed but has not yet taken full effect.
-    awaiting: usize,
+    on_events: Subscribers,
+    /// Whether any condition watches routine events.
+    watches_routine_events: bool,
+    /// The expectations whose conditions are about lookups.
+    on_lookups: Subscribers,
+    /// The indices of the goals whose time limit has not started yet. Each of these goals is waiting
+    /// for a step that has been executed but has not yet taken full effect.
+    awaiting: Vec<usize>,
     /// The future times at which an expectation's condition must be examined, each paired with the
     /// index of that expectation.
     ///
@@ -77,19 +75,37 @@ const OBSERVATIONS_MAX: usize = 1000;
 
 impl Evaluator {
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
+        let moments = Moments::new(&plan, occurrences);
         let expectations: Vec<Expectation> =
-            plan.expects.iter().map(|expect| track(expect, &plan, occurrences)).collect();
+            plan.expects.iter().map(|expect| track(expect, &moments)).collect();
         let mut observations = SortedSet::new();
         for (index, expectation) in expectations.iter().enumerate() {
             let edges = expectation.tracking.edges();
             observations.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
-        let mut watched = plan.expects.clone();
-        watched.retain(|expect| {
-            use ConditionEvaluation::{Each, Event, Level};
-            matches!(expect.condition.evaluation, Each(_) | Event(..) | Level(_))
-        });
-        Evaluator { plan, expectations, watched, awaiting: 0, observations }
+        let (mut on_events, mut on_lookups) = (Subscribers::default(), Subscribers::default());
+        for (index, expect) in plan.expects.iter().enumerate() {
+            use ConditionEvaluation::{Each, Event, Interval, Level, Lookup, Metric, Tally};
+            match &expect.condition.evaluation {
+                Level(_) => on_events.add(index, None),
+                Each(each) => on_events.add(index, Some(&each.hosts)),
+                Event(hosts, _) => on_events.add(index, Some(hosts)),
+                Lookup(hosts, _) => on_lookups.add(index, Some(hosts)),
+                Tally(tally) => on_lookups.add(index, Some(&tally.hosts)),
+                Metric(_) | Interval(_) => {}
+            }
+        }
+        let watches_routine_events =
+            plan.expects.iter().any(|it| it.condition.watches_routine_events);
+        Evaluator {
+            plan,
+            expectations,
+            on_events,
+            watches_routine_events,
+            on_lookups,
+            awaiting: Vec::new(),
+            observations,
+        }
     }
 
     /// Returns when [`Evaluator::observe`] is next due.
@@ -115,13 +131,15 @@ impl Evaluator {
     /// Records a completed lookup.
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
-        for Expectation { plan, mode, tracking, suspect_lookups, .. } in &mut self.expectations {
+        self.on_lookups.for_each(host, |index| {
+            let Expectation { plan, mode, tracking, suspect_lookups, .. } =
+                &mut self.expectations[index];
             let may_violate = match (tracking, &plan.condition.evaluation) {
-                (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+                (Tracking::Tally(_, counted, intervals), ConditionEvaluation::Tally(tally)) => {
                     let is_goal = matches!(mode, Mode::Goal { .. });
                     count(tally, (host, at), (ended.lookup.answer, is_goal), intervals, counted)
                 }
-                (Tracking::Signal(signal), ConditionEvaluation::Lookup(test))
+                (Tracking::Signal(signal), ConditionEvaluation::Lookup(_, test))
                     if ended.lookup.answer != LookupResult::ClientDown =>
                 {
                     test(ended).into_iter().for_each(|good| signal.pulse(at, good));
@@ -129,75 +147,49 @@ impl Evaluator {
                 }
                 _ => false,
             };
-            if may_violate && suspect_lookups.last().is_none_or(|last| last.0 < at) {
+            if may_violate && suspect_lookups.last().is_none_or(|last| last.ended.lookup.ended < at)
+            {
                 suspect_lookups.truncate(OBSERVATIONS_MAX);
-                let what = describe_lookup(ended).description;
-                let lookup = FailedLookup::from(ended);
-                suspect_lookups.push((at, format!("{} {what}", self.plan.name_of(host)), lookup));
+                let (ended, found) =
+                    (CompletedLookup { found: &[], ..*ended }, ended.found.to_vec());
+                suspect_lookups.push(SuspectLookup { ended, found });
             }
-        }
-    }
-
-    /// Returns `false` if [`Evaluator::on_event`] would ignore an event of this kind, as it does
-    /// most events.
-    #[inline]
-    pub(super) fn is_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
-        let concerns = |expect: &Arc<ExpectPlan>| match &expect.condition.evaluation {
-            ConditionEvaluation::Each(each) => (each.concerns)(what),
-            ConditionEvaluation::Level(level) => (level.concerns)(what),
-            _ => matches!(what, HostEventKind::Logged(_)),
-        };
-        self.watched.iter().any(concerns) || !self.watched.is_empty() && is_silent_change(what)
+        });
     }
 
     /// Records a lookup that is overdue at the end of the run, described as if it had just failed.
     pub(super) fn lookup_overdue(&mut self, so_far: &CompletedLookup<'_>) {
         let client = HostRef(so_far.lookup.client);
-        for one in &mut self.expectations {
+        self.on_lookups.for_each(client, |index| {
+            let one = &mut self.expectations[index];
             one.overdue += u64::from(match &one.plan.condition.evaluation {
                 ConditionEvaluation::Tally(tally) => client.index_in(&tally.hosts).is_some(),
-                ConditionEvaluation::Lookup(test) => test(so_far) == Some(false),
+                ConditionEvaluation::Lookup(_, test) => test(so_far) == Some(false),
                 _ => false,
             });
-        }
+        });
+    }
+
+    /// Returns `false` if [`Evaluator::on_event`] would ignore an event of this kind, as it does
+    /// most events.
+    #[inline]
+    pub(super) fn may_be_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
+        let is_routine = || matches!(what, HostEventKind::Protocol(_, event) if event.is_routine());
+        let is_offered =
+            !self.on_events.is_empty() && (self.watches_routine_events || !is_routine());
+        let is_wanted = || self.expectations.iter().any(|it| it.is_concerned_by(what));
+        debug_assert!(is_offered || self.on_events.is_empty() || !is_wanted());
+        is_offered
     }
 
     /// Updates the conditions that a host event affects.
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
-        let (at, host) = (host_event.at, HostRef(host_event.host.0));
-        for Expectation { plan, tracking, members, good, .. } in &mut self.expectations {
-            let Tracking::Signal(signal) = tracking else { continue };
-            let how = &plan.condition.evaluation;
-            let value = match (how, &host_event.kind) {
-                (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
-                    if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
-                {
-                    signal.pulse(at, true);
-                    continue;
-                }
-                (ConditionEvaluation::Each(each), what)
-                    if (each.concerns)(what) || is_silent_change(what) =>
-                {
-                    let Some(member) = &mut members[host.index()] else { continue };
-                    let holds = (each.holds)(host, view);
-                    let was = std::mem::replace(member, holds);
-                    *good = *good + usize::from(holds) - usize::from(was);
-                    Some(each.at_least.is_reached(*good as u64, each.hosts.len() as u64))
-                }
-                (ConditionEvaluation::Level(level), what)
-                    if (level.concerns)(what) || is_silent_change(what) =>
-                {
-                    value_of(level, plan, view)
-                }
-                _ => continue,
-            };
-            let Some(value) = value else {
-                signal.set_no_subject(at);
-                continue;
-            };
-            signal.set_by(at, value, || cause(host_event, view));
-            signal.note_change(at, || observed_state(how, view));
-        }
+        self.on_events.for_each(HostRef(host_event.host.0), |index| {
+            let expectation = &mut self.expectations[index];
+            if expectation.is_concerned_by(&host_event.kind) {
+                expectation.update(host_event, view);
+            }
+        });
     }
 
     /// Makes the goals that follow the step at `index` wait until the step has taken full effect.
@@ -209,12 +201,12 @@ impl Evaluator {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
         let Some(gone) = step.action.completion_check(world) else { return };
-        for expectation in &mut self.expectations {
+        for (index, expectation) in self.expectations.iter_mut().enumerate() {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind
                 && same.contains(&after)
                 && expectation.tracking.can_hold_before()
             {
-                self.awaiting += usize::from(expectation.awaits.is_empty());
+                self.awaiting.extend(expectation.awaits.is_empty().then_some(index));
                 expectation.awaits.push(gone.clone());
             }
         }
@@ -222,41 +214,38 @@ impl Evaluator {
 
     /// Starts the allowed time of each goal that was waiting for a step to take full effect, if the
     /// step has now done so.
+    #[inline]
     pub(super) fn start_goal_clocks(&mut self, now: SimTime, world: &World) {
-        if self.awaiting == 0 {
+        if self.awaiting.is_empty() {
             return;
         }
         let end = SimTime::ZERO + self.plan.duration;
-        for (index, expectation) in self.expectations.iter_mut().enumerate() {
-            let waited = !expectation.awaits.is_empty();
+        self.awaiting.retain(|&index| {
+            let expectation = &mut self.expectations[index];
             expectation.awaits.retain(|gone| !gone(world));
-            if waited && expectation.awaits.is_empty() {
-                self.awaiting -= 1;
-                if let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind {
-                    // The deadline was within the run when the step was executed; keep it there.
-                    let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
-                    let until = (now + within).min(last).max(now);
-                    let how = &expectation.plan.condition.evaluation;
-                    expectation.tracking.restart(how, (now, until));
-                    self.observations.insert((until, index));
-                }
+            if expectation.awaits.is_empty()
+                && let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind
+            {
+                // The deadline was within the run when the step was executed; keep it there.
+                let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
+                let until = (now + within).min(last).max(now);
+                let how = &expectation.plan.condition.evaluation;
+                expectation.tracking.restart(how, (now, until));
+                self.observations.insert((until, index));
             }
-        }
+            !expectation.awaits.is_empty()
+        });
     }
 
     /// Records the initial value of every condition that is true or false at each instant.
     pub(super) fn begin(&mut self, view: &View<'_>) {
-        for Expectation { plan, tracking, members, good, .. } in &mut self.expectations {
+        for Expectation { plan, tracking, members, .. } in &mut self.expectations {
             let Tracking::Signal(signal) = tracking else { continue };
             signal.set_first(match &plan.condition.evaluation {
                 ConditionEvaluation::Level(level) => value_of(level, plan, view),
                 ConditionEvaluation::Each(each) => {
-                    for &host in &each.hosts {
-                        let holds = (each.holds)(host, view);
-                        members[host.index()] = Some(holds);
-                        *good += usize::from(holds);
-                    }
-                    Some(each.at_least.is_reached(*good as u64, each.hosts.len() as u64))
+                    *members = Members::new(each, view);
+                    Some(members.are_enough(each))
                 }
                 _ => None,
             });
@@ -276,7 +265,7 @@ impl Evaluator {
         let result = |one: &Expectation| {
             let (condition, until) = (&one.plan.condition, one.until(&self.plan));
             let mut evaluated = one.evaluate(end, metrics, view, |_, _| true);
-            if let (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) =
+            if let (Tracking::Tally(_, counted, _), ConditionEvaluation::Tally(tally)) =
                 (&one.tracking, &condition.evaluation)
                 && tally.window.is_some()
             {
@@ -383,14 +372,14 @@ fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> 
     }
 }
 
-fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> Expectation {
+fn track(expect: &Arc<ExpectPlan>, moments: &Moments<'_>) -> Expectation {
     let (mode, intervals) = match &expect.kind {
-        ExpectKind::Never(period) => (Mode::Never, intervals_of(period, plan, occurrences)),
-        ExpectKind::Always(period) => (Mode::Always, intervals_of(period, plan, occurrences)),
-        ExpectKind::Reach(period) => (Mode::Reach, intervals_of(period, plan, occurrences)),
+        ExpectKind::Never(period) => (Mode::Never, moments.intervals_of(period)),
+        ExpectKind::Always(period) => (Mode::Always, moments.intervals_of(period)),
+        ExpectKind::Reach(period) => (Mode::Reach, moments.intervals_of(period)),
         ExpectKind::Goal { after, within, stays } => {
             let stays = stays.unwrap_or(SimDuration::ZERO);
-            let starts = times_of(*after, plan, occurrences);
+            let starts = moments.times_of(*after);
             let intervals = starts.into_iter().map(|at| (at, at + *within)).collect();
             (Mode::Goal { stays }, intervals)
         }
@@ -400,28 +389,55 @@ fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> E
         ConditionEvaluation::Metric(_) => Tracking::Metric,
         ConditionEvaluation::Interval(_) => Tracking::Intervals(intervals),
         ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &intervals),
-        ConditionEvaluation::Lookup(_) => Tracking::Signal(Signal::pulses(mode, intervals)),
+        ConditionEvaluation::Lookup(..) => Tracking::Signal(Signal::pulses(mode, intervals)),
         ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, intervals)),
         ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_) => {
             Tracking::Signal(Signal::level(mode, intervals))
         }
     };
-    let members =
-        vec![None; if let ConditionEvaluation::Each(_) = how { plan.hosts.len() } else { 0 }];
-    let (good, awaits, suspect_lookups, overdue) = Default::default();
-    Expectation {
-        plan: expect.clone(),
-        mode,
-        tracking,
-        members,
-        good,
-        awaits,
-        suspect_lookups,
-        overdue,
-    }
+    let (members, awaits, suspect_lookups, overdue) = Default::default();
+    Expectation { plan: expect.clone(), mode, tracking, members, awaits, suspect_lookups, overdue }
 }
 
 impl Expectation {
+    /// Returns `true` if an event of this kind may change the value of the condition.
+    #[inline]
+    fn is_concerned_by(&self, what: &HostEventKind<'_>) -> bool {
+        match &self.plan.condition.evaluation {
+            ConditionEvaluation::Each(each) => (each.concerns)(what) || is_silent_change(what),
+            ConditionEvaluation::Level(level) => (level.concerns)(what) || is_silent_change(what),
+            ConditionEvaluation::Event(..) => matches!(what, HostEventKind::Logged(_)),
+            _ => false,
+        }
+    }
+
+    /// Updates the condition after a host event that concerns it.
+    fn update(&mut self, host_event: &HostEvent<'_>, view: &View<'_>) {
+        let Tracking::Signal(signal) = &mut self.tracking else {
+            unreachable!("only signals subscribe to host events")
+        };
+        let (at, host) = (host_event.at, HostRef(host_event.host.0));
+        let how = &self.plan.condition.evaluation;
+        let value = match (how, &host_event.kind) {
+            (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
+                if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
+            {
+                return signal.pulse(at, true);
+            }
+            (ConditionEvaluation::Each(each), _) => {
+                if !self.members.update(host, each, view) {
+                    return;
+                }
+                Some(self.members.are_enough(each))
+            }
+            (ConditionEvaluation::Level(level), _) => value_of(level, &self.plan, view),
+            _ => return,
+        };
+        let Some(value) = value else { return signal.set_no_subject(at) };
+        signal.set_by(at, value, || cause(host_event, view));
+        signal.note_change(at, || observed_state(how, view));
+    }
+
     /// Returns whether the lookups that are overdue at the `end` of the run can still violate the
     /// expectation.
     fn depends_on_overdue_lookups(&self, end: SimTime) -> bool {
@@ -429,7 +445,7 @@ impl Expectation {
         self.overdue > 0
             && self.mode == Mode::Always
             && match (&self.tracking, &self.plan.condition.evaluation) {
-                (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+                (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
                     let mut last = intervals.iter().zip(counted).filter(|it| is_last(it.0));
                     last.any(|(_, counted)| !counted.holds_with_misses(tally, self.overdue))
                 }
@@ -450,7 +466,7 @@ impl Expectation {
         let (verdict, detail) = match (&self.tracking, &self.plan.condition.evaluation) {
             // A signal handles incomplete intervals itself.
             (Tracking::Signal(signal), _) => return signal.evaluate(end),
-            (Tracking::Tally(intervals, counted), ConditionEvaluation::Tally(tally)) => {
+            (Tracking::Tally(intervals, counted, _), ConditionEvaluation::Tally(tally)) => {
                 let all = intervals.iter().copied().zip(counted.iter().copied());
                 let seen: Vec<_> = all.filter(|(s, c)| counts(*s, c.holds(tally))).collect();
                 evaluate_tallies(tally, self.mode, &seen, end)
@@ -483,7 +499,7 @@ impl Expectation {
         let wanted = self.mode != Mode::Never;
         let (at, found) = match (&self.tracking, &self.plan.condition.evaluation) {
             (Tracking::Signal(signal), _) => signal.first_violation(end).unzip(),
-            (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) => {
+            (Tracking::Tally(_, counted, _), ConditionEvaluation::Tally(tally)) => {
                 let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
                 (failed.and_then(|one| one.changed_at), None)
             }
@@ -497,8 +513,16 @@ impl Expectation {
             }
             _ => (None, None),
         };
-        let lookup = self.suspect_lookups.iter().find(|one| Some(one.0) == at);
-        let (described, lookup) = lookup.map(|one| (one.1.clone(), one.2.clone())).unzip();
+        let describe = |suspect: &SuspectLookup| {
+            let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
+            let client = view.plan.name_of(HostRef(ended.lookup.client));
+            (
+                format!("{client} {}", describe_lookup(&ended).description),
+                FailedLookup::from(&ended),
+            )
+        };
+        let suspect = self.suspect_lookups.iter().find(|it| Some(it.ended.lookup.ended) == at);
+        let (described, lookup) = suspect.map(describe).unzip();
         let description = found.flatten().or(described).unwrap_or(detail.into());
         Violation { at: at.unwrap_or(end), invariant: None, description, lookup }
     }
@@ -508,7 +532,7 @@ impl Expectation {
         let end = SimTime::ZERO + plan.duration;
         let intervals = match &self.tracking {
             Tracking::Signal(signal) => &signal.intervals,
-            Tracking::Tally(intervals, _) | Tracking::Intervals(intervals) => intervals,
+            Tracking::Tally(intervals, ..) | Tracking::Intervals(intervals) => intervals,
             Tracking::Metric => return end,
         };
         intervals.iter().map(|interval| interval.1).max().unwrap_or(SimTime::ZERO)
@@ -545,73 +569,5 @@ impl Expectation {
             return evaluated;
         }
         (Verdict::Inconclusive, format!("{detail}, but the run ended at {end}, before {until}"))
-    }
-}
-
-impl Tracking {
-    /// Returns the times at which the expectation can fail merely because a checked interval begins
-    /// or ends.
-    ///
-    /// For `always` and `never`, these are the starts of the intervals. For `reach` and `goal`,
-    /// they are the ends.
-    fn edges(&self) -> Vec<SimTime> {
-        let Tracking::Signal(signal) = self else { return Vec::new() };
-        match (&signal.truth, signal.mode) {
-            (Truth::Pulses(_), _) => Vec::new(),
-            (_, Mode::Always | Mode::Never) => signal.intervals.iter().map(|s| s.0).collect(),
-            (_, Mode::Reach | Mode::Goal { .. }) => signal.intervals.iter().map(|s| s.1).collect(),
-        }
-    }
-
-    /// Creates a tracker that counts lookups in each of the time intervals `intervals`. If `tally`
-    /// specifies a window length, the intervals are divided into windows, and each window is
-    /// counted separately.
-    fn tally(tally: &Tally, intervals: &[(SimTime, SimTime)]) -> Tracking {
-        let mut intervals: Vec<_> = match tally.window {
-            Some(window) => intervals.iter().flat_map(|&s| windows_of(s, window)).collect(),
-            None => intervals.to_vec(),
-        };
-        intervals.sort();
-        let counted = vec![CountedLookups::default(); intervals.len()];
-        Tracking::Tally(intervals, counted)
-    }
-
-    /// Returns `true` if a goal with this condition must wait for a step to take effect. Without
-    /// the wait, the state left over from before the step could satisfy the goal.
-    ///
-    /// Returns `false` for conditions on log entries, losses and violations, because these can
-    /// occur while the step is still taking effect.
-    fn can_hold_before(&self) -> bool {
-        match self {
-            Tracking::Signal(signal) => !signal.silence_counts,
-            Tracking::Tally(..) => true,
-            Tracking::Intervals(_) | Tracking::Metric => false,
-        }
-    }
-
-    /// Restarts the tracking of the condition so that it covers only `interval`. Kinds of tracking
-    /// that always count from the start of the run are unchanged.
-    fn restart(&mut self, how: &ConditionEvaluation, interval: (SimTime, SimTime)) {
-        match (&mut *self, how) {
-            (Tracking::Signal(signal), _) => signal.restart(interval),
-            (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
-                *self = Tracking::tally(tally, &[interval])
-            }
-            // Such conditions are observed while the step takes effect, so they count from the
-            // start.
-            _ => {}
-        }
-    }
-
-    /// Returns the number of lookups evaluated.
-    fn lookups(&self) -> u64 {
-        match self {
-            Tracking::Signal(signal) => match &signal.truth {
-                Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
-                Truth::Level(_) => 0,
-            },
-            Tracking::Tally(_, tallies) => tallies.iter().map(|tally| tally.all).sum(),
-            Tracking::Metric | Tracking::Intervals(_) => 0,
-        }
     }
 }

@@ -57,32 +57,47 @@ fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream)
     }
 }
 
-/// Returns the times of `moment`: several for a repeating fault, none if it never occurs.
-pub(super) fn times_of(moment: Moment, plan: &Plan, occurrences: &[Occurrence]) -> Vec<SimTime> {
-    let of = |fault| occurrences.iter().filter(move |o| o.fault == fault);
-    match moment {
-        Moment::At(at) => vec![at],
-        Moment::FaultBegins(fault) => of(fault).map(|o| o.from).collect(),
-        Moment::FaultHeals(fault) => of(fault).filter_map(|o| o.until).collect(),
-        Moment::LastHeal => {
-            occurrences.iter().map(|o| o.until.unwrap_or(o.from)).max().into_iter().collect()
-        }
-        Moment::Step(step) => vec![plan.steps[step.index()].at],
-    }
+/// The times in one run of the moments to which expectations refer.
+pub(super) struct Moments<'a> {
+    plan: &'a Plan,
+    /// The occurrences of each fault, in order of start time.
+    by_fault: Vec<Vec<&'a Occurrence>>,
+    last_heal: Option<SimTime>,
 }
 
-/// Returns the time intervals that `period` covers in this run, in order.
-///
-/// A period that refers to a repeating fault has several intervals. Each interval runs from an
-/// occurrence of `period.from` to the next occurrence of `period.until`.
-pub(super) fn intervals_of(
-    period: &Period,
-    plan: &Plan,
-    occurrences: &[Occurrence],
-) -> Vec<(SimTime, SimTime)> {
-    let end = SimTime::ZERO + plan.duration;
-    let ends = times_of(period.until, plan, occurrences);
-    let starts = times_of(period.from, plan, occurrences).into_iter().filter(|&from| from <= end);
-    let end_after = |from| ends.iter().copied().filter(|&until| until > from).fold(end, Ord::min);
-    starts.map(|from| (from, end_after(from))).collect()
+impl<'a> Moments<'a> {
+    pub(super) fn new(plan: &'a Plan, occurrences: &'a [Occurrence]) -> Self {
+        let mut by_fault = vec![Vec::new(); plan.faults.len()];
+        occurrences.iter().for_each(|it| by_fault[it.fault.index()].push(it));
+        let last_heal = occurrences.iter().map(|it| it.until.unwrap_or(it.from)).max();
+        Moments { plan, by_fault, last_heal }
+    }
+
+    /// Returns the times of `moment`: several for a repeating fault, none if it never occurs.
+    pub(super) fn times_of(&self, moment: Moment) -> Vec<SimTime> {
+        let of = |fault: FaultRef| self.by_fault[fault.index()].iter();
+        match moment {
+            Moment::At(at) => vec![at],
+            Moment::FaultBegins(fault) => of(fault).map(|o| o.from).collect(),
+            Moment::FaultHeals(fault) => of(fault).filter_map(|o| o.until).collect(),
+            Moment::LastHeal => self.last_heal.into_iter().collect(),
+            Moment::Step(step) => vec![self.plan.steps[step.index()].at],
+        }
+    }
+
+    /// Returns the time intervals that `period` covers in this run, in order.
+    ///
+    /// A period that refers to a repeating fault has several intervals. Each interval runs from an
+    /// occurrence of `period.from` to the next occurrence of `period.until`.
+    pub(super) fn intervals_of(&self, period: &Period) -> Vec<(SimTime, SimTime)> {
+        let end = SimTime::ZERO + self.plan.duration;
+        let mut ends = self.times_of(period.until);
+        sort_by_key(&mut ends, |until| *until);
+        let starts = self.times_of(period.from).into_iter().filter(|&from| from <= end);
+        let end_after = |from| {
+            let next = ends.get(ends.partition_point(|&until| until <= from));
+            next.map_or(end, |&until| until.min(end))
+        };
+        starts.map(|from| (from, end_after(from))).collect()
+    }
 }

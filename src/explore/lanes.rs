@@ -64,6 +64,12 @@ impl LaneRecorder {
 
     #[inline]
     pub(crate) fn on_event(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
+        if !self.hosts.is_empty() {
+            self.update_lane(host_event, plan, world);
+        }
+    }
+
+    fn update_lane(&mut self, host_event: &HostEvent<'_>, plan: &Plan, world: &World) {
         let (me, at) = (HostRef(host_event.host.0), host_event.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
         let has_changed =
@@ -130,7 +136,11 @@ impl LaneRecorder {
     /// a host, only its lane is updated. Otherwise, the lanes of all hosts are updated.
     ///
     /// This is needed because a host emits no event when it starts to boot.
+    #[inline]
     pub(crate) fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
+        if self.hosts.is_empty() {
+            return;
+        }
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };
         for (&host, own) in self.hosts.range_mut(HostRef(first)..=HostRef(last)) {

@@ -10,6 +10,7 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod ablation;
+mod active_intervals;
 mod activity;
 mod caveats;
 mod damage;
@@ -33,12 +34,14 @@ mod run_metrics;
 mod shrink;
 mod signal;
 mod state;
+mod subscribers;
 mod suspects;
 mod swarm;
 mod sweep;
 mod tallies;
 mod timeline;
 mod tracer;
+mod tracking;
 mod world_builder;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};

@@ -89,11 +89,13 @@ impl RunObservers {
             }
             self.metrics.on_event(&host_event, &mut self.timeline);
             self.lanes.on_event(&host_event, &self.plan, world);
-            self.timeline.on_event(&host_event, &self.oracles, world);
+            if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
+                self.timeline.on_event(&host_event, &self.oracles, world);
+            }
             self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)
             });
-            if self.evaluator.is_concerned_by(&host_event.kind) {
+            if self.evaluator.may_be_concerned_by(&host_event.kind) {
                 self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
             }
             self.investigate(world, |it, view| it.on_event(&host_event, view));
@@ -136,6 +138,7 @@ impl RunObservers {
         violations
     }
 
+    #[inline]
     fn for_each_oracle(
         &mut self,
         at: SimTime,

@@ -1,7 +1,8 @@
 //! Samples probes: the chart series that a scenario requests, with a point at each interval.
 
+use super::subscribers::Subscribers;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Series;
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{CompletedLookup, HostRef, Plan, ProbePlan, ProbeSource};
@@ -10,7 +11,6 @@ use winstorm_sim::World;
 /// The series of one probe, and its lookup counts since the last sample.
 #[derive(Clone, Debug)]
 struct ProbeState {
-    next: SimTime,
     lines: Vec<(String, Vec<(f64, f64)>)>,
     right: u64,
     evaluated: u64,
@@ -21,7 +21,7 @@ impl ProbeState {
         let lines = &probe.probe.lines[..];
         let lines = if lines.is_empty() { std::slice::from_ref(&probe.name) } else { lines };
         let lines = lines.iter().map(|line| (line.clone(), Vec::new())).collect();
-        ProbeState { next: SimTime::ZERO + probe.every, lines, right: 0, evaluated: 0 }
+        ProbeState { lines, right: 0, evaluated: 0 }
     }
 }
 
@@ -29,6 +29,10 @@ impl ProbeState {
 pub(super) struct Probes {
     plan: Arc<Plan>,
     probes: Vec<ProbeState>,
+    /// The probes that count or time lookups.
+    on_lookups: Subscribers,
+    /// The time of the next sample of each probe, with the index of the probe.
+    due: SortedSet<(SimTime, usize)>,
     /// The earliest time at which a sample can be due.
     pub(super) next: SimTime,
 }
@@ -36,13 +40,24 @@ pub(super) struct Probes {
 impl Probes {
     pub(super) fn new(plan: Arc<Plan>) -> Probes {
         let probes = plan.probes.iter().map(ProbeState::new).collect();
-        Probes { plan, probes, next: SimTime::ZERO }
+        let (mut on_lookups, mut due) = (Subscribers::default(), SortedSet::new());
+        for (index, probe) in plan.probes.iter().enumerate() {
+            due.insert((SimTime::ZERO + probe.every, index));
+            match &probe.probe.source {
+                ProbeSource::Successes(hosts) => on_lookups.add(index, Some(hosts)),
+                ProbeSource::Lookup(host, ..) => on_lookups.add(index, Some(&[*host])),
+                ProbeSource::World(_) => {}
+            }
+        }
+        Probes { plan, probes, on_lookups, due, next: SimTime::ZERO }
     }
 
+    #[inline]
     pub(super) fn looked_up(&mut self, CompletedLookup { lookup, name, .. }: &CompletedLookup<'_>) {
         let client = HostRef(lookup.client);
-        for (state, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
-            match &probe.probe.source {
+        self.on_lookups.for_each(client, |index| {
+            let state = &mut self.probes[index];
+            match &self.plan.probes[index].probe.source {
                 ProbeSource::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
                     state.right += u64::from(lookup.answer == LookupResult::Right);
                     state.evaluated += 1;
@@ -57,7 +72,7 @@ impl Probes {
                 }
                 ProbeSource::Successes(_) | ProbeSource::Lookup(..) | ProbeSource::World(_) => {}
             }
-        }
+        });
     }
 
     /// Appends the non-empty series of all probes to `series`.
@@ -78,24 +93,23 @@ impl Probes {
     /// Takes all samples that are due before `now`. Nothing has changed since the last event, so
     /// the current state is also the state at those times.
     pub(super) fn sample(&mut self, now: SimTime, world: &World) {
-        for (state, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
-            while state.next < now {
-                let at = state.next.as_secs_f64();
-                state.next += probe.every.max(SimDuration(1));
-                let values = match &probe.probe.source {
-                    ProbeSource::World(read) => read(&self.plan, world),
-                    ProbeSource::Successes(_) => {
-                        let right = std::mem::take(&mut state.right) as f64;
-                        let all = std::mem::take(&mut state.evaluated);
-                        (all > 0).then(|| right * 100.0 / all as f64).into_iter().collect()
-                    }
-                    ProbeSource::Lookup(..) => Vec::new(),
-                };
-                for ((_, points), value) in state.lines.iter_mut().zip(values) {
-                    points.push((at, value));
+        while let Some(&(at, index)) = self.due.first().filter(|(at, _)| *at < now) {
+            let (state, probe) = (&mut self.probes[index], &self.plan.probes[index]);
+            self.due.pop_first();
+            self.due.insert((at + probe.every.max(SimDuration(1)), index));
+            let values = match &probe.probe.source {
+                ProbeSource::World(read) => read(&self.plan, world),
+                ProbeSource::Successes(_) => {
+                    let right = std::mem::take(&mut state.right) as f64;
+                    let all = std::mem::take(&mut state.evaluated);
+                    (all > 0).then(|| right * 100.0 / all as f64).into_iter().collect()
                 }
+                ProbeSource::Lookup(..) => Vec::new(),
+            };
+            for ((_, points), value) in state.lines.iter_mut().zip(values) {
+                points.push((at.as_secs_f64(), value));
             }
         }
-        self.next = self.probes.iter().map(|p| p.next).min().unwrap_or(SimTime::MAX);
+        self.next = self.due.first().map_or(SimTime::MAX, |&(at, _)| at);
     }
 }

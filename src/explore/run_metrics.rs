@@ -59,7 +59,19 @@ impl RunMetrics {
 
     /// Passes a host event to the metrics and the protocols' collectors, and adds the collectors'
     /// notes about the event to the timeline.
+    #[inline]
     pub(super) fn on_event(&mut self, host_event: &HostEvent<'_>, timeline: &mut Timeline) {
+        if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
+            self.on_common_event(host_event);
+        }
+        for collector in &mut self.collectors {
+            if let Some(text) = collector.on_event(host_event) {
+                timeline.note(host_event.at, HostRef(host_event.host.0), text);
+            }
+        }
+    }
+
+    fn on_common_event(&mut self, host_event: &HostEvent<'_>) {
         let host = host_event.host.0;
         match host_event.kind {
             HostEventKind::Up => self.on[host as usize] = Some(true),
@@ -75,9 +87,6 @@ impl RunMetrics {
                 }
             }
             _ => {}
-        }
-        for text in self.collectors.iter_mut().filter_map(|it| it.on_event(host_event)) {
-            timeline.note(host_event.at, HostRef(host), text);
         }
     }
 

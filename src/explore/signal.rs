@@ -4,6 +4,7 @@
 //! or a series of *pulses* (each lookup is correct or not). Both are recorded during the run and
 //! evaluated at its end.
 
+use super::active_intervals::ActiveIntervals;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
@@ -19,6 +20,13 @@ pub(super) enum Mode {
         stays: SimDuration,
     },
     Reach,
+}
+
+impl Mode {
+    /// Returns the time for which the condition must remain true after the end of an interval.
+    fn stays(self) -> SimDuration {
+        if let Mode::Goal { stays } = self { stays } else { SimDuration::ZERO }
+    }
 }
 
 /// The recorded values of a condition over time.
@@ -68,6 +76,8 @@ pub(super) struct Signal {
     pub mode: Mode,
     pub intervals: Vec<(SimTime, SimTime)>,
     pub truth: Truth,
+    /// The intervals in which a pulse currently counts. Unused for a level.
+    active: ActiveIntervals,
     /// The time intervals during which the condition applied to no host, such as while a cluster
     /// group had no owner. The condition keeps its previous value during these intervals.
     no_subject: Vec<(SimTime, SimTime)>,
@@ -103,12 +113,13 @@ impl Signal {
 
     pub(super) fn pulses(mode: Mode, intervals: Vec<(SimTime, SimTime)>) -> Signal {
         let truth = Truth::Pulses(vec![Pulses::default(); intervals.len()]);
-        Signal::new(mode, intervals, truth)
+        let active = ActiveIntervals::new(&intervals, mode.stays());
+        Signal { active, ..Signal::new(mode, intervals, truth) }
     }
 
     fn new(mode: Mode, intervals: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
-        let (no_subject, causes, found) = Default::default();
-        Signal { mode, intervals, truth, no_subject, causes, found, silence_counts: false }
+        let (active, no_subject, causes, found) = Default::default();
+        Signal { mode, intervals, truth, active, no_subject, causes, found, silence_counts: false }
     }
 
     /// Creates a signal that tracks a condition on discrete events, such as event log entries.
@@ -162,7 +173,7 @@ impl Signal {
         let Truth::Level(changes) = &self.truth else { return };
         let wanted = self.mode != Mode::Never;
         let is_broken = changes.last().is_some_and(|&(_, last)| last) != wanted;
-        self.found.retain(|(time, _)| *time != at);
+        self.found.pop_if(|(time, _)| *time == at);
         if is_broken && self.found.len() < CAUSES_MAX {
             self.found.extend(found().map(|found| (at, found)));
         }
@@ -206,6 +217,7 @@ impl Signal {
     pub(super) fn restart(&mut self, interval: (SimTime, SimTime)) {
         if let Truth::Pulses(pulses) = &mut self.truth {
             *pulses = vec![Pulses::default()];
+            self.active = ActiveIntervals::new(&[interval], self.mode.stays());
         }
         self.intervals = vec![interval];
     }
@@ -214,21 +226,15 @@ impl Signal {
     /// expectation fails.
     pub(super) fn may_cite(&self, now: SimTime) -> bool {
         let Truth::Pulses(pulses) = &self.truth else { unreachable!("a level has no pulses") };
-        pulses.iter().any(|pulses| pulses.violating_pulse(self.mode) == Some(now))
+        self.active.current().any(|index| pulses[index].violating_pulse(self.mode) == Some(now))
     }
 
     /// Counts an event, such as a lookup, in every interval that contains `now`. `good` is whether
     /// the event satisfies the condition.
     pub(super) fn pulse(&mut self, now: SimTime, good: bool) {
-        let stays = match self.mode {
-            Mode::Goal { stays } => stays,
-            _ => SimDuration::ZERO,
-        };
         let Truth::Pulses(pulses) = &mut self.truth else { unreachable!("a level has no pulses") };
-        for (pulses, &(from, until)) in pulses.iter_mut().zip(&self.intervals) {
-            if now < from || now > until + stays {
-                continue;
-            }
+        for index in self.active.advance_to(now) {
+            let pulses = &mut pulses[index];
             pulses.last = Some(now);
             if good {
                 pulses.good += 1;
@@ -303,8 +309,7 @@ impl Signal {
     pub(super) fn first_violation(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
         let i = (0..self.intervals.len()).find(|&i| self.evaluate_interval(i, end).0 == Fail)?;
         let (from, until) = self.intervals[i];
-        let away = self.no_subject.iter().find(|(since, back)| (*since..*back).contains(&from));
-        let from = away.map_or(from, |&(_, back)| back);
+        let from = self.without_subject_at(from).map_or(from, |(_, back)| back);
         let at = match (&self.truth, self.mode) {
             (Truth::Level(changes), Mode::Always | Mode::Never) => {
                 held(changes, self.mode == Mode::Never, from, until).next().map(|run| run.0)
@@ -350,10 +355,13 @@ fn held(
     from: SimTime,
     until: SimTime,
 ) -> impl Iterator<Item = (SimTime, SimTime)> {
-    let edges = std::iter::once((SimTime::ZERO, false)).chain(changes.iter().copied());
+    let (earlier, changes) = changes.split_at(changes.partition_point(|&(at, _)| at < from));
+    let first = earlier.last().copied().unwrap_or((SimTime::ZERO, false));
+    let edges = std::iter::once(first).chain(changes.iter().copied());
     let nexts = changes.iter().map(|&(at, _)| at).chain(std::iter::once(SimTime::MAX));
     edges
         .zip(nexts)
+        .take_while(move |&((at, _), _)| at <= until)
         .filter(move |((_, v), _)| *v == value)
         .map(move |((at, _), next)| (at.max(from), next.min(until)))
         // A span that ends where the interval begins does not overlap it.
@@ -361,6 +369,12 @@ fn held(
 }
 
 impl Signal {
+    /// Returns the interval around `at` during which the condition applied to no host, if any.
+    fn without_subject_at(&self, at: SimTime) -> Option<(SimTime, SimTime)> {
+        let next = self.no_subject.partition_point(|&(_, back)| back <= at);
+        self.no_subject.get(next).copied().filter(|&(since, _)| since <= at)
+    }
+
     fn evaluate_level(
         &self,
         changes: &[(SimTime, bool)],
@@ -371,8 +385,7 @@ impl Signal {
         let mut changes = changes;
         let ended;
         let mut start = from;
-        if let Some(&(since, back)) = self.no_subject.iter().find(|(a, b)| (*a..*b).contains(&from))
-        {
+        if let Some((since, back)) = self.without_subject_at(from) {
             if back > until.min(end) {
                 return match self.mode {
                     Mode::Always | Mode::Never => (Inconclusive, NO_SUBJECT.into()),
@@ -411,7 +424,8 @@ impl Signal {
             },
             Mode::Goal { stays } => {
                 let reached = held(changes, true, start, SimTime::MAX)
-                    .find(|&(at, back)| at <= until && back.since(at) >= stays);
+                    .take_while(|&(at, _)| at <= until)
+                    .find(|&(at, back)| back.since(at) >= stays);
                 match reached {
                     Some((at, _)) if at + stays <= end => {
                         let took = at.since(from);

@@ -99,7 +99,9 @@ impl Suspects {
     /// Records that the network gave a prompt and correct answer to `lookup`.
     pub(super) fn answered(&mut self, lookup: &Lookup) {
         if lookup.started >= self.first_end {
-            self.answered.resize(self.plan.hosts.len(), 0);
+            if self.answered.is_empty() {
+                self.answered = vec![0; self.plan.hosts.len()];
+            }
             self.answered[lookup.client as usize] = seconds(lookup.started).saturating_add(1);
         }
     }

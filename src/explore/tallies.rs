@@ -5,6 +5,7 @@
 //! inconclusive. A condition that must always hold is inconclusive unless more than half of its
 //! windows could be evaluated.
 
+use super::active_intervals::ActiveIntervals;
 use super::signal::{Mode, VerdictWithDetail};
 use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_unit};
 use winstorm_base::{SimDuration, SimTime};
@@ -25,6 +26,8 @@ pub(super) struct CountedLookups {
     pub(super) all: u64,
     /// The number of lookups in `all` that the client missed because it was down.
     missed: u64,
+    /// Whether the counts satisfied the condition after the last lookup.
+    held: Option<bool>,
     /// The time at which the condition last changed between satisfied and not satisfied. For an
     /// unmet goal, the time of the last lookup that counted against it.
     pub(super) changed_at: Option<SimTime>,
@@ -53,15 +56,16 @@ pub(super) fn windows_of(
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a completed lookup in every interval of the sorted list `intervals` that contains its end
-/// time. `counted` holds the counts for those intervals.
+/// Counts a completed lookup in every interval that contains its end time. `counted` holds the
+/// counts of all `intervals`.
 ///
 /// Returns `true` if the lookup changed whether any interval satisfies the condition.
+#[inline]
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
     (answer, is_goal): (LookupResult, bool),
-    intervals: &[(SimTime, SimTime)],
+    intervals: &mut ActiveIntervals,
     counted: &mut [CountedLookups],
 ) -> bool {
     let mut has_changed = false;
@@ -69,24 +73,16 @@ pub(super) fn count(
     if client.index_in(&tally.hosts).is_none() || is_missed && !tally.includes_missed {
         return false;
     }
-    let end = intervals.partition_point(|&(from, _)| from <= at);
-    for (&(from, until), counted) in intervals[..end].iter().zip(&mut counted[..end]).rev() {
-        // A window is shorter than twice the requested length, so earlier windows cannot contain
-        // `at`.
-        if tally.window.is_some_and(|window| from + window * 2 < at) {
-            break;
-        }
-        if at <= until {
-            let held = (counted.all > 0).then(|| counted.holds(tally));
-            let hit = u64::from((tally.counts)(answer));
-            counted.hits += hit;
-            counted.all += 1;
-            counted.missed += u64::from(is_missed);
-            let holds = counted.holds(tally);
-            let fails_again = is_goal && !holds && !(tally.holds)(hit, 1);
-            if held != Some(holds) || fails_again {
-                (counted.changed_at, has_changed) = (Some(at), true);
-            }
+    for index in intervals.advance_to(at) {
+        let counted = &mut counted[index];
+        let hit = u64::from((tally.counts)(answer));
+        counted.hits += hit;
+        counted.all += 1;
+        counted.missed += u64::from(is_missed);
+        let holds = counted.holds(tally);
+        let fails_again = is_goal && !holds && !(tally.holds)(hit, 1);
+        if counted.held.replace(holds) != Some(holds) || fails_again {
+            (counted.changed_at, has_changed) = (Some(at), true);
         }
     }
     has_changed
@@ -142,7 +138,10 @@ pub(super) fn evaluate_tallies(
             let (hits, all) =
                 seen.iter().fold((0, 0), |sum, (_, t)| (sum.0 + t.hits, sum.1 + t.all));
             let missed = seen.iter().map(|(_, t)| t.missed).sum();
-            (Verdict::Pass, text(&CountedLookups { hits, all, missed, changed_at: None }))
+            (
+                Verdict::Pass,
+                text(&CountedLookups { hits, all, missed, ..CountedLookups::default() }),
+            )
         }
     }
 }

@@ -145,14 +145,21 @@ impl Timeline {
     }
 
     /// Adds an incident to the trace only. Does nothing unless tracing is on.
+    #[inline]
     pub(super) fn trace(
         &mut self,
         at: SimTime,
         actor: ActorId,
         annotation: impl FnOnce() -> Annotation,
     ) {
+        if self.incidents.is_some() {
+            self.add_incident(at, actor, annotation());
+        }
+    }
+
+    fn add_incident(&mut self, at: SimTime, actor: ActorId, annotation: Annotation) {
         let Some(incidents) = &mut self.incidents else { return };
-        let Annotation { kind, mut description, mut about } = annotation();
+        let Annotation { kind, mut description, mut about } = annotation;
         let texts = about.iter_mut().chain([&mut description]);
         texts.for_each(|it| self.plan.code_page.decode_escapes(it));
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.

@@ -376,12 +376,12 @@ pub fn unavailable_reason(host: HostRef, world: &World) -> Option<&'static str> 
 struct CarrierOutages {
     /// The active fault occurrences, in order of start time.
     active: Vec<usize>,
-    /// A history of which fault was responsible for dropped packets, oldest first.
-    ///
-    /// Each entry holds the index of a fault occurrence and the number of packets dropped before
-    /// that occurrence became responsible. The occurrence stays responsible until the next entry,
-    /// even after it ends, because packets in flight are counted as lost only later.
-    attributions: Vec<(usize, u64)>,
+    /// The occurrence that is responsible for dropped packets, and the number of packets dropped
+    /// before it became responsible. It stays responsible until another one takes over, even after
+    /// it ends, because packets in flight are counted as lost only later.
+    responsible: Option<(usize, u64)>,
+    /// The number of dropped packets of each occurrence that was responsible earlier.
+    earlier_shares: SortedMap<usize, u64>,
 }
 
 impl CarrierOutages {
@@ -390,9 +390,10 @@ impl CarrierOutages {
     /// `stopped` is the total number of packets that the link or router has dropped so far, for all
     /// faults together.
     fn share(&self, index: usize, stopped: u64) -> u64 {
-        let until = self.attributions.iter().skip(1).map(|(_, from)| *from).chain([stopped]);
-        let spans = self.attributions.iter().zip(until);
-        spans.filter(|((of, _), _)| *of == index).map(|((_, from), until)| until - from).sum()
+        match self.responsible {
+            Some((responsible, before)) if responsible == index => stopped - before,
+            _ => self.earlier_shares.get(&index).copied().unwrap_or(0),
+        }
     }
 
     /// Decides which fault is blamed for the packets that the link or router drops from now on. Of
@@ -400,9 +401,10 @@ impl CarrierOutages {
     ///
     /// `stopped` is the total number of packets dropped so far.
     fn update_attribution(&mut self, stopped: u64) {
-        let last = self.attributions.last().map(|(of, _)| *of);
+        let last = self.responsible.map(|(index, _)| index);
         if let Some(&first) = self.active.first().filter(|first| Some(**first) != last) {
-            self.attributions.push((first, stopped));
+            let earlier = self.responsible.replace((first, stopped));
+            self.earlier_shares.extend(earlier.map(|(index, before)| (index, stopped - before)));
         }
     }
 }

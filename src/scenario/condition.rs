@@ -23,6 +23,9 @@ pub struct Condition {
     /// The hosts that the condition is about. The list is used to detect a condition that holds
     /// only because none of these hosts was ever powered on.
     pub about: Vec<HostRef>,
+    /// Whether the condition's filter is also offered
+    /// [routine events](winstorm_sim::ProtocolEvent::is_routine).
+    pub watches_routine_events: bool,
     /// Facts about the condition that other code can look up by type.
     pub facts: Facts,
     /// Returns `true` if the given step directly sets the value that this condition checks.
@@ -45,10 +48,10 @@ pub enum ConditionEvaluation {
     /// A predicate that is evaluated separately for each of several hosts. For each host, the
     /// predicate is either true or false at any instant.
     Each(PerHostCondition),
-    /// A predicate that is applied to each completed lookup. The predicate returns `Some(true)` if
-    /// the lookup supports the condition, `Some(false)` if the lookup contradicts the condition,
-    /// and `None` if the lookup is irrelevant.
-    Lookup(Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
+    /// A predicate that is applied to each completed lookup of the given hosts. The predicate returns
+    /// `Some(true)` if the lookup supports the condition, `Some(false)` if the lookup contradicts the
+    /// condition, and `None` if the lookup is irrelevant, as those of other hosts must be.
+    Lookup(Vec<HostRef>, Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
     /// A test of whether any of these hosts logs the event with this ID.
     Event(Vec<HostRef>, u32),
     /// A limit on the number of lookups with certain outcomes in an interval.
@@ -175,6 +178,7 @@ impl Condition {
             description,
             evaluation,
             about,
+            watches_routine_events: false,
             facts: Facts::default(),
             echoes: Box::new(|_| false),
             has_subject: None,
@@ -218,7 +222,7 @@ impl Condition {
 
     /// Returns `true` if the condition is evaluated from lookups.
     pub fn is_about_lookups(&self) -> bool {
-        matches!(self.evaluation, ConditionEvaluation::Lookup(_) | ConditionEvaluation::Tally(_))
+        matches!(self.evaluation, ConditionEvaluation::Lookup(..) | ConditionEvaluation::Tally(_))
     }
 }
 

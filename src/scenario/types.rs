@@ -119,6 +119,7 @@ impl HostRef {
     }
 
     /// Returns the ID of this host in the world.
+    #[inline]
     pub const fn id(self) -> HostId {
         HostId(self.0)
     }

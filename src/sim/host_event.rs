@@ -74,6 +74,12 @@ pub trait ProtocolEvent: Any + Debug + Send {
     fn moves_roles(&self) -> bool {
         false
     }
+
+    /// Returns `true` if the event reports routine work, such as an answered query, that cannot
+    /// change the value of a condition. Such events are not offered to the conditions' filters.
+    fn is_routine(&self) -> bool {
+        false
+    }
 }
 
 /// The event emitted when a host's disk is wiped, whether or not the host was up.
@@ -141,7 +147,7 @@ impl LogEntry {
 #[derive(Default, Debug)]
 pub struct HostEvents {
     list: Vec<(SimTime, HostId, BufferedEvent)>,
-    stores: Vec<(TypeId, Box<dyn EventStore>)>,
+    stores: Vec<TypedEvents>,
     /// Address lists that protocol-specific events refer to by index.
     pub addresses: Vec<Ipv4Addr>,
 }
@@ -152,18 +158,23 @@ enum BufferedEvent {
     Stored { store: usize, index: usize },
 }
 
+/// The protocol-specific events of one type.
+#[derive(Debug)]
+struct TypedEvents {
+    of: TypeId,
+    /// The number of events in use. Any further ones are dropped by the next [`HostEvents::emit`],
+    /// which unlike [`HostEvents::clear`] knows their type and needs no virtual call.
+    used: usize,
+    events: Box<dyn EventStore>,
+}
+
 trait EventStore: Any + Debug + Send {
     fn at(&self, index: usize) -> &dyn ProtocolEvent;
-    fn clear(&mut self);
 }
 
 impl<T: ProtocolEvent> EventStore for Vec<T> {
     fn at(&self, index: usize) -> &dyn ProtocolEvent {
         &self[index]
-    }
-
-    fn clear(&mut self) {
-        Vec::clear(self);
     }
 }
 
@@ -175,16 +186,20 @@ impl HostEvents {
     /// Appends a protocol-specific event.
     #[inline]
     pub fn emit<T: ProtocolEvent>(&mut self, at: SimTime, host: HostId, event: T) {
-        let store = self.stores.iter().position(|(of, _)| *of == TypeId::of::<T>());
+        let store = self.stores.iter().position(|it| it.of == TypeId::of::<T>());
         let store = store.unwrap_or_else(|| {
-            self.stores.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
+            let events = Box::<Vec<T>>::default();
+            self.stores.push(TypedEvents { of: TypeId::of::<T>(), used: 0, events });
             self.stores.len() - 1
         });
-        let all: &mut dyn Any = &mut *self.stores[store].1;
+        let TypedEvents { used, events, .. } = &mut self.stores[store];
+        let all: &mut dyn Any = &mut **events;
         let all: &mut Vec<T> =
             all.downcast_mut().expect("each store is filed under the ID of its type");
-        self.list.push((at, host, BufferedEvent::Stored { store, index: all.len() }));
+        self.list.push((at, host, BufferedEvent::Stored { store, index: *used }));
+        all.truncate(*used);
         all.push(event);
+        *used += 1;
     }
 
     /// Returns the events in the order in which they were emitted.
@@ -193,13 +208,14 @@ impl HostEvents {
         self.list.iter().map(|&(at, host, ref buffered)| match *buffered {
             BufferedEvent::Plain(kind) => HostEvent { at, host, kind },
             BufferedEvent::Stored { store, index } => {
-                let (of, store) = &self.stores[store];
-                HostEvent { at, host, kind: HostEventKind::Protocol(*of, store.at(index)) }
+                let TypedEvents { of, events, .. } = &self.stores[store];
+                HostEvent { at, host, kind: HostEventKind::Protocol(*of, events.at(index)) }
             }
         })
     }
 
     /// Returns `true` if the buffer holds no events.
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
@@ -209,6 +225,6 @@ impl HostEvents {
     pub fn clear(&mut self) {
         self.list.clear();
         self.addresses.clear();
-        self.stores.iter_mut().for_each(|(_, store)| store.clear());
+        self.stores.iter_mut().for_each(|store| store.used = 0);
     }
 }

@@ -183,7 +183,9 @@ fn representative_lookup(expect: Arc<ExpectPlan>) -> LookupSelector {
     let is_wanted = expect.kind.keyword() != ExpectationKind::Never;
     Box::new(move |ended| {
         let severity = match &expect.condition.evaluation {
-            ConditionEvaluation::Lookup(test) if is_wanted && ended.lookup.answer != ClientDown => {
+            ConditionEvaluation::Lookup(_, test)
+                if is_wanted && ended.lookup.answer != ClientDown =>
+            {
                 (test(ended) == Some(false)).then_some(SimDuration::ZERO)
             }
             ConditionEvaluation::Tally(tally) if is_wanted => {

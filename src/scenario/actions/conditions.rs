@@ -89,7 +89,8 @@ pub(crate) static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
                 false if !host.is_running() => format!("{name} is paused"),
                 false => format!("{program} is not running on {name}"),
             };
-            Some(host_condition(description, hosts, concerns, holds, found).with_fact(question))
+            let condition = host_condition(description, hosts, concerns, holds, found);
+            Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
         },
     ),
 ];

@@ -225,12 +225,7 @@ impl Lookups {
             }
             LookupResult::Right => {
                 self.longest_success = self.longest_success.max(took);
-                let own = self.unresolved.remove(&pair);
-                let others = (lookup.client, 0)..=(lookup.client, u32::MAX);
-                for (_, open) in self.unresolved.range_mut(others) {
-                    open.other_name_resolved_at.get_or_insert(lookup.ended);
-                }
-                match own {
+                match self.resolved(lookup) {
                     Some(open) => (open.since, lookup.ended),
                     None if slow => (lookup.started, lookup.ended),
                     None => return None,
@@ -246,6 +241,19 @@ impl Lookups {
         };
         self.outages.record_duration(until.since(since));
         Some(Outage { since, until, is_over: true })
+    }
+
+    /// Notes a correct answer in the client's open outages, and removes and returns the outage of the
+    /// name that was resolved.
+    fn resolved(&mut self, lookup: &Lookup) -> Option<OpenOutage> {
+        if self.unresolved.is_empty() {
+            return None;
+        }
+        let own = self.unresolved.remove(&(lookup.client, lookup.target));
+        for (_, open) in self.unresolved.range_mut((lookup.client, 0)..=(lookup.client, u32::MAX)) {
+            open.other_name_resolved_at.get_or_insert(lookup.ended);
+        }
+        own
     }
 
     /// Records a lookup that is still in progress at the end of the run, and returns whether it is

@@ -56,7 +56,8 @@ struct Client {
 /// A running total, over all clients, of the time during which their name lookups were failing.
 #[derive(Clone, Debug, Default)]
 pub struct Losses {
-    clients: SortedMap<u32, Client>,
+    /// The clients by host index, up to the last one that has had a slow or failed lookup.
+    clients: Vec<Client>,
     unresolved: SimDuration,
 }
 
@@ -67,11 +68,10 @@ impl Losses {
         let slow = lookup.ended.since(lookup.started) > slow_after;
         match lookup.answer {
             LookupResult::Failed => {
-                let client = self.clients.entry(lookup.client).or_default();
-                client.failing.get_or_insert(lookup.started);
+                self.client_mut(lookup.client).failing.get_or_insert(lookup.started);
             }
             LookupResult::Right | LookupResult::Stale | LookupResult::Wrong => {
-                let client = self.clients.get_mut(&lookup.client);
+                let client = self.clients.get_mut(lookup.client as usize);
                 let failing = client.and_then(|client| client.failing.take());
                 if let Some(since) = failing.or(slow.then_some(lookup.started)) {
                     self.count(lookup.client, since, lookup.ended);
@@ -83,24 +83,29 @@ impl Losses {
 
     /// Records that a client has shut down or crashed, which ends its unresolved time.
     pub fn client_down(&mut self, client: u32, now: SimTime) {
-        if let Some(since) = self.clients.get_mut(&client).and_then(|c| c.failing.take()) {
+        if let Some(since) = self.clients.get_mut(client as usize).and_then(|c| c.failing.take()) {
             self.count(client, since, now);
         }
     }
 
     fn count(&mut self, client: u32, since: SimTime, until: SimTime) {
-        let client = self.clients.entry(client).or_default();
-        self.unresolved += until.since(since.max(client.counted));
-        client.counted = client.counted.max(until);
+        let counted = self.client_mut(client).counted;
+        self.unresolved += until.since(since.max(counted));
+        self.client_mut(client).counted = counted.max(until);
+    }
+
+    fn client_mut(&mut self, client: u32) -> &mut Client {
+        self.clients.resize(self.clients.len().max(client as usize + 1), Client::default());
+        &mut self.clients[client as usize]
     }
 
     /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
     /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
         let open =
-            self.clients.values().filter_map(|it| Some(end.since(it.failing?.max(it.counted))));
+            self.clients.iter().filter_map(|it| Some(end.since(it.failing?.max(it.counted))));
         let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        let is_open = self.clients.values().any(|it| it.failing.is_some());
+        let is_open = self.clients.iter().any(|it| it.failing.is_some());
         [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }

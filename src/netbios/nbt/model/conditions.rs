@@ -373,10 +373,13 @@ fn lookup_condition(
     name: Option<NetbiosName>,
     holds: impl Fn(&CompletedLookup<'_>) -> bool + Send + Sync + 'static,
 ) -> Condition {
-    let evaluation = ConditionEvaluation::Lookup(Box::new(move |ended| {
-        let asked = name.is_none_or(|name| name == ended.name);
-        (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
-    }));
+    let evaluation = ConditionEvaluation::Lookup(
+        hosts.clone(),
+        Box::new(move |ended| {
+            let asked = name.is_none_or(|name| name == ended.name);
+            (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
+        }),
+    );
     Condition::new(description, Vec::new(), evaluation)
 }
 

@@ -47,4 +47,8 @@ pub enum NbtProtocolEvent {
     },
 }
 
-impl ProtocolEvent for NbtProtocolEvent {}
+impl ProtocolEvent for NbtProtocolEvent {
+    fn is_routine(&self) -> bool {
+        matches!(self, Self::LookupStarted(..) | Self::LookupMissed(..) | Self::Resolved { .. })
+    }
+}

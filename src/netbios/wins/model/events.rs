@@ -30,7 +30,15 @@ pub enum WinsProtocolEvent {
     Committed,
 }
 
-impl ProtocolEvent for WinsProtocolEvent {}
+impl ProtocolEvent for WinsProtocolEvent {
+    fn is_routine(&self) -> bool {
+        match self {
+            Self::Observed(seen) => !matches!(seen, Observation::CaughtUp { .. }),
+            Self::Changed(_) | Self::Committed => true,
+            Self::Record { .. } | Self::Up | Self::Down => false,
+        }
+    }
+}
 
 /// Returns the event log entries that WINS can write. If an event ID has different meanings in
 /// different versions, the NT 4.0 meaning is used.

@@ -1,0 +1,66 @@
+//! Finds the expectations or probes that may be interested in an event on a host.
+//!
+//! A scenario may have an expectation for each of its hosts. Offering every event to all of them
+//! would take time in proportion to the square of the number of hosts.
+
+use winstorm_base::SortedMap;
+use winstorm_scenario::HostRef;
+
+/// The maximum number of hosts for which a subscriber is listed individually. A subscriber with more
+/// hosts is offered the events of all hosts, which saves memory and a search per event.
+const LISTED_HOSTS_MAX: usize = 64;
+
+/// The indices of subscribers, by the hosts in which they are interested.
+#[derive(Default)]
+pub(super) struct Subscribers {
+    of_all_hosts: Vec<usize>,
+    by_host: SortedMap<HostRef, Vec<usize>>,
+}
+
+impl Subscribers {
+    /// Subscribes `index` to the events of `hosts`, or to those of all hosts if `hosts` is `None`.
+    pub(super) fn add(&mut self, index: usize, hosts: Option<&[HostRef]>) {
+        let Some(hosts) = hosts.filter(|it| it.len() <= LISTED_HOSTS_MAX) else {
+            return self.of_all_hosts.push(index);
+        };
+        for &host in hosts {
+            let listed = self.by_host.entry(host).or_default();
+            if listed.last() != Some(&index) {
+                listed.push(index);
+            }
+        }
+    }
+
+    /// Returns `true` if there are no subscribers.
+    pub(super) fn is_empty(&self) -> bool {
+        self.of_all_hosts.is_empty() && self.by_host.is_empty()
+    }
+
+    /// Calls `offer` once with each subscriber of `host`, and possibly with other subscribers.
+    #[inline]
+    pub(super) fn for_each(&self, host: HostRef, mut offer: impl FnMut(usize)) {
+        let listed = if self.by_host.is_empty() { None } else { self.by_host.get(&host) };
+        for indices in [&self.of_all_hosts[..], listed.map_or(&[][..], Vec::as_slice)] {
+            for &index in indices {
+                offer(index);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subscriber_of_few_hosts_is_offered_only_their_events() {
+        let mut subscribers = Subscribers::default();
+        subscribers.add(0, None);
+        subscribers.add(1, Some(&Vec::from_iter((0..100).map(HostRef))));
+        subscribers.add(2, Some(&[HostRef(7), HostRef(7)]));
+        subscribers.add(3, Some(&[HostRef(8)]));
+        let mut offered = Vec::new();
+        subscribers.for_each(HostRef(7), |index| offered.push(index));
+        assert_eq!(offered, [0, 1, 2]);
+    }
+}

@@ -1,0 +1,133 @@
+//! The state that is kept for the condition of an expectation during a run.
+
+use super::active_intervals::ActiveIntervals;
+use super::signal::{Mode, Signal, Truth};
+use super::tallies::{CountedLookups, windows_of};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::{ConditionEvaluation, HostRef, PerHostCondition, Tally, View};
+
+/// The way in which a condition is tracked during a run.
+pub(super) enum Tracking {
+    Signal(Signal),
+    /// The condition limits a count of lookups, and is evaluated at the end of the run. The fields
+    /// are the time intervals, the lookups counted in each, and the intervals that are in progress.
+    Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>, ActiveIntervals),
+    /// The condition is evaluated at the end, from the metrics alone.
+    Metric,
+    /// The condition is evaluated at the end of the run, from the observations made in these time
+    /// intervals.
+    Intervals(Vec<(SimTime, SimTime)>),
+}
+
+impl Tracking {
+    /// Returns the times at which the expectation can fail merely because a checked interval begins
+    /// or ends.
+    ///
+    /// For `always` and `never`, these are the starts of the intervals. For `reach` and `goal`,
+    /// they are the ends.
+    pub(super) fn edges(&self) -> Vec<SimTime> {
+        let Tracking::Signal(signal) = self else { return Vec::new() };
+        match (&signal.truth, signal.mode) {
+            (Truth::Pulses(_), _) => Vec::new(),
+            (_, Mode::Always | Mode::Never) => signal.intervals.iter().map(|s| s.0).collect(),
+            (_, Mode::Reach | Mode::Goal { .. }) => signal.intervals.iter().map(|s| s.1).collect(),
+        }
+    }
+
+    /// Creates a tracker that counts lookups in each of the time intervals `intervals`. If `tally`
+    /// specifies a window length, the intervals are divided into windows, and each window is
+    /// counted separately.
+    pub(super) fn tally(tally: &Tally, intervals: &[(SimTime, SimTime)]) -> Tracking {
+        let mut intervals: Vec<_> = match tally.window {
+            Some(window) => intervals.iter().flat_map(|&s| windows_of(s, window)).collect(),
+            None => intervals.to_vec(),
+        };
+        intervals.sort();
+        let counted = vec![CountedLookups::default(); intervals.len()];
+        let active = ActiveIntervals::new(&intervals, SimDuration::ZERO);
+        Tracking::Tally(intervals, counted, active)
+    }
+
+    /// Returns `true` if a goal with this condition must wait for a step to take effect. Without
+    /// the wait, the state left over from before the step could satisfy the goal.
+    ///
+    /// Returns `false` for conditions on log entries, losses and violations, because these can
+    /// occur while the step is still taking effect.
+    pub(super) fn can_hold_before(&self) -> bool {
+        match self {
+            Tracking::Signal(signal) => !signal.silence_counts,
+            Tracking::Tally(..) => true,
+            Tracking::Intervals(_) | Tracking::Metric => false,
+        }
+    }
+
+    /// Restarts the tracking of the condition so that it covers only `interval`. Kinds of tracking
+    /// that always count from the start of the run are unchanged.
+    pub(super) fn restart(&mut self, how: &ConditionEvaluation, interval: (SimTime, SimTime)) {
+        match (&mut *self, how) {
+            (Tracking::Signal(signal), _) => signal.restart(interval),
+            (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
+                *self = Tracking::tally(tally, &[interval])
+            }
+            // Such conditions are observed while the step takes effect, so they count from the
+            // start.
+            _ => {}
+        }
+    }
+
+    /// Returns the number of lookups evaluated.
+    pub(super) fn lookups(&self) -> u64 {
+        match self {
+            Tracking::Signal(signal) => match &signal.truth {
+                Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
+                Truth::Level(_) => 0,
+            },
+            Tracking::Tally(_, tallies, _) => tallies.iter().map(|tally| tally.all).sum(),
+            Tracking::Metric | Tracking::Intervals(_) => 0,
+        }
+    }
+}
+
+/// The current values of a condition that is evaluated per host.
+#[derive(Default)]
+pub(super) struct Members {
+    /// The index of the first host to which the condition applies.
+    first: usize,
+    /// The value on each host from `first` on, or `None` if the condition does not apply to it.
+    values: Vec<Option<bool>>,
+    /// The number of `Some(true)` items in `values`.
+    good: usize,
+}
+
+impl Members {
+    pub(super) fn new(each: &PerHostCondition, view: &View<'_>) -> Members {
+        let indices = || each.hosts.iter().map(|host| host.index());
+        let first = indices().min().unwrap_or(0);
+        let values = vec![None; indices().max().map_or(0, |last| last + 1 - first)];
+        let mut members = Members { first, values, good: 0 };
+        for &host in &each.hosts {
+            let holds = (each.holds)(host, view);
+            members.values[host.index() - first] = Some(holds);
+            members.good += usize::from(holds);
+        }
+        members
+    }
+
+    /// Evaluates the condition again for `host`. Returns `false` if it does not apply to the host.
+    pub(super) fn update(
+        &mut self,
+        host: HostRef,
+        each: &PerHostCondition,
+        view: &View<'_>,
+    ) -> bool {
+        let place = host.index().checked_sub(self.first);
+        let Some(Some(value)) = place.and_then(|it| self.values.get_mut(it)) else { return false };
+        let holds = (each.holds)(host, view);
+        self.good = self.good + usize::from(holds) - usize::from(std::mem::replace(value, holds));
+        true
+    }
+
+    pub(super) fn are_enough(&self, each: &PerHostCondition) -> bool {
+        each.at_least.is_reached(self.good as u64, each.hosts.len() as u64)
+    }
+}
