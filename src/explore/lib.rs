@@ -10,9 +10,9 @@
 //! This crate is internal to winstorm and promises no stability.
 
 mod ablation;
+mod active_intervals;
 mod activity;
 mod caveats;
-mod collectors;
 mod damage;
 mod diagnosis;
 mod driver;
@@ -35,12 +35,14 @@ mod shrink;
 mod signal;
 mod stall;
 mod state;
+mod subscribers;
 mod suspects;
 mod swarm;
 mod sweep;
 mod tallies;
 mod timeline;
 mod tracer;
+mod tracking;
 mod world_builder;
 
 pub use ablation::{AblationResult, EntryDependents, without_each_entry};

@@ -1,7 +1,6 @@
 //! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
 //! never affect the run.
 
-use super::collectors::Collectors;
 use super::driver::Driver;
 use super::evaluator::Evaluator;
 use super::formatting::describe_lookup;
@@ -46,17 +45,13 @@ pub(super) fn oracles(plan: &Arc<Plan>) -> Vec<Box<dyn Oracle>> {
 }
 
 impl RunObservers {
-    pub(super) fn new(
-        plan: Arc<Plan>,
-        occurrences: &[Occurrence],
-        has_spare_core: bool,
-    ) -> RunObservers {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> RunObservers {
         RunObservers {
             oracles: oracles(&plan),
             formatters: Vec::new(),
             investigation: None,
             lanes: LaneRecorder::default(),
-            metrics: RunMetrics::new(plan.clone(), occurrences, has_spare_core),
+            metrics: RunMetrics::new(plan.clone(), occurrences),
             timeline: Timeline::new(plan.clone()),
             probes: Probes::new(plan.clone()),
             evaluator: Evaluator::new(plan.clone(), occurrences),
@@ -70,10 +65,7 @@ impl RunObservers {
         world: &World,
         act: impl FnOnce(&mut Evaluator, &View<'_>) -> T,
     ) -> T {
-        let (oracles, collectors) = (&self.oracles, &mut self.metrics.collectors);
-        // Wait for the worker thread only if a condition queries the collectors.
-        let synced = std::cell::LazyCell::new(move || &Collectors::sync(collectors).all[..]);
-        let collectors = &|| *synced;
+        let (oracles, collectors) = (&self.oracles, &self.metrics.collectors);
         act(&mut self.evaluator, &View { plan: &self.plan, world, oracles, collectors })
     }
 
@@ -97,11 +89,13 @@ impl RunObservers {
             }
             self.metrics.on_event(&host_event, &mut self.timeline);
             self.lanes.on_event(&host_event, &self.plan, world);
-            self.timeline.on_event(&host_event, &self.oracles, world);
+            if !matches!(host_event.kind, HostEventKind::Protocol(..)) {
+                self.timeline.on_event(&host_event, &self.oracles, world);
+            }
             self.for_each_oracle(at, driver, world, |oracle, out| {
                 oracle.on_event(&host_event, world, out)
             });
-            if self.evaluator.is_concerned_by(&host_event.kind) {
+            if self.evaluator.may_be_concerned_by(&host_event.kind) {
                 self.with_evaluator(world, |evaluator, view| evaluator.on_event(&host_event, view));
             }
             self.investigate(world, |it, view| it.on_event(&host_event, view));
@@ -144,6 +138,7 @@ impl RunObservers {
         violations
     }
 
+    #[inline]
     fn for_each_oracle(
         &mut self,
         at: SimTime,
