@@ -469,8 +469,8 @@ impl DiskState {
         self.journal.push_back(DiskOperation { file, change, cost, times: None });
     }
 
-    fn write(&mut self, file: usize, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let end = offset + bytes.len() as u64;
+    fn write(&mut self, file: usize, offset: u64, new: Arc<[u8]>) -> io::Result<()> {
+        let end = offset + new.len() as u64;
         self.check_space(file, end)?;
         self.take_operation()?;
         let image = &mut self.files[file];
@@ -480,10 +480,9 @@ impl DiskState {
             let growth = DiskChange::SetLen { old, new: end, cut: [].into() };
             self.append_to_journal(file, growth, SimDuration::ZERO);
         }
-        let new = bytes.into();
         let old = self.files[file].exchange(offset, &new);
-        self.counters.bytes_written += bytes.len() as u64;
-        let cost = self.write_cost(bytes.len());
+        self.counters.bytes_written += new.len() as u64;
+        let cost = self.write_cost(new.len());
         self.append_to_journal(file, DiskChange::Write { offset, old, new }, cost);
         Ok(())
     }
@@ -638,6 +637,15 @@ impl DiskFile {
         Ok(())
     }
 
+    /// Writes `bytes` at `offset`. A whole page is stored without being copied.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the handle or its lease is invalid, or if the disk is full, has failed or stopped.
+    pub fn write_shared(&self, offset: u64, bytes: &Arc<[u8]>) -> io::Result<()> {
+        self.lock_checked()?.write(self.file, offset, bytes.clone())
+    }
+
     /// Locks the disk after checking that the handle, its lease and the disk are usable.
     fn lock_checked(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let mut state = self.disk.state();
@@ -674,7 +682,7 @@ impl redb::StorageBackend for DiskFile {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.lock_checked()?.write(self.file, offset, data)
+        self.lock_checked()?.write(self.file, offset, data.into())
     }
 }
 

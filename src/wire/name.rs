@@ -153,6 +153,7 @@ impl NetbiosName {
 
 impl ScopeId {
     /// Returns the empty scope.
+    #[inline]
     pub fn none() -> ScopeId {
         ScopeId::default()
     }
@@ -198,6 +199,7 @@ impl ScopeId {
         Ok(ScopeId::from_text(text.into()))
     }
     /// Returns the scope's text, without a leading dot.
+    #[inline]
     pub fn as_bytes(&self) -> &[u8] {
         self.0.as_ref().map_or(&[], |text| &text.0)
     }

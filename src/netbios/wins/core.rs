@@ -84,6 +84,7 @@ pub(super) struct Ctx<'a> {
 }
 
 impl Ctx<'_> {
+    #[inline]
     pub(super) fn observe(&mut self, observation: Observation) {
         self.core.observe(observation, self.out);
     }
@@ -175,6 +176,7 @@ impl Core {
     /// Returns `true` if `record` is stored as active but already counts as released at time
     /// `wall` ([`WinsProfile::expires_on_time`]). Records with a member list expire member by
     /// member instead.
+    #[inline]
     pub fn has_expired(&self, record: &NameRecord, wall: WallTime) -> bool {
         self.profile.expires_on_time
             && !record.kind.has_member_list()
@@ -184,6 +186,7 @@ impl Core {
     }
 
     /// Returns `true` if this server treats `record` as active in a request at time `wall`.
+    #[inline]
     pub fn is_active(&self, record: &NameRecord, wall: WallTime) -> bool {
         record.effective_state(self.own, wall) == RecordState::Active
             && !self.has_expired(record, wall)
@@ -193,7 +196,9 @@ impl Core {
     pub fn put(&mut self, record: NameRecord, out: &mut Outbox<WinsOutput>) {
         let bytes = out.write(|buf| record.encode(buf));
         let (name, kind, state) = (record.name, record.kind, record.state);
-        let members = kind.has_member_list().then(|| record.members.clone());
+        let members_change = kind.has_member_list()
+            && (self.names.get(&name, &record.scope))
+                .is_some_and(|old| !old.addresses().eq(record.addresses()));
         let encode_key = |buf: &mut Vec<u8>| NameRecord::encode_key(&name, &record.scope, buf);
         let key = self.emits_undo.then(|| out.write(encode_key));
         let audited = self.guard.is_some().then(|| record.clone());
@@ -204,9 +209,7 @@ impl Core {
             (None, None) => {}
         }
         self.store(StoreOp::Put { record: bytes }, out);
-        if let (Some(old), Some(members)) = (&old, members)
-            && !old.addresses().eq(members.iter().map(|m| m.address))
-        {
+        if members_change {
             self.observe(Observation::MembersChanged { name }, out);
         }
         let before = old.as_ref().map(|old| old.state);
@@ -265,6 +268,7 @@ impl Core {
 
     /// Returns how many more version IDs can be assigned from the blocks that are already reserved
     /// on disk.
+    #[inline]
     pub fn versions_available(&self) -> u64 {
         self.versions.available()
     }
@@ -367,11 +371,18 @@ impl Core {
 
     /// Reserves another block of version IDs in the store if one is needed. The server calls this
     /// after every input.
+    #[inline]
     pub(crate) fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
         if let Some(upto) = self.versions.next_reservation(self.names.len()) {
             let ticket = self.store(StoreOp::ReserveVersions { upto }, out);
             self.versions.reservation_requested(upto, ticket);
         }
+    }
+
+    /// Returns `true` if [`Core::reserve_versions`] would reserve a block.
+    #[inline]
+    pub(super) fn needs_reservation(&self) -> bool {
+        self.versions.next_reservation(self.names.len()).is_some()
     }
 
     /// Records that the first `ticket` operations submitted to the database have reached the disk.
@@ -394,6 +405,7 @@ impl Core {
 
     /// Submits an operation to the database and returns its ticket, which is the operation's
     /// sequence number.
+    #[inline]
     pub fn store(&mut self, op: StoreOp, out: &mut Outbox<WinsOutput>) -> u64 {
         self.store_ops += 1;
         out.push(WinsOutput::Store(op));
@@ -401,6 +413,7 @@ impl Core {
     }
 
     /// Reports `observation` to the metrics and logs.
+    #[inline]
     pub fn observe(&self, observation: Observation, out: &mut Outbox<WinsOutput>) {
         out.push(WinsOutput::Observe(observation));
     }

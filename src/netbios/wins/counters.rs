@@ -93,6 +93,7 @@ impl OutcomeCounts {
 
 impl Counters {
     /// Counts an answered request. `group` is whether the request was about a group name.
+    #[inline]
     pub(super) fn answered(&mut self, what: RequestKind, group: bool, positive: bool) {
         match (what, positive) {
             (RequestKind::Registration, true) => self.registrations.add(group),

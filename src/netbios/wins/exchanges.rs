@@ -61,8 +61,9 @@ fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
 
 impl Challenges {
     /// Returns whether the same request is already waiting for a challenge.
+    #[inline]
     pub(super) fn is_waiting(&self, request: &NameRequest) -> bool {
-        self.waiting.contains(&waiting_key(request))
+        !self.waiting.is_empty() && self.waiting.contains(&waiting_key(request))
     }
 
     /// Returns the number of challenges in progress, excluding release demands.
@@ -71,6 +72,7 @@ impl Challenges {
     }
 
     /// Returns the earliest deadline.
+    #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         self.by_deadline.first().map(|&(at, _)| at)
     }

@@ -57,6 +57,7 @@ impl WinsServer {
 /// Access lists.
 impl Core {
     /// Returns the policy, unless there is none or `from` is the server's own NetBT client.
+    #[inline]
     fn policy_for(&self, from: SocketAddrV4) -> Option<&Policy> {
         let guard = self.guard.as_ref()?;
         (from != SocketAddrV4::new(self.own.address(), LOOPBACK_PORT)).then_some(&guard.policy)
@@ -74,6 +75,7 @@ impl Core {
     }
 
     /// Returns `true` if `from` may send name queries and node status requests.
+    #[inline]
     pub(crate) fn may_query(&self, from: SocketAddrV4) -> bool {
         self.policy_for(from).is_none_or(|policy| policy.query.contains(*from.ip()))
     }
@@ -117,6 +119,7 @@ impl Ctx<'_> {
 
 /// Record limits.
 impl Core {
+    #[inline]
     fn is_full(&self) -> bool {
         let limit = self.guard.as_ref().and_then(|guard| guard.policy.max_records);
         limit.is_some_and(|limit| self.names.len() >= limit as usize)
@@ -140,6 +143,7 @@ impl Core {
 
     /// Returns `true` if there is no room for `replica`, whose name is new. In that case, also
     /// reports the refusal and arranges for the replica to be pulled again.
+    #[inline]
     pub(super) fn lacks_room_for(
         &mut self,
         replica: &NameRecord,
@@ -270,6 +274,7 @@ impl Core {
 /// Static-only names.
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
+    #[inline]
     pub fn is_static_only(&self, name: &NetbiosName) -> bool {
         let Some(guard) = &self.guard else { return false };
         guard.policy.static_only.iter().any(|listed| {
@@ -282,6 +287,7 @@ impl Core {
 
     /// Returns `true` if `name` can only have a static mapping. In that case, also reports that an
     /// attempt by `from` to claim the name was blocked.
+    #[inline]
     pub(super) fn blocks(
         &self,
         name: NetbiosName,
@@ -299,10 +305,14 @@ impl Core {
     /// a static group record, removes the dynamically registered members from the group.
     ///
     /// This scans the whole table, so it runs only once after the list has gained a name.
+    #[inline]
     pub(super) fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
-        if !self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
-            return;
+        if self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
+            self.purge(out);
         }
+    }
+
+    fn purge(&mut self, out: &mut Outbox<WinsOutput>) {
         self.source = ChangeSource::Maintenance;
         let listed = self.names.unsorted().filter(|record| self.is_static_only(&record.name));
         // A tombstone must stay until the partners have pulled it. Only that of a group resolves.

@@ -32,6 +32,7 @@ impl Members {
     }
 
     /// Returns the members in order.
+    #[inline]
     pub fn as_slice(&self) -> &[Member] {
         match &self.0 {
             Repr::None => &[],
@@ -41,6 +42,7 @@ impl Members {
     }
 
     /// Returns the member with `address`.
+    #[inline]
     pub fn find(&self, address: Ipv4Addr) -> Option<&Member> {
         self.iter().find(|member| member.address == address)
     }
@@ -106,12 +108,14 @@ impl Members {
 
 impl std::ops::Deref for Members {
     type Target = [Member];
+    #[inline]
     fn deref(&self) -> &[Member] {
         self.as_slice()
     }
 }
 
 impl std::ops::DerefMut for Members {
+    #[inline]
     fn deref_mut(&mut self) -> &mut [Member] {
         match &mut self.0 {
             Repr::None => &mut [],

@@ -6,8 +6,9 @@
 //! their result (MS-WINSRA 3.3.5.2).
 //!
 //! Records are stored in numbered slots, and the three indexes hold slot numbers. A record with one
-//! address takes 80 bytes in its slot, or 16 if tables share it, and 40 to 50 bytes in the indexes.
-//! A memory test checks these figures.
+//! address takes 80 bytes in its slot, or 16 if tables share it, and 35 to 45 bytes in the indexes.
+//! A memory test checks these figures. The index of timestamps is built only when a record may have
+//! expired, which never happens in most simulations.
 //!
 //! The indexes always agree with the records, and deleting records never lowers an owner's maximum
 //! version.
@@ -21,7 +22,9 @@ use self::slots::RecordSlots;
 use self::sorted::SortedIndex;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::ops::RangeInclusive;
+use std::sync::OnceLock;
 use winstorm_base::{HashIndex, NameHash, SortedMap, SortedSet, WallTime};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -31,49 +34,60 @@ pub struct NameTable {
     slots: RecordSlots,
     free: Vec<u32>,
     by_name: HashIndex,
-    by_version: SortedIndex<VersionKey>,
     /// The index of records by expiry time. Static records never expire and are not included.
-    by_stamp: SortedIndex<StampKey>,
-    maxima: SortedMap<Owner, VersionId>,
+    by_stamp: OnceLock<SortedIndex<IndexKey>>,
+    /// The earliest expiry time that any record of the table has ever had.
+    earliest_stamp: Option<WallTime>,
+    /// Every known owner, which includes the owners of all records.
+    owners: SortedMap<Owner, OwnerEntry>,
     /// The keys of the records that have a scope, which are rare.
     scoped: SortedSet<(NetbiosName, ScopeId)>,
     /// The slots of the `<1B>` records.
     domain_masters: SortedMap<(NetbiosName, ScopeId), u32>,
-    /// The number of records in each [`RecordState`].
+}
+
+/// What a table knows about one owner.
+#[derive(Clone, Debug, Default)]
+struct OwnerEntry {
+    maximum: VersionId,
+    by_version: SortedIndex<IndexKey>,
+    /// The number of the owner's records in each [`RecordState`].
     by_state: [u32; 3],
 }
 
-/// A 16-byte index key that sorts by owner, version and slot.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct VersionKey {
-    owner: Owner,
-    version: (u32, u32),
+/// A 12-byte index key that sorts by a version or timestamp, and then by slot. The key also serves
+/// as the cursor of [`NameTable::expired`].
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[repr(Rust, packed(4))]
+pub struct IndexKey {
+    value: u64,
     slot: u32,
 }
 
-/// A 12-byte index key that sorts by timestamp and slot. The key also serves as the cursor of
-/// [`NameTable::expired`].
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct StampKey {
-    stamp: (u32, u32),
-    slot: u32,
-}
+impl IndexKey {
+    fn of_version(record: &NameRecord, slot: u32) -> IndexKey {
+        IndexKey { value: record.version.0, slot }
+    }
 
-/// Splits `n` into its high and low 32 bits. The pair sorts in the same order as `n`, but does not
-/// need eight-byte alignment.
-const fn halves(n: u64) -> (u32, u32) {
-    ((n >> 32) as u32, n as u32)
-}
-
-impl VersionKey {
-    fn new(owner: Owner, version: VersionId, slot: u32) -> VersionKey {
-        VersionKey { owner, version: halves(version.0), slot }
+    /// Returns `None` for a record that never expires.
+    fn of_stamp(record: &NameRecord, slot: u32) -> Option<IndexKey> {
+        (record.stamp != WallTime::NEVER).then_some(IndexKey { value: record.stamp.0, slot })
     }
 }
 
-impl StampKey {
-    fn new(stamp: WallTime, slot: u32) -> StampKey {
-        StampKey { stamp: halves(stamp.0), slot }
+impl Ord for IndexKey {
+    /// Compares both fields as one integer, so that a binary search needs no branches.
+    #[inline]
+    fn cmp(&self, other: &IndexKey) -> Ordering {
+        let number = |key: &IndexKey| u128::from(key.value) << 64 | u128::from(key.slot);
+        number(self).cmp(&number(other))
+    }
+}
+
+impl PartialOrd for IndexKey {
+    #[inline]
+    fn partial_cmp(&self, other: &IndexKey) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 
@@ -99,9 +113,14 @@ impl NameTable {
         self.by_name.len()
     }
 
-    /// Returns the number of records in `state`, in constant time.
+    /// Returns the number of records in `state`, without reading the records.
     pub fn count_in(&self, state: RecordState) -> usize {
-        self.by_state[state as usize] as usize
+        self.owners.values().map(|entry| entry.by_state[state as usize] as usize).sum()
+    }
+
+    /// Returns the number of records of `owner` in `state`, without reading the records.
+    pub fn count_of(&self, owner: Owner, state: RecordState) -> usize {
+        self.owners.get(&owner).map_or(0, |entry| entry.by_state[state as usize] as usize)
     }
 
     /// Returns whether the table has no records.
@@ -110,6 +129,7 @@ impl NameTable {
     }
 
     /// Returns the record for `name` in `scope`.
+    #[inline]
     pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<Cow<'_, NameRecord>> {
         Some(self.slots.get(self.slot(name, scope)?))
     }
@@ -141,7 +161,6 @@ impl NameTable {
     /// Stores `record` and returns the record that it replaced. Also raises the owner's maximum
     /// version.
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
-        self.raise_maximum(record.owner, record.version);
         let hash = self.hash(&record.name, &record.scope);
         let found =
             self.by_name.find(hash, |s| self.slots.is_named(s, &record.name, &record.scope));
@@ -156,16 +175,29 @@ impl NameTable {
             }
             slot
         });
-        let new_keys = IndexKeys::of(slot, &record);
-        self.by_state[record.state as usize] += 1;
+        let (owner, version) = (record.owner, IndexKey::of_version(&record, slot));
+        let (state, stamp) = (record.state, IndexKey::of_stamp(&record, slot));
+        self.earliest_stamp = Some(record.stamp.min(self.earliest_stamp.unwrap_or(record.stamp)));
         let old = self.slots.replace(slot, Some(record));
-        if let Some(old) = &old {
-            self.by_state[old.state as usize] -= 1;
+        if let Some(index) = self.by_stamp.get_mut() {
+            index.replace(old.as_ref().and_then(|old| IndexKey::of_stamp(old, slot)), stamp);
         }
-        self.reindex(
-            old.as_ref().map(|old| IndexKeys::of(slot, old)).unwrap_or_default(),
-            new_keys,
-        );
+        let mut entry = self.owners.entry(owner).or_default();
+        let mut old_version = None;
+        match &old {
+            Some(old) if old.owner == owner => {
+                entry.by_state[old.state as usize] -= 1;
+                old_version = Some(IndexKey::of_version(old, slot));
+            }
+            Some(old) => {
+                self.remove_from_owner(old, slot);
+                entry = self.owners.entry(owner).or_default();
+            }
+            None => {}
+        }
+        entry.maximum = entry.maximum.max(VersionId(version.value));
+        entry.by_state[state as usize] += 1;
+        entry.by_version.replace(old_version, Some(version));
         old
     }
 
@@ -175,8 +207,10 @@ impl NameTable {
         let hash = self.hash(name, scope);
         let slot = self.by_name.remove(hash, |slot| self.slots.is_named(slot, name, scope))?;
         let old = self.slots.replace(slot, None).expect("an indexed slot is filled");
-        self.reindex(IndexKeys::of(slot, &old), IndexKeys::default());
-        self.by_state[old.state as usize] -= 1;
+        if let Some(index) = self.by_stamp.get_mut() {
+            index.replace(IndexKey::of_stamp(&old, slot), None);
+        }
+        self.remove_from_owner(&old, slot);
         self.free.push(slot);
         let key = (*name, scope.clone());
         self.scoped.remove(&key);
@@ -187,13 +221,9 @@ impl NameTable {
     /// Returns all records in name order. Each call sorts the whole table, so avoid it on the
     /// request path.
     pub fn iter(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
-        let mut all: Vec<u32> = self.by_name.slots().collect();
-        let key = |slot: u32| {
-            let record = self.slots.unstamped(slot);
-            (&record.name, &record.scope)
-        };
-        all.sort_unstable_by(|&a, &b| key(a).cmp(&key(b)));
-        all.into_iter().map(|slot| self.slots.get(slot))
+        let mut all = Vec::from_iter(self.by_name.slots().map(|it| (self.slots.unstamped(it), it)));
+        all.sort_unstable_by_key(|&(record, _)| (record.name, &record.scope));
+        all.into_iter().map(|(_, slot)| self.slots.get(slot))
     }
 
     /// Returns all records in arbitrary order.
@@ -215,6 +245,7 @@ impl NameTable {
     }
 
     /// Hints that `name` will be looked up soon.
+    #[inline]
     pub fn prefetch(&self, name: &NetbiosName, scope: &ScopeId) {
         self.by_name.prefetch(self.hash(name, scope));
     }
@@ -225,11 +256,31 @@ impl NameTable {
         owner: Owner,
         versions: RangeInclusive<VersionId>,
     ) -> impl DoubleEndedIterator<Item = Cow<'_, NameRecord>> + '_ {
-        let low = VersionKey::new(owner, *versions.start(), 0);
-        let high = VersionKey::new(owner, *versions.end(), u32::MAX);
-        self.by_version.range_slices(low, high).flat_map(|keys| {
+        self.slots_of(owner, versions).map(|slot| self.slots.get(slot))
+    }
+
+    /// Returns the same records as [`NameTable::of_owner`] without copying any. Their timestamps
+    /// may be those of another server.
+    pub(super) fn of_owner_unstamped(
+        &self,
+        owner: Owner,
+        versions: RangeInclusive<VersionId>,
+    ) -> impl Iterator<Item = &NameRecord> {
+        self.slots_of(owner, versions).map(|slot| self.slots.unstamped(slot))
+    }
+
+    fn slots_of(
+        &self,
+        owner: Owner,
+        versions: RangeInclusive<VersionId>,
+    ) -> impl DoubleEndedIterator<Item = u32> {
+        static EMPTY: SortedIndex<IndexKey> = SortedIndex::new();
+        let index = self.owners.get(&owner).map_or(&EMPTY, |entry| &entry.by_version);
+        let low = IndexKey { value: versions.start().0, slot: 0 };
+        let high = IndexKey { value: versions.end().0, slot: u32::MAX };
+        index.range_slices(low, high).flat_map(|keys| {
             keys.iter().for_each(|key| self.slots.prefetch(key.slot));
-            keys.iter().map(|key| self.slots.get(key.slot))
+            keys.iter().map(|key| key.slot)
         })
     }
 
@@ -239,83 +290,134 @@ impl NameTable {
     /// it returned as `after`.
     pub fn expired(
         &self,
-        after: Option<StampKey>,
+        after: Option<IndexKey>,
         wall: WallTime,
-    ) -> impl Iterator<Item = (StampKey, Cow<'_, NameRecord>)> + '_ {
-        let first = StampKey::new(WallTime(0), 0);
-        let first = after.map_or(first, |key| StampKey { slot: key.slot + 1, ..key });
-        let range = self.by_stamp.range(first, StampKey::new(wall, u32::MAX));
+    ) -> impl Iterator<Item = (IndexKey, Cow<'_, NameRecord>)> + '_ {
+        let first = IndexKey { value: 0, slot: 0 };
+        let first = after.map_or(first, |key| IndexKey { slot: key.slot + 1, ..key });
+        let last = IndexKey { value: wall.0, slot: u32::MAX };
+        let index = self.earliest_stamp.filter(|&stamp| stamp <= wall).map(|_| self.stamp_index());
+        let range = index.into_iter().flat_map(move |index| index.range(first, last));
         range.map(|key| (key, self.slots.get(key.slot)))
+    }
+
+    /// Builds the index of timestamps now, so that [`NameTable::expired`] never has to.
+    pub(super) fn index_stamps(&self) {
+        self.stamp_index();
+    }
+
+    fn stamp_index(&self) -> &SortedIndex<IndexKey> {
+        self.by_stamp.get_or_init(|| {
+            let key = |slot| IndexKey::of_stamp(&*self.in_slot(slot)?, slot as u32);
+            let mut keys = Vec::from_iter((0..self.slot_count()).filter_map(key));
+            keys.sort_unstable();
+            let mut index = SortedIndex::new();
+            keys.into_iter().for_each(|key| index.replace(None, Some(key)));
+            index
+        })
     }
 
     /// Returns the highest version seen from `owner`, or zero if the owner is unknown.
     pub fn maximum(&self, owner: Owner) -> VersionId {
-        self.maxima.get(&owner).copied().unwrap_or_default()
+        self.owners.get(&owner).map_or(VersionId::ZERO, |entry| entry.maximum)
     }
 
     /// Raises the highest version seen from `owner` to `version`. An unknown owner is added.
     pub(crate) fn raise_maximum(&mut self, owner: Owner, version: VersionId) {
-        let maximum = self.maxima.entry(owner).or_default();
+        let maximum = &mut self.owners.entry(owner).or_default().maximum;
         *maximum = version.max(*maximum);
     }
 
     /// Sets the highest version seen from `owner`, even to a lower value.
     pub(crate) fn set_maximum(&mut self, owner: Owner, version: VersionId) {
-        self.maxima.insert(owner, version);
+        self.owners.entry(owner).or_default().maximum = version;
     }
 
     /// Sets the highest known version of each owner to the value given in `maxima`, or to zero if
     /// the owner is not listed there. The entry for `own`, this server, is left unchanged.
     pub(crate) fn set_maxima(&mut self, own: Owner, maxima: &[(Owner, VersionId)]) {
-        for (&owner, maximum) in &mut self.maxima {
+        for (&owner, entry) in &mut self.owners {
             if owner != own {
-                *maximum = VersionId::ZERO;
+                entry.maximum = VersionId::ZERO;
             }
         }
-        self.maxima.extend(maxima.iter().copied().filter(|&(owner, _)| owner != own));
+        for &(owner, version) in maxima.iter().filter(|&&(owner, _)| owner != own) {
+            self.set_maximum(owner, version);
+        }
     }
 
     /// Returns the owner-version map: every known owner with its maximum version, in address order.
     pub fn owners(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
-        self.maxima.iter().map(|(&owner, &version)| (owner, version))
+        self.owners.iter().map(|(&owner, entry)| (owner, entry.maximum))
     }
 
     /// Drops an owner from the map, if it has no records left. Returns whether it was dropped.
     pub(crate) fn forget_owner(&mut self, owner: Owner) -> bool {
-        let used = self.of_owner(owner, VersionId::ALL).next().is_some();
-        !used && self.maxima.remove(&owner).is_some()
+        let used = self.owners.get(&owner).is_some_and(|entry| entry.by_state != [0; 3]);
+        !used && self.owners.remove(&owner).is_some()
     }
 
+    #[inline]
     fn hash(&self, name: &NetbiosName, scope: &ScopeId) -> NameHash {
         self.by_name.hash(name.as_bytes(), scope.as_bytes())
     }
 
-    /// Replaces a slot's `old` index entries with the `new` ones.
-    fn reindex(&mut self, old: IndexKeys, new: IndexKeys) {
-        self.by_version.replace(old.version, new.version);
-        self.by_stamp.replace(old.stamp, new.stamp);
-    }
-}
-
-/// The entries of a slot in the sorted indexes. An empty slot has none, and a record that never
-/// expires has no timestamp key.
-#[derive(Default)]
-struct IndexKeys {
-    version: Option<VersionKey>,
-    stamp: Option<StampKey>,
-}
-
-impl IndexKeys {
-    fn of(slot: u32, record: &NameRecord) -> IndexKeys {
-        let stamp = (record.stamp != WallTime::NEVER).then(|| StampKey::new(record.stamp, slot));
-        IndexKeys { version: Some(VersionKey::new(record.owner, record.version, slot)), stamp }
+    /// Removes `old`, which was in `slot`, from the index and the counts of its owner.
+    fn remove_from_owner(&mut self, old: &NameRecord, slot: u32) {
+        let entry = self.owners.get_mut(&old.owner).expect("the owner of a record is known");
+        entry.by_state[old.state as usize] -= 1;
+        entry.by_version.replace(Some(IndexKey::of_version(old, slot)), None);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wins::tests::unique_record;
+    use crate::wins::tests::{host, unique_record};
+    use proptest::prelude::*;
+
+    const STATES: [RecordState; 3] =
+        [RecordState::Active, RecordState::Released, RecordState::Tombstone];
+
+    proptest! {
+        /// The index of timestamps is first needed at a random step, or never.
+        #[test]
+        fn indexes_and_counts_agree_with_a_scan(steps in prop::collection::vec(
+            (0..8u8, 1..3u8, 0..20u64, 0..4usize, 10..60u64, 0..25u64),
+            1..60,
+        )) {
+            let mut table = NameTable::default();
+            for (name, owner, version, state, stamp, wall) in steps {
+                let mut record = unique_record(&format!("PC{name}"), version);
+                (record.owner, record.stamp) = (Owner(host(owner)), WallTime(stamp));
+                match STATES.get(state) {
+                    Some(&state) => table.put(NameRecord { state, ..record }),
+                    None => table.remove(&record.name, &record.scope),
+                };
+                let mut all = Vec::from_iter(table.with_slots());
+                all.sort_by_key(|(slot, record)| (record.stamp, *slot));
+                let due = all.iter().map(|it| it.1.clone()).filter(|it| it.stamp.0 <= wall);
+                prop_assert!(table.expired(None, WallTime(wall)).map(|it| it.1).eq(due));
+                all.sort_by_key(|(slot, record)| (record.version, *slot));
+                for owner in [1, 2].map(|n| Owner(host(n))) {
+                    let owned = all.iter().map(|it| it.1.clone()).filter(|it| it.owner == owner);
+                    prop_assert!(table.of_owner(owner, VersionId::ALL).eq(owned.clone()));
+                    for state in STATES {
+                        let count = owned.clone().filter(|it| it.state == state).count();
+                        prop_assert_eq!(table.count_of(owner, state), count);
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn timestamps_are_not_indexed_until_a_record_may_have_expired() {
+        let mut table = NameTable::default();
+        table.put(NameRecord { stamp: WallTime(10), ..unique_record("PC", 1) });
+        assert!(table.expired(None, WallTime(9)).count() == 0 && table.by_stamp.get().is_none());
+        assert_eq!(table.expired(None, WallTime(10)).count(), 1);
+    }
 
     #[test]
     fn the_index_of_domain_masters_agrees_with_the_table() {

@@ -20,7 +20,7 @@ use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     ENTRIES_MAX, NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
 };
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// Maximum number of addresses in a query response, which is 25. In a `<1C>` response, this
 /// includes the prepended address of the domain's `<1B>` holder (Q140064).
@@ -34,11 +34,9 @@ struct AnswerAddresses {
 }
 
 impl AnswerAddresses {
-    fn new(group: bool) -> AnswerAddresses {
-        // The node type is stored, but always reported as 0 (Q189101).
-        let flags = NbFlags::new(group, NodeType::B);
-        let empty = NbEntry { flags, address: Ipv4Addr::UNSPECIFIED };
-        AnswerAddresses { entries: [empty; ANSWER_MAX], len: 0, flags }
+    fn new() -> AnswerAddresses {
+        let empty = NbEntry { flags: NbFlags(0), address: Ipv4Addr::UNSPECIFIED };
+        AnswerAddresses { entries: [empty; ANSWER_MAX], len: 0, flags: empty.flags }
     }
 
     fn as_slice(&self) -> &[NbEntry] {
@@ -70,14 +68,19 @@ impl WinsServer {
             return;
         }
         let Question { name, scope, .. } = question;
-        let (masters, answer, code) = if self.core.may_query(from) {
-            (self.masters_asked_for(question, now), self.resolve(question, now), Rcode::NameError)
+        let (mut masters, mut answer) = (None, AnswerAddresses::new());
+        let code = if self.core.may_query(from) {
+            if *name == NetbiosName::ALL_DOMAIN_MASTERS {
+                masters = Some(self.master_entries(scope, now));
+            }
+            self.resolve(question, now, &mut answer);
+            Rcode::NameError
         } else {
             let (name, from, reason) = (Some(*name), *from.ip(), Refusal::Query);
             self.core.observe(Observation::Refused { name, from, reason }, out);
-            (Vec::new(), None, Rcode::Refused)
+            Rcode::Refused
         };
-        let entries = answer.as_ref().map_or(&masters[..], AnswerAddresses::as_slice);
+        let entries = masters.as_deref().filter(|_| answer.len == 0).unwrap_or(answer.as_slice());
         let (id, responder) = (packet.id, Responder::Server);
         let bytes = out.write(|buf| match entries {
             [_, ..] => {
@@ -92,36 +95,32 @@ impl WinsServer {
         });
         out.push(WinsOutput::Send { to: from, bytes, after_commit: false });
         let (request, positive) = (RequestKind::Query, !entries.is_empty());
-        let group = answer.is_some_and(|answer| answer.flags.is_group());
-        self.core.counters.answered(request, group, positive);
+        self.core.counters.answered(request, answer.flags.is_group(), positive);
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
     }
 
-    /// Returns the holders of all `<1B>` names in the question's scope if the question is for
-    /// `*<1B>`, and an empty list otherwise.
-    fn masters_asked_for(&mut self, question: &Question, now: Now) -> Vec<NbEntry> {
-        if question.name != NetbiosName::ALL_DOMAIN_MASTERS {
-            return Vec::new();
-        }
+    /// Returns the holders of all `<1B>` names in `scope`, which answer a query for `*<1B>`.
+    fn master_entries(&mut self, scope: &ScopeId, now: Now) -> Vec<NbEntry> {
         let flags = NbFlags::new(false, NodeType::B);
-        let masters = self.domain_masters(&question.scope, now).iter();
+        let masters = self.domain_masters(scope, now).iter();
         // One entry more than fits is enough to mark the response as truncated.
         masters.take(ENTRIES_MAX + 1).map(|&(_, address)| NbEntry { flags, address }).collect()
     }
 
-    fn resolve(&mut self, question: &Question, now: Now) -> Option<AnswerAddresses> {
+    /// Adds the addresses of the name in `question` to `answer`.
+    fn resolve(&mut self, question: &Question, now: Now, answer: &mut AnswerAddresses) {
         if question.name.suffix() == Suffix::LOCAL_MASTER {
-            return None;
+            return;
         }
         let own = self.core.own;
-        let stored = self.core.names.get(&question.name, &question.scope)?;
-        let mut answer = AnswerAddresses::new(stored.kind.is_group());
+        let Some(stored) = &self.core.names.get(&question.name, &question.scope) else { return };
+        // The node type is stored, but always reported as 0 (Q189101).
+        answer.flags = NbFlags::new(stored.kind.is_group(), NodeType::B);
         if stored.kind == NameKind::Group {
-            answer.add(GROUP_ADDRESS);
-            return Some(answer);
+            return answer.add(GROUP_ADDRESS);
         }
-        if !self.core.is_active(&stored, now.wall) {
-            return None;
+        if !self.core.is_active(stored, now.wall) {
+            return;
         }
         match stored.kind {
             NameKind::InternetGroup => {
@@ -130,14 +129,13 @@ impl WinsServer {
                 if let Some(primary) = primary.filter(|_| self.core.profile.prepend_1b) {
                     answer.add(primary);
                 }
-                let list = self.ordered_members(&stored, primary, now);
+                let list = self.ordered_members(stored, primary, now);
                 let rotates = is_1c && self.core.profile.randomize_1c;
                 let start = if rotates { self.rng.below(list.len() as u64) as usize } else { 0 };
                 list.iter().cycle().skip(start).take(list.len()).for_each(|&a| answer.add(a));
             }
             _ => stored.live_members(own, now.wall).for_each(|member| answer.add(member.address)),
         }
-        (answer.len > 0).then_some(answer)
     }
 
     /// Returns the holder of the domain's `<1B>` name, if that name is active.

@@ -4,6 +4,7 @@
 //! takes 80 bytes.
 
 use super::members::Members;
+use std::cmp::Ordering;
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -13,7 +14,7 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS server that assigned a record's version id.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, PartialEq, Eq, Hash)]
 pub struct Owner(pub Ipv4Addr);
 
 /// A value of an owner's global version counter. A newer change has a higher version (MS-WINSRA
@@ -99,6 +100,21 @@ impl Owner {
     }
 }
 
+impl Ord for Owner {
+    /// Compares the addresses as integers, which is faster than comparing their bytes.
+    #[inline]
+    fn cmp(&self, other: &Owner) -> Ordering {
+        self.0.to_bits().cmp(&other.0.to_bits())
+    }
+}
+
+impl PartialOrd for Owner {
+    #[inline]
+    fn partial_cmp(&self, other: &Owner) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 impl VersionId {
     /// The value that precedes the first version.
     pub const ZERO: VersionId = VersionId(0);
@@ -166,6 +182,7 @@ impl NameRecord {
     ///
     /// Such a record behaves as if released: it does not answer queries, is not sent to partners,
     /// and is replaced by any replica (observed on Windows Server 2003).
+    #[inline]
     pub(crate) fn is_empty_group(&self) -> bool {
         self.kind == NameKind::InternetGroup && self.is_active() && self.members.is_empty()
     }
@@ -178,6 +195,7 @@ impl NameRecord {
         self.members.iter().map(|member| member.address)
     }
     /// Returns `true` if a member of the record has `address`.
+    #[inline]
     pub fn has_address(&self, address: Ipv4Addr) -> bool {
         self.members.find(address).is_some()
     }
@@ -186,6 +204,7 @@ impl NameRecord {
     /// Members expire individually only in active internet group and multihomed records, and only
     /// at the server where they registered. Other servers keep treating them as valid, because
     /// refreshes are not replicated. Static members never expire.
+    #[inline]
     pub fn is_live(&self, member: &Member, own: Owner, wall: WallTime) -> bool {
         !self.kind.has_member_list()
             || !self.is_active()
@@ -194,6 +213,7 @@ impl NameRecord {
     }
     /// Returns the state that the server `own` uses when it handles a request at time `wall`. An
     /// active record whose members have all expired counts as released.
+    #[inline]
     pub(crate) fn effective_state(&self, own: Owner, wall: WallTime) -> RecordState {
         let hidden = self.is_active()
             && !self.members.is_empty()

@@ -10,6 +10,7 @@
 
 use super::members::{MEMBERS_MAX, Members};
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_wire::name_service::NodeType;
@@ -42,15 +43,78 @@ impl BinaryFormatError for RecordBytesError {
     }
 }
 
+/// A record in its stored form, split into fields without allocating.
+pub(crate) struct EncodedRecord<'a> {
+    pub(crate) name: NetbiosName,
+    pub(crate) scope: &'a [u8],
+    pub(crate) kind: NameKind,
+    pub(crate) state: RecordState,
+    flags: u8,
+    owner: Owner,
+    version: VersionId,
+    stamp: WallTime,
+    members: &'a [[u8; 16]],
+}
+
+impl<'a> EncodedRecord<'a> {
+    /// Splits `bytes` into fields.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`RecordBytesError`] unless `bytes` holds exactly one well-formed record.
+    #[inline]
+    pub(crate) fn parse(bytes: &'a [u8]) -> Result<EncodedRecord<'a>, RecordBytesError> {
+        let mut reader = ByteReader::<RecordBytesError>::new(bytes);
+        let (name, scope) = read_key(&mut reader)?;
+        let flags = reader.u8()?;
+        let kind = NameKind::from_code(flags);
+        let state = RecordState::from_code(flags >> 2).ok_or(RecordBytesError::BadState)?;
+        let owner = Owner(reader.ipv4()?);
+        let (version, stamp) = (VersionId(reader.u64()?), WallTime(reader.u64()?));
+        let count = reader.u8()?;
+        if usize::from(count) > MEMBERS_MAX {
+            return Err(RecordBytesError::TooManyMembers(count));
+        }
+        let members = reader.take(16 * usize::from(count))?.as_chunks().0;
+        match reader.remaining() {
+            0 => Ok(EncodedRecord {
+                name,
+                scope,
+                kind,
+                state,
+                flags,
+                owner,
+                version,
+                stamp,
+                members,
+            }),
+            left => Err(RecordBytesError::TooLong(left)),
+        }
+    }
+
+    /// Returns the members in stored order.
+    #[inline]
+    pub(crate) fn members(&self) -> impl Iterator<Item = Member> + use<'a> {
+        self.members.iter().map(|&[a, b, c, d, e, f, g, h, stamp @ ..]| Member {
+            address: Ipv4Addr::new(a, b, c, d),
+            owner: Owner(Ipv4Addr::new(e, f, g, h)),
+            stamp: WallTime(u64::from_be_bytes(stamp)),
+        })
+    }
+}
+
 impl NameRecord {
     /// Appends the database key for `name` and `scope` to `buf`.
+    #[inline]
     pub fn encode_key(name: &NetbiosName, scope: &ScopeId, buf: &mut Vec<u8>) {
         // Scopes longer than 237 bytes are refused at registration, and truncated in replicas.
         let scope = scope.as_bytes();
         let length = scope.len().min(255);
         buf.extend_from_slice(name.as_bytes());
         buf.push(length as u8);
-        buf.extend_from_slice(&scope[..length]);
+        if length > 0 {
+            buf.extend_from_slice(&scope[..length]);
+        }
     }
 
     /// Decodes the name and scope at the start of `bytes`.
@@ -59,7 +123,8 @@ impl NameRecord {
     ///
     /// Returns an error if the key is truncated or its scope is malformed.
     pub(crate) fn decode_key(bytes: &[u8]) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
-        read_key(&mut ByteReader::new(bytes))
+        let (name, scope) = read_key(&mut ByteReader::new(bytes))?;
+        Ok((name, decode_scope(scope)?))
     }
 
     /// Returns the length of the key at the start of `bytes`, or `None` if the key is truncated.
@@ -72,16 +137,21 @@ impl NameRecord {
     pub fn encode(&self, buf: &mut Vec<u8>) {
         NameRecord::encode_key(&self.name, &self.scope, buf);
         let fixed = u8::from(self.is_static()) << 4;
-        buf.push(self.kind.code() | self.state.code() << 2 | fixed | self.node_type.bits() << 5);
-        buf.extend_from_slice(&self.owner.0.octets());
-        buf.extend_from_slice(&self.version.0.to_be_bytes());
-        buf.extend_from_slice(&self.stamp.0.to_be_bytes());
         let members = &self.members[..self.members.len().min(MEMBERS_MAX)];
-        buf.push(members.len() as u8);
+        // Appending whole arrays needs fewer capacity checks than appending each field.
+        let mut head = [0; 22];
+        head[0] = self.kind.code() | self.state.code() << 2 | fixed | self.node_type.bits() << 5;
+        head[1..5].copy_from_slice(&self.owner.0.octets());
+        head[5..13].copy_from_slice(&self.version.0.to_be_bytes());
+        head[13..21].copy_from_slice(&self.stamp.0.to_be_bytes());
+        head[21] = members.len() as u8;
+        buf.extend_from_slice(&head);
         for member in members {
-            buf.extend_from_slice(&member.address.octets());
-            buf.extend_from_slice(&member.owner.0.octets());
-            buf.extend_from_slice(&member.stamp.0.to_be_bytes());
+            let mut bytes = [0; 16];
+            bytes[..4].copy_from_slice(&member.address.octets());
+            bytes[4..8].copy_from_slice(&member.owner.0.octets());
+            bytes[8..].copy_from_slice(&member.stamp.0.to_be_bytes());
+            buf.extend_from_slice(&bytes);
         }
     }
 
@@ -91,44 +161,32 @@ impl NameRecord {
     ///
     /// Returns a [`RecordBytesError`] unless `bytes` holds exactly one well-formed record.
     pub fn decode(bytes: &[u8]) -> Result<NameRecord, RecordBytesError> {
-        let mut reader = ByteReader::<RecordBytesError>::new(bytes);
-        let (name, scope) = read_key(&mut reader)?;
-        let flags = reader.u8()?;
-        let mut record = NameRecord {
+        let encoded = EncodedRecord::parse(bytes)?;
+        let EncodedRecord { name, scope, kind, state, flags, owner, version, stamp, .. } = encoded;
+        Ok(NameRecord {
             name,
-            scope,
-            kind: NameKind::from_code(flags),
-            state: RecordState::from_code(flags >> 2).ok_or(RecordBytesError::BadState)?,
+            scope: decode_scope(scope)?,
+            kind,
+            state,
             origin: if flags & 0x10 != 0 { Origin::Static } else { Origin::Dynamic },
             node_type: NodeType::from_bits((flags >> 5) & 3),
-            owner: Owner(reader.ipv4()?),
-            version: VersionId(reader.u64()?),
-            stamp: WallTime(reader.u64()?),
-            members: Members::none(),
-        };
-        let count = reader.u8()?;
-        if usize::from(count) > MEMBERS_MAX {
-            return Err(RecordBytesError::TooManyMembers(count));
-        }
-        for _ in 0..count {
-            record.members.push(Member {
-                address: reader.ipv4()?,
-                owner: Owner(reader.ipv4()?),
-                stamp: WallTime(reader.u64()?),
-            });
-        }
-        match reader.remaining() {
-            0 => Ok(record),
-            left => Err(RecordBytesError::TooLong(left)),
-        }
+            owner,
+            version,
+            stamp,
+            members: Members::from_iter(encoded.members()),
+        })
     }
 }
 
-fn read_key(
-    reader: &mut ByteReader<'_, RecordBytesError>,
-) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
+#[inline]
+fn read_key<'a>(
+    reader: &mut ByteReader<'a, RecordBytesError>,
+) -> Result<(NetbiosName, &'a [u8]), RecordBytesError> {
     let name = NetbiosName::from_bytes(reader.array()?);
     let scope_length = usize::from(reader.u8()?);
-    let scope = ScopeId::replicated(reader.take(scope_length)?);
-    Ok((name, scope.map_err(|_| RecordBytesError::BadScope)?))
+    Ok((name, reader.take(scope_length)?))
+}
+
+fn decode_scope(text: &[u8]) -> Result<ScopeId, RecordBytesError> {
+    ScopeId::replicated(text).map_err(|_| RecordBytesError::BadScope)
 }

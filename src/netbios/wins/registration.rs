@@ -189,14 +189,19 @@ impl Ctx<'_> {
             Decision::Challenge => return Some(request),
             Decision::Acknowledge => self.answer(&request, Rcode::Ok),
             Decision::Refuse => self.answer(&request, Rcode::Active),
-            _ => self.apply_registration(&request, decision),
+            _ => self.apply_registration(&request, decision, stored.map(Cow::into_owned)),
         }
         None
     }
 
     /// Stores the result of `decision` and responds. Postpones the request if it needs a version
-    /// and none is available.
-    fn apply_registration(&mut self, request: &NameRequest, decision: Decision) {
+    /// and none is available. `stored` is the current record of the name.
+    fn apply_registration(
+        &mut self,
+        request: &NameRequest,
+        decision: Decision,
+        stored: Option<NameRecord>,
+    ) {
         let version = match decision {
             Decision::Restamp => None,
             _ => match self.core.assign_version(request.name, self.out) {
@@ -204,7 +209,6 @@ impl Ctx<'_> {
                 version => version,
             },
         };
-        let stored = self.core.names.get(&request.name, &request.scope).map(Cow::into_owned);
         let changed_address = stored.as_ref().is_some_and(|stored| {
             stored.owner == self.core.own && !stored.has_address(request.address)
         });
@@ -343,7 +347,10 @@ impl Ctx<'_> {
             {
                 self.answer(request, Rcode::Refused)
             }
-            ChallengeOutcome::Free => self.apply_registration(request, Decision::Insert),
+            ChallengeOutcome::Free => {
+                let stored = self.core.names.get(&request.name, &request.scope);
+                self.apply_registration(request, Decision::Insert, stored.map(Cow::into_owned));
+            }
             ChallengeOutcome::Changed => self.answer(request, Rcode::Active),
             ChallengeOutcome::Held { addresses } => {
                 let joins = self.core.profile.challenge_joins

@@ -14,7 +14,7 @@
 
 use super::core::{Core, Ctx};
 use super::io::{Observation, WinsEvent};
-use super::names::StampKey;
+use super::names::IndexKey;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
 use std::collections::VecDeque;
 use winstorm_base::{Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
@@ -46,7 +46,7 @@ struct Pass {
     /// The expired owned records still to be processed, in ascending version order.
     own: VecDeque<VersionId>,
     /// The last entry of the time stamp index that the replica scan has visited.
-    cursor: Option<StampKey>,
+    cursor: Option<IndexKey>,
     next_chunk: SimTime,
     released: u32,
     tombstoned: u32,

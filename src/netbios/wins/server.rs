@@ -68,6 +68,9 @@ pub struct WinsServer {
     /// The code page in which imported LMHOSTS files are read.
     pub code_page: CodePage,
     running: bool,
+    /// The result of [`WinsServer::find_background_deadline`], which is asked for after every
+    /// packet but changes rarely.
+    background_deadline: Option<SimTime>,
 }
 
 impl WinsServer {
@@ -89,6 +92,7 @@ impl WinsServer {
             rng,
             code_page: CodePage::DEFAULT,
             running: false,
+            background_deadline: None,
         }
     }
 
@@ -185,6 +189,10 @@ impl WinsServer {
         self.core.start_store();
         self.core.count_stored_records();
         self.core.purge_static_only(out);
+        if self.core.schedule.is_some() {
+            // A real server must not keep its clients waiting when the first record expires.
+            self.core.names.index_stamps();
+        }
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         ctx.resume_schedule();
         self.scavenger.start(ctx);
@@ -383,6 +391,26 @@ impl WinsServer {
         self.scavenger.reschedule(&self.core, now);
     }
 
+    /// Returns `false` if [`WinsServer::run_deferred_work`] has nothing to do.
+    fn has_deferred_work(&self) -> bool {
+        let core = &self.core;
+        core.needs_reservation()
+            || !self.statics.is_empty()
+            || !core.postponed.is_empty()
+            || !core.challenges_wanted.is_empty()
+            || !core.demands_wanted.is_empty()
+            || self.replication.has_deferred_work(core)
+    }
+
+    /// Returns the earliest deadline of scavenging, backups and replication.
+    fn find_background_deadline(&self) -> Option<SimTime> {
+        earliest(&[
+            self.scavenger.next_deadline(),
+            self.backups.next_deadline(),
+            self.replication.next_deadline(),
+        ])
+    }
+
     /// Runs the work that the server's components queued for each other, and reserves more versions
     /// if necessary.
     fn run_deferred_work(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
@@ -392,6 +420,7 @@ impl WinsServer {
         self.begin_wanted(now, out);
         self.replication.after_input(&mut Ctx { core: &mut self.core, now, out });
         self.core.reserve_versions(out);
+        self.background_deadline = self.find_background_deadline();
     }
 }
 
@@ -407,6 +436,14 @@ impl Machine for WinsServer {
             // The policy may have been replaced since the last input.
             self.core.purge_static_only(out);
         }
+        // These inputs affect scavenging, backups and replication only through deferred work.
+        let is_routine = matches!(
+            input,
+            WinsInput::Datagram { .. }
+                | WinsInput::Decoded { .. }
+                | WinsInput::Overflow { .. }
+                | WinsInput::Durable { .. }
+        );
         let replication = &mut self.replication;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match input {
@@ -435,7 +472,7 @@ impl Machine for WinsServer {
                 self.reconfigure(profile, partners, now, out)
             }
         }
-        if self.running {
+        if self.running && (!is_routine || self.has_deferred_work()) {
             self.run_deferred_work(now, out);
         }
     }
@@ -455,15 +492,12 @@ impl Machine for WinsServer {
         self.run_deferred_work(now, out);
     }
 
+    #[inline]
     fn next_deadline(&self) -> Option<SimTime> {
         if !self.running {
             return None;
         }
-        earliest(&[
-            self.challenges.next_deadline(),
-            self.scavenger.next_deadline(),
-            self.backups.next_deadline(),
-            self.replication.next_deadline(),
-        ])
+        debug_assert_eq!(self.background_deadline, self.find_background_deadline());
+        earliest(&[self.challenges.next_deadline(), self.background_deadline])
     }
 }

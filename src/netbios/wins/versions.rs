@@ -44,6 +44,7 @@ impl VersionCounter {
 
     /// Assigns the next version ID. Returns `None` if all the versions reserved on disk have been
     /// used.
+    #[inline]
     pub(crate) fn assign(&mut self) -> Option<VersionId> {
         if self.last >= self.durable_reserve {
             return None;
@@ -53,6 +54,7 @@ impl VersionCounter {
     }
 
     /// Returns the number of versions that can be assigned now.
+    #[inline]
     pub(super) fn available(&self) -> u64 {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
@@ -64,6 +66,7 @@ impl VersionCounter {
     /// in the database. A commit can be slow in a large database, because after a large pull it
     /// writes every page. A larger block lets the server keep answering clients during such a
     /// commit.
+    #[inline]
     pub(crate) fn next_reservation(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
         let due = self.pending_reserve.is_none() && self.available() <= block / 2;

@@ -58,13 +58,20 @@ pub struct Convergence {
     /// The time resolution of the chart. Changes that are closer together than this are drawn as
     /// one point.
     grain: SimDuration,
-    /// The time at which each WINS server assigned each version ID. The times are stored in blocks
-    /// of `VERSIONS_PER_ROW` consecutive versions. The map's key is the server's address and the
-    /// block number.
-    assigned: SortedMap<(u32, u64), Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
-    /// The distribution of replication lag for each pair of servers. The key is the address of the
-    /// record's owner and the index of the receiving server.
-    lag: SortedMap<(Ipv4Addr, usize), Distribution>,
+    /// The time at which each WINS server assigned each version ID, in rows of `VERSIONS_PER_ROW`
+    /// consecutive versions.
+    assigned: Vec<Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
+    /// The index in `assigned` of each row, by the server's address and the row number.
+    rows: SortedMap<(u32, u64), usize>,
+    /// The distribution of replication lag for each pair of servers.
+    lag: Vec<Distribution>,
+    /// The index in `lag` of each pair, by the address of the record's owner and the index of the
+    /// receiving server.
+    pairs: SortedMap<(u32, usize), usize>,
+    /// The entries of `rows` and `pairs` that the latest replica used. A pull brings many
+    /// consecutive versions of one owner. Entries are never removed or changed.
+    latest_row: Option<((u32, u64), usize)>,
+    latest_pair: Option<((u32, usize), usize)>,
     lag_all: Distribution,
     /// Whether the databases of the servers that have started currently differ.
     disagree: bool,
@@ -110,20 +117,40 @@ impl Convergence {
 
     /// Records that `owner` has assigned a new version ID to a record.
     pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let row = self.assigned.entry((owner.to_bits(), version / VERSIONS_PER_ROW));
-        row.or_insert_with(|| Box::new([SimTime::MAX; _]))[(version % VERSIONS_PER_ROW) as usize] =
-            now;
+        let row = self.rows.entry((owner.to_bits(), version / VERSIONS_PER_ROW));
+        let row = *row.or_insert_with(|| {
+            self.assigned.push(Box::new([SimTime::MAX; _]));
+            self.assigned.len() - 1
+        });
+        self.assigned[row][(version % VERSIONS_PER_ROW) as usize] = now;
     }
 
     /// Records the replication lag of a record version, which is the time from its assignment by
     /// `owner` until `now`.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let row = self.assigned.get(&(owner.to_bits(), version / VERSIONS_PER_ROW));
-        let at = row.map(|row| row[(version % VERSIONS_PER_ROW) as usize]);
+        let key = (owner.to_bits(), version / VERSIONS_PER_ROW);
+        if self.latest_row.is_none_or(|(latest, _)| latest != key) {
+            self.latest_row = self.rows.get(&key).map(|&row| (key, row));
+        }
+        let at =
+            self.latest_row.map(|it| self.assigned[it.1][(version % VERSIONS_PER_ROW) as usize]);
         // A version that was not assigned in this run, such as an imported one, has no lag.
         let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
-        self.lag.entry((owner, server)).or_default().record_duration(now.since(at));
+        self.lag_between(owner, server).record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));
+    }
+
+    fn lag_between(&mut self, owner: Ipv4Addr, server: usize) -> &mut Distribution {
+        let key = (owner.to_bits(), server);
+        let index = match self.latest_pair {
+            Some((latest, index)) if latest == key => index,
+            _ => *self.pairs.entry(key).or_insert_with(|| {
+                self.lag.push(Distribution::default());
+                self.lag.len() - 1
+            }),
+        };
+        self.latest_pair = Some((key, index));
+        &mut self.lag[index]
     }
 
     /// Records the lag so far of the `versions` of `owner` that `server` lacks at the `end` of the
@@ -138,23 +165,30 @@ impl Convergence {
         let key = |version: &u64| (owner.to_bits(), version / VERSIONS_PER_ROW);
         let record =
             if is_stalled { Distribution::record_open } else { Distribution::record_pending };
-        for (&(_, row), times) in self.assigned.range(key(versions.start())..=key(versions.end())) {
-            for (version, &at) in (row * VERSIONS_PER_ROW..).zip(times.iter()) {
-                if at != SimTime::MAX && versions.contains(&version) {
-                    record(self.lag.entry((owner, server)).or_default(), end.since(at));
-                    record(&mut self.lag_all, end.since(at));
-                }
-            }
+        let mut times = Vec::new();
+        for (&(_, row), &index) in self.rows.range(key(versions.start())..=key(versions.end())) {
+            let first = row * VERSIONS_PER_ROW;
+            let last = (versions.end() - first).min(VERSIONS_PER_ROW - 1);
+            let places = versions.start().saturating_sub(first)..=last;
+            times.extend(places.map(|place| self.assigned[index][place as usize]));
+        }
+        for at in times.into_iter().filter(|&at| at != SimTime::MAX) {
+            record(self.lag_between(owner, server), end.since(at));
+            record(&mut self.lag_all, end.since(at));
         }
     }
 
     /// Returns `true` if the given servers (all, if the list is empty) are up and their databases
     /// agree.
     pub fn agree(&self, servers: &[usize]) -> bool {
-        let chosen = |&(i, _): &(usize, &ServerView)| servers.is_empty() || servers.contains(&i);
-        let mut views = self.servers.iter().enumerate().filter(chosen).map(|(_, view)| view);
-        let first = views.next();
-        first.is_none_or(|f| f.up && views.all(|v| v.up && v.fingerprint == f.fingerprint))
+        let Some(first) = self.servers.get(servers.first().map_or(0, |&it| it)) else {
+            return true;
+        };
+        let agrees = |view: &ServerView| view.up && view.fingerprint == first.fingerprint;
+        match servers {
+            [] => self.servers.iter().all(agrees),
+            _ => servers.iter().all(|&server| agrees(&self.servers[server])),
+        }
     }
 
     /// Returns the earliest time at or after `from` at which all servers were up and agreed, if
@@ -216,9 +250,9 @@ impl Convergence {
             }
             out.steps("names-known", &view.name, "names", points);
         }
-        for (&(owner, server), lag) in &self.lag {
-            let line = format!("{} to {}", name_of(owner), self.servers[server].name);
-            out.histograms.extend(lag.histogram("replication-lag", &line));
+        for (&(owner, server), &index) in &self.pairs {
+            let line = format!("{} to {}", name_of(owner.into()), self.servers[server].name);
+            out.histograms.extend(self.lag[index].histogram("replication-lag", &line));
         }
     }
 
@@ -259,6 +293,25 @@ mod tests {
 
     fn at(secs: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(secs)
+    }
+
+    #[test]
+    fn lag_is_recorded_for_the_right_version_and_pair() {
+        let mut c = Convergence::new(vec!["a".into(), "b".into()], SimDuration::from_secs(1));
+        let [a, b] = [1, 2].map(|n| Ipv4Addr::new(10, 0, 0, n));
+        c.replica_applied(1, a, 1, at(0));
+        for version in 1..300 {
+            c.version_assigned(a, version, at(version));
+            c.version_assigned(b, version, at(2 * version));
+        }
+        c.replica_applied(1, a, 1, at(1000));
+        c.replica_applied(1, a, 200, at(1000));
+        c.replica_applied(0, b, 200, at(1000));
+        c.replicas_missing(0, (b, 250..=u64::MAX), false, at(1000));
+        let summary =
+            |lag: &Distribution| lag.summary().map(|(n, it)| (n, it[0].round(), it[4].round()));
+        let all = Vec::from_iter(c.lag.iter().filter_map(summary));
+        assert_eq!(all, [(2, 800.0, 999.0), (51, 402.0, 600.0)]);
     }
 
     #[test]

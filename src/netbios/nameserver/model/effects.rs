@@ -23,15 +23,6 @@ pub(super) struct SimulatedEffects<'a, 'd> {
     /// The WINS service, if it runs at this address. A fault can move a cluster's address away from
     /// a running server, whose effects are then dropped.
     pub(super) wins: Option<&'a mut WinsPart>,
-    pub(super) after: FollowUps,
-}
-
-/// The actions to perform after the state machines have returned.
-#[derive(Default)]
-pub(super) struct FollowUps {
-    /// Inputs to pass to the WINS server after it returns. Each reports the result of a request
-    /// that completed immediately, such as a refused connection attempt.
-    pub(super) inputs: Vec<WinsInput<'static>>,
     /// Whether NetBT has finished releasing its names.
     pub(super) stopped: bool,
 }
@@ -117,7 +108,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                 let entry = LogEntry { name: Some(name), peer: Some(from), is_rare: true, ..entry };
                 self.cx.emit(HostEventKind::Logged(entry));
             }
-            NbtOutput::Stopped => self.after.stopped = self.extra_address.is_none(),
+            NbtOutput::Stopped => self.stopped = self.extra_address.is_none(),
         }
     }
 
@@ -164,7 +155,7 @@ impl Effects for SimulatedEffects<'_, '_> {
         };
         match self.cx.connect(local, to) {
             Some(opened) => drop(wins.outgoing.insert(stream, opened)),
-            None => self.after.inputs.push(WinsInput::StreamRefused { stream }),
+            None => wins.follow_ups.push(WinsInput::StreamRefused { stream }),
         }
     }
 
@@ -174,7 +165,7 @@ impl Effects for SimulatedEffects<'_, '_> {
         if !self.cx.stream_send(tcp, bytes) {
             // The peer has gone or accepts no more data, so treat the stream as closed.
             wins.outgoing.remove(&stream);
-            self.after.inputs.push(WinsInput::StreamClosed { stream });
+            wins.follow_ups.push(WinsInput::StreamClosed { stream });
         }
     }
 
@@ -187,9 +178,9 @@ impl Effects for SimulatedEffects<'_, '_> {
     }
 
     fn backup(&mut self, reason: BackupReason) {
-        if reason != BackupReason::AtStop {
+        if let Some(wins) = self.wins.as_mut().filter(|_| reason != BackupReason::AtStop) {
             // Backups take no simulated time.
-            self.after.inputs.push(WinsInput::BackupDone { ok: true });
+            wins.follow_ups.push(WinsInput::BackupDone { ok: true });
         }
     }
 

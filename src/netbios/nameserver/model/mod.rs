@@ -150,19 +150,16 @@ impl NetbiosNameService {
             }
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
-        let mut fx = SimulatedEffects { cx, extra_address, wins, after: Default::default() };
+        let mut fx = SimulatedEffects { cx, extra_address, wins, stopped: false };
         input(host, now, &mut fx);
-        let after = fx.after;
-        if !after.inputs.is_empty() {
-            after.inputs.into_iter().for_each(|input| self.handle_wins(input, cx));
-        }
+        let stopped = fx.stopped;
         if has_wins {
             self.after_wins(cx);
         }
-        if after.stopped && cx.host_state() == HostState::ShuttingDown {
+        if stopped && cx.host_state() == HostState::ShuttingDown {
             self.stop_wins(cx);
             cx.stopped();
-        } else if after.stopped {
+        } else if stopped {
             self.on_netbt_stopped(cx);
         }
     }

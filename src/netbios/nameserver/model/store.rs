@@ -42,6 +42,7 @@ impl SimulatedStore {
     }
 
     /// Adds a change to the next commit. The change's bytes are in `out`.
+    #[inline]
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         match self {
             SimulatedStore::Table(table) => table.apply(op),
@@ -50,6 +51,7 @@ impl SimulatedStore {
     }
 
     /// Records a [`WinsOutput::Undo`]. A file-backed store ignores it.
+    #[inline]
     pub fn note_undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         if let SimulatedStore::Table(table) = self {
             table.note_undo(op, out);

@@ -13,6 +13,7 @@ use crate::wins::{
 };
 use redb::StorageBackend;
 use std::collections::VecDeque;
+use std::sync::Arc;
 use winstorm_base::{Outbox, SortedMap};
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
@@ -25,6 +26,8 @@ const MARKS: u64 = 4;
 /// The number of recently rewritten names that the store remembers. A remembered name that changes
 /// again before the commit is counted only once in the estimate of disk writes.
 const REWRITTEN_MAX: usize = 16;
+/// The largest capacity, in operations, of an undo log that is kept for reuse.
+const UNDO_KEPT: usize = 4096;
 
 /// A lightweight model of a WINS database, which stores the name table in memory instead of in a
 /// real file. The contents persist while the service is stopped.
@@ -44,6 +47,8 @@ pub struct TableStore {
     rewritten: VecDeque<[u8; 16]>,
     /// The undo operations of each commit that is not yet known to be durable.
     in_flight: Vec<Outbox<StoreOp>>,
+    /// An empty undo log that is kept for reuse.
+    spare: Outbox<StoreOp>,
     commits: u64,
     file: Option<DiskFile>,
 }
@@ -123,10 +128,16 @@ impl TableStore {
     }
 
     /// Records a [`WinsOutput::Store`].
+    #[inline]
     pub fn apply(&mut self, op: &StoreOp) {
-        self.records -= u64::from(matches!(op, StoreOp::Delete { .. }));
-        let undo = self.apply_metadata(op);
-        self.undo.items.extend(undo);
+        match op {
+            StoreOp::Put { .. } => {}
+            StoreOp::Delete { .. } => self.records -= 1,
+            _ => {
+                let undo = self.apply_metadata(op);
+                self.undo.items.extend(undo);
+            }
+        }
     }
 
     /// Records a [`WinsOutput::Undo`], whose bytes are in `out`.
@@ -167,19 +178,25 @@ impl TableStore {
         }
         let (read, written) = shape.page_io(self.changed);
         file.charge_page_io(read, written - (MARKS - 1))?;
-        let mut page = [0; PAGE_BYTES];
-        page[..8].copy_from_slice(&(self.commits + 1).to_be_bytes());
-        (1..MARKS).try_for_each(|mark| file.write(mark * PAGE_BYTES as u64, &page))?;
+        let mut page: Arc<[u8]> = Arc::new([0; PAGE_BYTES]);
+        Arc::make_mut(&mut page)[..8].copy_from_slice(&(self.commits + 1).to_be_bytes());
+        (1..MARKS).try_for_each(|mark| file.write_shared(mark * PAGE_BYTES as u64, &page))?;
         // The header is smaller than a page.
         file.write(0, &page[..8])?;
         (self.commits, self.changed) = (self.commits + 1, 0);
         self.rewritten.clear();
-        self.in_flight.push(std::mem::take(&mut self.undo));
+        self.in_flight.push(std::mem::replace(&mut self.undo, std::mem::take(&mut self.spare)));
         Ok(file.sync_data()?)
     }
 
     /// Records that the disk has completed every commit so far.
     pub fn durable(&mut self) {
+        // Reuse the buffer, unless a large pull has inflated it.
+        if let Some(mut spare) = self.in_flight.pop().filter(|it| it.items.capacity() <= UNDO_KEPT)
+        {
+            spare.clear();
+            self.spare = spare;
+        }
         self.in_flight.clear();
     }
 

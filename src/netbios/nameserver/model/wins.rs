@@ -64,6 +64,9 @@ pub(super) struct WinsPart {
     /// Maps a client to the local address that received its last request. Only clients that used an
     /// adapter other than the first have an entry.
     reply_adapters: SortedMap<SocketAddrV4, Ipv4Addr>,
+    /// Inputs to pass to the server after it returns. Each reports the result of a request that
+    /// completed immediately, such as a refused connection attempt.
+    pub(super) follow_ups: Vec<WinsInput<'static>>,
     /// Tracks changes to the fingerprint by which observers compare the databases of servers.
     pub(super) fingerprint: FingerprintTracker,
     /// The names whose records may have changed, each with whether the record is new.
@@ -87,6 +90,7 @@ impl WinsPart {
             timer_phase: TimerPhase::ZERO,
             outgoing: SortedMap::new(),
             reply_adapters: SortedMap::new(),
+            follow_ups: Vec::new(),
             fingerprint: FingerprintTracker::default(),
             touched: Vec::new(),
             last_was_state_change: false,
@@ -95,12 +99,14 @@ impl WinsPart {
         })
     }
 
+    #[inline]
     pub(super) fn next_deadline(&self) -> SimTime {
         self.written_at.min(self.commit_at).min(self.start_at)
     }
 
     /// Returns whether the server receives packets sent to the host's address `at`. `first` is the
     /// address of the first adapter.
+    #[inline]
     pub(super) fn listens_at(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
         self.place.is_some() || at == first || !self.profile.serves_first_adapter
     }
@@ -108,6 +114,7 @@ impl WinsPart {
     /// Records that the client `from` sent a request to the local address `to`, so that the
     /// response can be sent from the same address. Nothing needs to be stored if `to` is `first`,
     /// the address of the first adapter.
+    #[inline]
     pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
         if to != first && self.place.is_none() {
             self.reply_adapters.insert(from, to);
@@ -117,7 +124,11 @@ impl WinsPart {
     }
 
     /// Returns the adapter from which a response to `to` is sent.
+    #[inline]
     pub(super) fn reply_adapter(&self, to: SocketAddrV4, cx: &HostContext<'_>) -> Adapter {
+        if self.reply_adapters.is_empty() {
+            return cx.adapter();
+        }
         let asked =
             self.reply_adapters.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
         let asked = asked.and_then(|&asked| cx.adapters().find(|(.., own)| *own == asked));
@@ -152,6 +163,7 @@ impl WinsPart {
 
     /// Notes the name of each record that `observation` reports as changed, and writes logged
     /// events to the host's event log.
+    #[inline]
     pub(super) fn observed(&mut self, observation: &Observation, cx: &mut HostContext<'_>) {
         let is_state_change = matches!(observation, Observation::State { .. });
         let follows_state_change =
@@ -214,19 +226,27 @@ impl WinsPart {
 /// Database handling.
 impl NetbiosNameService {
     /// Returns the WINS service, for callers that run only on a host that has one.
+    #[inline]
     fn part(&mut self) -> &mut WinsPart {
         self.wins.as_mut().expect("WINS is installed on this host")
     }
 
-    /// Reports the records that the server has just changed, and schedules a commit.
+    /// Passes pending results to the server, reports the records that it has just changed, and
+    /// schedules a commit.
     pub(super) fn after_wins(&mut self, cx: &mut HostContext<'_>) {
+        if !self.part().follow_ups.is_empty() {
+            for input in std::mem::take(&mut self.part().follow_ups) {
+                self.handle_wins(input, cx);
+            }
+        }
         let part = self.part();
         if let Some(difference) = part.fingerprint.take_difference() {
             cx.emit_event(WinsProtocolEvent::Changed(difference));
         }
-        for (name, is_new) in part.touched.drain(..) {
+        for &(name, is_new) in &part.touched {
             cx.emit_event(WinsProtocolEvent::Record { name, is_new });
         }
+        part.touched.clear();
         self.commit_soon(cx);
     }
 

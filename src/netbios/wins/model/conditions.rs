@@ -51,7 +51,8 @@ pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
             }
             let who = describe_servers(&builder.describer(), &servers);
             let description = format!("the databases of {who} have the same active records");
-            let place = |server: &HostRef| builder.plan.wins_servers().position(|s| s == *server);
+            let all = Vec::from_iter(builder.plan.wins_servers());
+            let place = |server: &HostRef| all.binary_search(server).ok();
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
                 Some(view.seen::<WinsCollector>()?.convergence.agree(&places))

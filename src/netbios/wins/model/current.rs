@@ -3,7 +3,7 @@
 
 use super::plan::{ClusteredWins, WinsPlanExt};
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::wins::{NameRecord, RecordState, WinsServer};
+use crate::wins::{Owner, RecordState, WinsServer};
 use std::net::Ipv4Addr;
 use winstorm_scenario::{HostRef, HostView, WorldPlan};
 use winstorm_sim::cpu::NAME_CHANGES;
@@ -52,11 +52,11 @@ pub(super) fn record_count(
     owner: Option<Ipv4Addr>,
     state: Option<RecordState>,
 ) -> u64 {
-    let fits = |record: &NameRecord| {
-        owner.is_none_or(|owner| record.owner.address() == owner)
-            && state.is_none_or(|state| record.state == state)
-    };
-    wins.core().names.unsorted().filter(|record| fits(record)).count() as u64
+    let names = &wins.core().names;
+    let count =
+        |state| owner.map_or_else(|| names.count_in(state), |it| names.count_of(Owner(it), state));
+    let states = [RecordState::Active, RecordState::Released, RecordState::Tombstone];
+    state.map_or_else(|| states.map(count).iter().sum(), count) as u64
 }
 
 /// Returns the number of requests to change a name record that are queued for the host's processor.

@@ -1,10 +1,12 @@
 //! The events that a simulated WINS service emits to collectors, and fingerprints of its database.
 
+use crate::wins::record_bytes::EncodedRecord;
 use crate::wins::{
     NameKind, NameRecord, NameTable, Observation, RecordState, StoreOp, WinsEvent, WinsOutput,
     WinsVersion,
 };
-use winstorm_base::{Outbox, SortedMap, hash_bytes};
+use std::net::Ipv4Addr;
+use winstorm_base::{Digest, Outbox, SortedMap};
 use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
@@ -71,10 +73,25 @@ impl RecordView {
 
     /// Returns `record` as a client would see it.
     pub(super) fn of(record: &NameRecord) -> RecordView {
-        match record.state {
-            RecordState::Released => RecordView::Released(fingerprint(record)),
+        let (name, scope) = (&record.name, record.scope.as_bytes());
+        RecordView::new(record.state, fingerprint(name, scope, record.kind, record.addresses()))
+    }
+
+    /// Returns the record with the stored form `bytes` as a client would see it.
+    fn of_encoded(bytes: &[u8]) -> RecordView {
+        let record = EncodedRecord::parse(bytes).expect("the server has encoded the record");
+        let addresses = record.members().map(|member| member.address);
+        RecordView::new(
+            record.state,
+            fingerprint(&record.name, record.scope, record.kind, addresses),
+        )
+    }
+
+    fn new(state: RecordState, fingerprint: u64) -> RecordView {
+        match state {
+            RecordState::Released => RecordView::Released(fingerprint),
             RecordState::Tombstone => RecordView::Gone,
-            RecordState::Active => RecordView::Active(fingerprint(record)),
+            RecordState::Active => RecordView::Active(fingerprint),
         }
     }
 }
@@ -126,10 +143,7 @@ impl FingerprintTracker {
     /// operation and then with the [`WinsOutput::Store`] operation.
     pub(crate) fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         let view = match *op {
-            StoreOp::Put { record } => {
-                let record = NameRecord::decode(out.bytes(record));
-                record.map_or(RecordView::Gone, |record| RecordView::of(&record))
-            }
+            StoreOp::Put { record } => RecordView::of_encoded(out.bytes(record)),
             StoreOp::Delete { .. } => RecordView::Gone,
             _ => return,
         };
@@ -149,6 +163,7 @@ impl FingerprintTracker {
 
     /// Returns the change in the database's fingerprint since the last call, or `None` if there was
     /// no change.
+    #[inline]
     pub(crate) fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
         let difference = std::mem::take(&mut self.difference);
         (difference != DatabaseFingerprint::default()).then_some(difference)
@@ -157,18 +172,32 @@ impl FingerprintTracker {
 
 /// Hashes the name, scope, kind and addresses of a record, mixing them well enough that the XOR
 /// over many records distinguishes databases.
-fn fingerprint(record: &NameRecord) -> u64 {
-    // Combine members regardless of order, which differs between servers (Q167365).
-    let addresses = match record.kind {
-        NameKind::Group => 0,
-        _ => record.addresses().fold(0u64, |sum, a| sum.wrapping_add(hash_bytes(&a.octets()))),
-    };
-    let mut bytes = [0u8; 40];
-    bytes[..16].copy_from_slice(record.name.as_bytes());
-    bytes[16..24].copy_from_slice(&hash_bytes(record.scope.as_bytes()).to_le_bytes());
-    bytes[24..32].copy_from_slice(&(record.kind as u64).to_le_bytes());
-    bytes[32..].copy_from_slice(&addresses.to_le_bytes());
-    hash_bytes(&bytes)
+#[inline]
+fn fingerprint(
+    name: &NetbiosName,
+    scope: &[u8],
+    kind: NameKind,
+    addresses: impl Iterator<Item = Ipv4Addr>,
+) -> u64 {
+    let name = u128::from_le_bytes(*name.as_bytes());
+    let mut digest = Digest::default();
+    digest.fold(name as u64);
+    digest.fold((name >> 64) as u64);
+    digest.fold(kind as u64);
+    if !scope.is_empty() {
+        digest.fold_bytes(scope);
+    }
+    if kind != NameKind::Group {
+        let with_address = |address: Ipv4Addr| {
+            let mut digest = digest;
+            digest.fold(address.to_bits().into());
+            digest.value()
+        };
+        // Combine members regardless of order, which differs between servers (Q167365).
+        let sum = addresses.map(with_address).fold(0, u64::wrapping_add);
+        digest.fold(sum);
+    }
+    digest.value()
 }
 
 #[cfg(test)]
@@ -181,6 +210,18 @@ mod tests {
         record.members[0].address = host(n);
         let RecordView::Active(print) = RecordView::of(&record) else { panic!("{record:?}") };
         print
+    }
+
+    #[test]
+    fn a_record_and_its_stored_form_have_the_same_view() {
+        let mut record = unique_record("A", 1);
+        record.scope = winstorm_wire::ScopeId::new(b"lab").expect("a valid scope");
+        record.members.push(crate::wins::Member { address: host(9), ..record.members[0] });
+        for state in [RecordState::Active, RecordState::Released, RecordState::Tombstone] {
+            let (record, mut bytes) = (NameRecord { state, ..record.clone() }, Vec::new());
+            record.encode(&mut bytes);
+            assert_eq!(RecordView::of_encoded(&bytes), RecordView::of(&record));
+        }
     }
 
     #[test]

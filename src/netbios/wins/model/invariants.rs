@@ -72,18 +72,21 @@ fn has_strict_server(plan: &Plan) -> bool {
 
 /// Returns the server whose database is erased by this event, if any. The invariant checkers then
 /// discard what they have recorded about that server.
+#[inline]
 fn wiped(host_event: &HostEvent<'_>, plan: &Plan) -> Option<Owner> {
     host_event.kind.protocol_event::<DiskWiped>()?;
     let server = plan.server_on(HostRef(host_event.host.0))?;
     plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
 }
 
-/// Returns the record for `name` if it is active, dynamic, and unique or multihomed.
+/// Returns `true` if `record` is active, dynamic, and unique or multihomed.
+fn is_registration(record: &NameRecord) -> bool {
+    record.is_active() && record.kind.has_single_holder() && !record.is_static()
+}
+
+/// Returns the record for `name` if it is a registration; see [`is_registration`].
 fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
-    let record = core.names.get(name, &ScopeId::none());
-    record.filter(|record| {
-        record.is_active() && record.kind.has_single_holder() && !record.is_static()
-    })
+    core.names.get(name, &ScopeId::none()).filter(|record| is_registration(record))
 }
 
 /// A checker that tracks the highest version each server has assigned, and when.
@@ -142,9 +145,12 @@ impl InvariantChecker for GrantChecker {
                     .insert(name, Grant { client: host, address, at });
             }
         }
-        let (Some(event), Some(wins)) = (what.protocol_event(), run.world.host(host).wins()) else {
+        let Some(event @ (WinsProtocolEvent::Record { .. } | WinsProtocolEvent::Up)) =
+            what.protocol_event()
+        else {
             return;
         };
+        let Some(wins) = run.world.host(host).wins() else { return };
         let grants = self.0.entry(wins.core().own).or_default();
         let is_gone = |name: &_, grant: &mut Grant| !resolves_to(wins.core(), name, grant.address);
         match *event {
@@ -177,13 +183,14 @@ struct HolderChecker(SortedMap<HostId, SortedMap<NetbiosName, NameRecord>>);
 
 impl InvariantChecker for HolderChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
-        let wins = run.world.host(host_event.host).wins();
-        let (Some(event), Some(wins)) = (host_event.kind.protocol_event(), wins) else { return };
-        let (core, records) = (wins.core(), self.0.entry(host_event.host).or_default());
+        let Some(event) = host_event.kind.protocol_event() else { return };
+        let core = || Some(run.world.host(host_event.host).wins()?.core());
         let (name, rule) = match *event {
             WinsProtocolEvent::Up => {
-                let all = core.names.iter().filter_map(|record| registered(core, &record.name));
-                *records = all.map(|record| (record.name, record.into_owned())).collect();
+                let Some(core) = core() else { return };
+                let all = core.names.iter().filter(|it| it.scope.is_none() && is_registration(it));
+                let records = all.map(|record| (record.name, record.into_owned())).collect();
+                self.0.insert(host_event.host, records);
                 return;
             }
             WinsProtocolEvent::Record { name, .. } => (name, None),
@@ -195,7 +202,11 @@ impl InvariantChecker for HolderChecker {
                     (name, Some(HELD_NAME_ACTIVE))
                 }
                 // NT 3.5x lets the replica win and sends the holder a release demand (Q136571).
-                Observation::ReplicaApplied { .. } if core.profile.replica_beats_own => return,
+                Observation::ReplicaApplied { .. }
+                    if core().is_some_and(|it| it.profile.replica_beats_own) =>
+                {
+                    return;
+                }
                 Observation::Answered { name, .. } | Observation::ReplicaApplied { name, .. } => {
                     (name, Some(HOLDER_KEEPS_NAME))
                 }
@@ -205,8 +216,12 @@ impl InvariantChecker for HolderChecker {
             | WinsProtocolEvent::Changed(_)
             | WinsProtocolEvent::Committed => return,
         };
+        let Some(core) = core() else { return };
+        let records = self.0.entry(host_event.host).or_default();
         let before = match registered(core, &name) {
-            Some(record) => records.insert(name, record.into_owned()),
+            // No holder can have lost the name if the record keeps all its addresses.
+            Some(now) => (records.insert(name, now.as_ref().clone()))
+                .filter(|before| !before.addresses().all(|address| now.has_address(address))),
             None => records.remove(&name),
         };
         if let (Some(rule), Some(before)) = (rule, before)

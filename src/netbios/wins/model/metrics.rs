@@ -135,8 +135,8 @@ impl ServerIndex {
 
     /// Returns the index of the server that `host` can run, or `None` if the host cannot run one.
     ///
-    /// This method is called for every event. It searches a short list of server hosts, because a
-    /// table indexed by host would cause a cache miss for each client event.
+    /// The method searches a short list of server hosts, because a table indexed by host would
+    /// cause a cache miss for each client event.
     #[inline]
     pub(super) fn get(&self, host: HostRef) -> Option<u32> {
         self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)
@@ -170,29 +170,30 @@ pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
 impl Collector for WinsCollector {
     fn on_event(&mut self, host_event: &HostEvent<'_>) -> Option<String> {
         let &HostEvent { at, host, kind: ref what } = host_event;
-        let s = self.places.get(HostRef(host.0))? as usize;
+        // Most events are irrelevant, so their kind is tested before their host.
+        let server = || self.places.get(HostRef(host.0)).map(|index| index as usize);
         if let Some(event) = what.protocol_event() {
-            self.on_protocol_event(s, event, at);
+            return match *event {
+                WinsProtocolEvent::Record { .. }
+                | WinsProtocolEvent::Observed(Observation::State { .. }) => None,
+                _ => self.on_protocol_event(server()?, event, at),
+            };
         } else if let Some(found) = what.protocol_event() {
-            self.on_finding(s, found, at);
+            return self.on_finding(server()?, found, at);
         } else if let Some(&NameKnown(name, known)) = what.protocol_event() {
             self.lost.set_known(name, known, at);
         } else if let HostEventKind::Logged(_) = what {
-            self.servers[s].counts.add(&SERVER_EVENTS, 1);
+            self.servers[server()?].counts.add(&SERVER_EVENTS, 1);
         } else if let HostEventKind::QueueFull = what {
-            self.servers[s].counts.add(&QUEUE_DROPPED, 1);
+            self.servers[server()?].counts.add(&QUEUE_DROPPED, 1);
         }
-        self.timeline_entry(s, what, at)
+        None
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
         out.under(Heading::NAMES).push(self.lost.metric(end));
         self.convergence.metrics(end, out.under(Heading::NAMES));
-        let name_of = |owner: Ipv4Addr| {
-            let server = self.servers.iter().find(|it| it.address == owner);
-            server.map_or_else(|| owner.to_string(), |server| server.name.clone())
-        };
-        self.convergence.charts(end, &name_of, out);
+        self.convergence.charts(end, &|owner| name_at(&self.servers, owner), out);
         out.under(Heading::SERVERS).extend(self.counts.metrics(&[]));
         out.warnings.extend(self.warnings());
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
@@ -208,48 +209,45 @@ impl Collector for WinsCollector {
     }
 }
 
+/// Returns the name of the server at `address`, or the address if there is none.
+fn name_at(servers: &[MeasuredServer], address: Ipv4Addr) -> String {
+    let server = servers.iter().find(|it| it.address == address);
+    server.map_or_else(|| address.to_string(), |server| server.name.clone())
+}
+
 impl WinsCollector {
-    /// Returns the timeline entry, if any, for an event of server `s` that has been counted.
-    fn timeline_entry(
+    /// Counts an event of server `s`, and returns its timeline entry, if any.
+    fn on_protocol_event(
         &mut self,
         s: usize,
-        what: &HostEventKind<'_>,
+        event: &WinsProtocolEvent,
         at: SimTime,
     ) -> Option<String> {
-        let name_of = |address: Ipv4Addr| {
-            let server = self.servers.iter().find(|it| it.address == address);
-            server.map_or_else(|| address.to_string(), |server| server.name.clone())
-        };
-        let event = what.protocol_event().filter(|_| self.servers.len() > 1);
-        let entry = event.and_then(|event| self.timeline.on_event(s, event, at, name_of));
-        let is_change =
-            matches!(event, Some(WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Down))
-                || matches!(what.protocol_event(), Some(ServerFinding::Opened(_)));
-        if is_change {
-            self.timeline.on_change(s, self.convergence.agree(&[]), at, name_of)
-        } else {
-            entry
-        }
-    }
-
-    fn on_protocol_event(&mut self, s: usize, event: &WinsProtocolEvent, at: SimTime) {
         match *event {
             // The oracle reports which records the server starts with.
             WinsProtocolEvent::Up => self.servers[s].started = at,
-            WinsProtocolEvent::Down => self.convergence.set_running(s, false, at),
+            WinsProtocolEvent::Down => {
+                self.convergence.set_running(s, false, at);
+                self.timeline.on_stop();
+                return self.database_changed(s, at);
+            }
             WinsProtocolEvent::Record { .. } => {}
             WinsProtocolEvent::Changed(by) => {
-                self.convergence.record_changed(s, by.hash, by.active, at)
+                self.convergence.record_changed(s, by.hash, by.active, at);
+                return self.database_changed(s, at);
             }
-            WinsProtocolEvent::Observed(ref seen) => self.observed(s, seen, at),
+            WinsProtocolEvent::Observed(ref seen) => return self.observed(s, seen, at),
             WinsProtocolEvent::Committed => self.servers[s].counts.add(&COMMITS, 1),
         }
+        None
     }
 
-    fn on_finding(&mut self, s: usize, found: &ServerFinding, at: SimTime) {
+    /// Counts a finding about server `s`, and returns its timeline entry, if any.
+    fn on_finding(&mut self, s: usize, found: &ServerFinding, at: SimTime) -> Option<String> {
         match *found {
             ServerFinding::Opened(all) => {
-                self.convergence.server_started(s, all.hash, all.active, at)
+                self.convergence.server_started(s, all.hash, all.active, at);
+                return self.database_changed(s, at);
             }
             ServerFinding::Paused => self.convergence.set_running(s, false, at),
             ServerFinding::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
@@ -258,6 +256,24 @@ impl WinsCollector {
                 self.convergence.replicas_missing(s, (owner.0, versions.clone()), is_stalled, at)
             }
         }
+        None
+    }
+
+    /// Returns the timeline entry, if any, for a change in the database of server `s`.
+    fn database_changed(&mut self, s: usize, at: SimTime) -> Option<String> {
+        if self.servers.len() < 2 {
+            return None;
+        }
+        let name_of = |address| name_at(&self.servers, address);
+        self.timeline.on_change(s, self.convergence.agree(&[]), at, name_of)
+    }
+
+    /// Returns the timeline entry, if any, for an observation about a pull by server `s`.
+    fn pull_ended(&mut self, s: usize, seen: &Observation, at: SimTime) -> Option<String> {
+        if self.servers.len() < 2 {
+            return None;
+        }
+        self.timeline.on_pull(s, seen, at, |address| name_at(&self.servers, address))
     }
 
     /// Returns warnings that explain why running servers kept clients waiting.
@@ -294,14 +310,16 @@ impl WinsCollector {
         }))
     }
 
-    fn observed(&mut self, s: usize, seen: &Observation, at: SimTime) {
+    fn observed(&mut self, s: usize, seen: &Observation, at: SimTime) -> Option<String> {
         let MeasuredServer { counts: own, started, waited_for_versions, had_burst, .. } =
             &mut self.servers[s];
         let all = &mut self.counts;
         match *seen {
             Observation::Answered { positive, request, .. } => {
                 all.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
-                own.add(&REFRESHES, u64::from(request == RequestKind::Refresh));
+                if request == RequestKind::Refresh {
+                    own.add(&REFRESHES, 1);
+                }
             }
             Observation::Dropped { .. } => all.add(&DROPPED, 1),
             Observation::NoVersion { .. } if at > *started + STARTUP_GRACE => {
@@ -318,6 +336,10 @@ impl WinsCollector {
             Observation::Pulled { records, .. } => {
                 own.add(&PULLS, 1);
                 own.add(&RECORDS_PULLED, records.into());
+                return self.pull_ended(s, seen, at);
+            }
+            Observation::PullFailed { .. } | Observation::PullBlocked { .. } => {
+                return self.pull_ended(s, seen, at);
             }
             Observation::VersionAssigned { owner, version, .. } => {
                 own.add(&VERSIONS, 1);
@@ -328,6 +350,7 @@ impl WinsCollector {
             }
             _ => {}
         }
+        None
     }
 
     /// Adds a sample to the queue chart of server `s`. The chart holds each value until the next

@@ -10,21 +10,24 @@ use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::wins::{NameKind, Observation, Owner, RecordState, VersionId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::cpu::NAME_CHANGES;
 use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
+use winstorm_wire::NetbiosName;
 
 struct WinsOracle {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     places: ServerIndex,
+    /// Whether each server belongs to a cluster.
+    is_clustered: Vec<bool>,
     /// The last reported queue length of each server.
     waiting: Vec<f64>,
-    /// The index of the server whose queue length was most recently sampled while handling the
-    /// current event, if any.
-    seen: Option<u32>,
+    /// The host whose server's queue length was most recently sampled while handling the current
+    /// event, if any.
+    seen: Option<HostRef>,
     /// The highest version that each server has of each owner, by server index. It is recorded
     /// during the run, because the database of a stopped server cannot be inspected.
     known: SortedMap<(u32, Owner), VersionId>,
@@ -36,6 +39,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let places = ServerIndex::of(plan, &servers)?;
     Some(Box::new(WinsOracle {
         plan: plan.clone(),
+        is_clustered: servers.iter().map(|&it| plan.wins_cluster(it).is_some()).collect(),
         servers,
         places,
         waiting,
@@ -47,52 +51,31 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
 impl Oracle for WinsOracle {
     fn on_event(&mut self, host_event: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let host = HostRef(host_event.host.0);
-        let Some(place) = self.places.get(host) else { return };
-        if let HostEventKind::Down(how) = host_event.kind {
-            if how != StopKind::ShutDown {
-                out.note(host, how.description().into());
+        match (&host_event.kind, host_event.kind.protocol_event()) {
+            (_, Some(WinsProtocolEvent::Up)) => self.on_start(host, world, out),
+            (_, Some(WinsProtocolEvent::Down)) => {
+                // Another node may have taken over the server before this node noticed.
+                let Some(place) = self.places.get(host) else { return };
+                self.report_running_instance(place, world, out);
             }
-            self.settled(host_event.at, Some(host), world, out);
-        }
-        if matches!(host_event.kind, HostEventKind::Paused(_))
-            && world.host(host.id()).wins().is_some()
-        {
-            report(host, ServerFinding::Paused, out);
-            self.report_running_instance(place, world, out);
-        }
-        if let Some(&WinsProtocolEvent::Observed(Observation::CaughtUp { owner, version })) =
-            host_event.kind.protocol_event()
-        {
-            self.known.insert((place, owner), version);
-        }
-        match host_event.kind.protocol_event() {
-            Some(WinsProtocolEvent::Up) => {
-                opened(host, world, out);
-                let Some(wins) = world.host(host.id()).wins() else { return };
-                for owner in self.servers.iter().map(|it| Owner(self.plan.server_address(*it))) {
-                    self.known.insert((place, owner), wins.core().names.maximum(owner));
+            (_, Some(WinsProtocolEvent::Observed(seen))) => {
+                // Sample once per event, because the world already reflects the whole event.
+                if self.seen != Some(host)
+                    || matches!(seen, Observation::CaughtUp { .. } | Observation::Conflict { .. })
+                {
+                    self.observed(host, seen, world, out);
                 }
             }
-            // Another node may have taken over the server before this node noticed.
-            Some(WinsProtocolEvent::Down) => self.report_running_instance(place, world, out),
-            Some(&WinsProtocolEvent::Observed(Observation::Conflict { name, incoming, kept })) => {
-                let record = world.host(host.id()).wins().and_then(|wins| record_of(wins, name));
-                // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
-                // so such conflicts are routine.
-                if record.is_none_or(|record| record.kind != NameKind::Group) {
-                    let (of, kept) = (incoming.0, if kept { "is kept" } else { "is replaced" });
-                    out.note(
-                        host,
-                        format!(
-                            "{name}: a replica owned by {of} conflicts with the \
-                                            stored record, which {kept}"
-                        ),
-                    );
+            (&HostEventKind::Down(how), _) if self.places.get(host).is_some() => {
+                if how != StopKind::ShutDown {
+                    out.note(host, how.description().into());
                 }
+                self.settled(host_event.at, Some(host), world, out);
             }
-            // Sample once per event, because the world already reflects the whole event.
-            Some(WinsProtocolEvent::Observed(_)) if self.seen.replace(place) != Some(place) => {
-                self.sample_queue(place as usize, world, out)
+            (HostEventKind::Paused(_), _) if world.host(host.id()).wins().is_some() => {
+                let Some(place) = self.places.get(host) else { return };
+                report(host, ServerFinding::Paused, out);
+                self.report_running_instance(place, world, out);
             }
             _ => {}
         }
@@ -118,13 +101,14 @@ impl Oracle for WinsOracle {
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
+        let senders = self.senders();
         for (place, server) in (0..).zip(&self.servers) {
             let hosts = self.plan.server_hosts(server).iter();
             let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
             let longest = hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max();
             report(*server, ServerFinding::LongestQueue(longest.unwrap_or(0) as u64), out);
-            for source in self.sources_of(*server) {
-                self.report_missing(place, source, world, out);
+            for source in sources_of(place as usize, &senders) {
+                self.report_missing(place, self.servers[source], world, out);
             }
         }
         Vec::new()
@@ -155,6 +139,42 @@ impl Oracle for WinsOracle {
 }
 
 impl WinsOracle {
+    /// Reports the database of the server that has started on `host`, unless the server has already
+    /// stopped again.
+    fn on_start(&mut self, host: HostRef, world: &World, out: &mut dyn OracleSink) {
+        let (Some(place), Some(wins)) = (self.places.get(host), world.host(host.id()).wins())
+        else {
+            return;
+        };
+        let names = &wins.core().names;
+        report(host, ServerFinding::Opened(DatabaseFingerprint::of(names)), out);
+        for owner in self.servers.iter().map(|it| Owner(self.plan.server_address(*it))) {
+            self.known.insert((place, owner), names.maximum(owner));
+        }
+    }
+
+    fn observed(
+        &mut self,
+        host: HostRef,
+        seen: &Observation,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) {
+        let Some(place) = self.places.get(host) else { return };
+        match *seen {
+            Observation::CaughtUp { owner, version } => {
+                _ = self.known.insert((place, owner), version)
+            }
+            Observation::Conflict { name, incoming, kept } => {
+                return note_conflict(host, name, incoming, kept, world, out);
+            }
+            _ => {}
+        }
+        if self.seen.replace(host) != Some(host) {
+            self.sample_queue(place as usize, world, out);
+        }
+    }
+
     /// Reports the database of the server `place`, if a host that is not paused runs the server.
     fn report_running_instance(&self, place: u32, world: &World, out: &mut dyn OracleSink) {
         let server = self.servers[place as usize];
@@ -185,33 +205,66 @@ impl WinsOracle {
 
     fn sample_queue(&mut self, place: usize, world: &World, out: &mut dyn OracleSink) {
         let server = self.servers[place];
-        let now = queue_length(world.host(current_host(server, &self.plan, world)));
+        let host = match self.is_clustered[place] {
+            true => current_host(server, &self.plan, world),
+            false => server.id(),
+        };
+        let now = queue_length(world.host(host));
         if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
             report(server, ServerFinding::Waiting(now), out);
         }
     }
 
-    /// Returns the servers whose records reach `server`, directly or through other partners.
-    fn sources_of(&self, server: HostRef) -> SortedSet<HostRef> {
-        let plan = &self.plan;
-        let (mut found, mut next) = (SortedSet::from([server]), vec![server]);
-        while let Some(to) = next.pop() {
-            let sends = |from: &HostRef| {
-                plan.wins_of(to).is_some_and(|wins| wins.pulls_from(*from))
-                    || plan.wins_of(*from).is_some_and(|wins| wins.pushes_to(to))
-            };
-            let more: Vec<HostRef> = self.servers.iter().copied().filter(sends).collect();
-            next.extend(more.into_iter().filter(|from| found.insert(*from)));
+    /// Returns for each server the indexes of the servers that it pulls from or that notify it.
+    fn senders(&self) -> Vec<Vec<usize>> {
+        let index_of = |server: HostRef| self.servers.binary_search(&server).ok();
+        let mut senders = vec![Vec::new(); self.servers.len()];
+        for (index, &server) in self.servers.iter().enumerate() {
+            let wins = self.plan.wins_of(server).expect("a server has a configuration");
+            senders[index].extend(wins.pull_from.iter().filter_map(|it| index_of(it.host)));
+            for to in wins.push_to.iter().filter_map(|it| index_of(it.host)) {
+                senders[to].push(index);
+            }
         }
-        found.remove(&server);
-        found
+        senders
     }
 }
 
-/// Reports the database of the server on `host`, unless the server has already stopped again.
-fn opened(host: HostRef, world: &World, out: &mut dyn OracleSink) {
-    if let Some(wins) = world.host(host.id()).wins() {
-        report(host, ServerFinding::Opened(DatabaseFingerprint::of(&wins.core().names)), out);
+/// Returns the servers whose records reach `server`, directly or through other partners. Servers
+/// are given by their index, and `senders` comes from [`WinsOracle::senders`].
+fn sources_of(server: usize, senders: &[Vec<usize>]) -> impl Iterator<Item = usize> {
+    let mut is_found = vec![false; senders.len()];
+    let (mut next, mut missing) = (vec![server], senders.len() - 1);
+    is_found[server] = true;
+    while let Some(to) = next.pop().filter(|_| missing > 0) {
+        for &from in &senders[to] {
+            if !std::mem::replace(&mut is_found[from], true) {
+                next.push(from);
+                missing -= 1;
+            }
+        }
+    }
+    (0..senders.len()).filter(move |&from| is_found[from] && from != server)
+}
+
+/// Adds a conflict between a replica owned by `incoming` and a stored record to the timeline.
+fn note_conflict(
+    host: HostRef,
+    name: NetbiosName,
+    incoming: Owner,
+    kept: bool,
+    world: &World,
+    out: &mut dyn OracleSink,
+) {
+    let record = world.host(host.id()).wins().and_then(|wins| record_of(wins, name));
+    // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5), so such
+    // conflicts are routine.
+    if record.is_none_or(|record| record.kind != NameKind::Group) {
+        let outcome = if kept { "is kept" } else { "is replaced" };
+        let text = format!(
+            "{name}: a replica owned by {incoming} conflicts with the stored record, which {outcome}"
+        );
+        out.note(host, text);
     }
 }
 

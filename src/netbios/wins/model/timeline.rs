@@ -4,7 +4,6 @@
 //! Databases differ briefly after every registration. A divergence is notable if a server stopped
 //! or a pull failed during it, or if it is the longest so far and lasted more than [`LONG`].
 
-use super::events::WinsProtocolEvent;
 use crate::wins::Observation;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -36,26 +35,26 @@ pub(super) struct ReplicationTimeline {
 }
 
 impl ReplicationTimeline {
-    /// Handles an event of the server with index `server`, and returns its timeline entry, if any.
-    /// `name_of` returns the name of the server at an address.
-    pub(super) fn on_event(
+    /// Records that a server has stopped.
+    pub(super) fn on_stop(&mut self) {
+        self.is_disturbed = true;
+    }
+
+    /// Handles the outcome of a pull by the server with index `server`, and returns its timeline
+    /// entry, if any. `name_of` returns the name of the server at an address.
+    pub(super) fn on_pull(
         &mut self,
         server: usize,
-        event: &WinsProtocolEvent,
+        outcome: &Observation,
         at: SimTime,
         name_of: impl Fn(Ipv4Addr) -> String,
     ) -> Option<String> {
-        match *event {
-            WinsProtocolEvent::Down => self.is_disturbed = true,
-            WinsProtocolEvent::Observed(Observation::Pulled { from, .. }) => {
+        match *outcome {
+            Observation::Pulled { from, .. } => {
                 self.pulled = Some((at, server, from));
                 self.suspensions.remove(&(server, from));
             }
-            WinsProtocolEvent::Observed(Observation::PullFailed {
-                partner,
-                retries,
-                suspended_until,
-            }) => {
+            Observation::PullFailed { partner, retries, suspended_until } => {
                 self.is_disturbed |= self.since.is_some();
                 let until = clock(suspended_until?);
                 let count = self.suspensions.entry((server, partner)).or_default();
@@ -69,7 +68,7 @@ impl ReplicationTimeline {
                     )
                 });
             }
-            WinsProtocolEvent::Observed(Observation::PullBlocked { partner, name, owner }) => {
+            Observation::PullBlocked { partner, name, owner } => {
                 let is_new = self.blockers.insert((server, partner), name) != Some(name);
                 return is_new.then(|| {
                     let (partner, owner) = (name_of(partner), name_of(owner.0));

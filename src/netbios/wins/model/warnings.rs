@@ -5,7 +5,7 @@
 
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
 use super::samba::warn_about_samba;
-use crate::nbt::model::plan::NbtPlanExt;
+use crate::nbt::model::plan::{AdditionalNames, NbtPlanExt};
 use crate::nbt::model::possible_holders::{Assignee, NameAssignment};
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
@@ -83,7 +83,16 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
         }
     };
     let registers = |host| builder.plan.uses_wins(host);
-    for host in builder.plan.host_refs() {
+    // Building an identity is slow, and few hosts have more than a workstation's names.
+    let additional = builder.plan.parts.of::<AdditionalNames>();
+    let may_join = |host: &HostRef| {
+        additional.get(host.index()).is_some_and(|names| !names.extra.is_empty())
+            || builder.plan.nbt_of(*host).is_some_and(|nbt| {
+                matches!(nbt.role, Role::BackupController | Role::PrimaryController)
+                    || !nbt.services.is_empty()
+            })
+    };
+    for host in builder.plan.host_refs().filter(may_join) {
         let names = registers(host).then(|| builder.plan.identity(host).ok()).flatten();
         for own in names.iter().flat_map(|identity| identity.startup_names()) {
             add(own.name, own.kind == NameUse::Group, host);

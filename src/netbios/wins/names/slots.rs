@@ -7,7 +7,8 @@
 //! Guarantee: a table returns exactly what was stored in it, regardless of what other tables do.
 //! The two kinds of storage differ only in memory use.
 
-use crate::wins::record::{NameRecord, Owner, VersionId};
+use crate::wins::members::Members;
+use crate::wins::record::{Member, NameRecord, Owner, VersionId};
 use std::borrow::Cow;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use winstorm_base::{SortedMap, WallTime, prefetch_at};
@@ -24,9 +25,16 @@ const VERSIONS_PER_ROW: usize = 128;
 #[derive(Clone, Debug, Default)]
 pub struct RecordPool(Arc<Mutex<PooledRecords>>);
 
+/// An owner, and a version divided by [`VERSIONS_PER_ROW`].
+type RowKey = (Owner, u64);
+
 #[derive(Debug, Default)]
 struct PooledRecords {
-    rows: SortedMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>>,
+    rows: Vec<(RowKey, Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>)>,
+    /// The index of each row in `rows`.
+    indexes: SortedMap<RowKey, usize>,
+    /// The index of the row that was used last, which is tried first.
+    latest: usize,
     /// The number of rows that remained after unused records were last removed from the pool.
     kept: usize,
 }
@@ -107,11 +115,19 @@ impl RecordSlots {
 
     /// Stores `new` in `slot`, or empties the slot if `new` is `None`, and returns the previous
     /// content. `slot` must be an existing slot or the one just past the end.
+    #[inline]
     pub(super) fn replace(&mut self, slot: u32, new: Option<NameRecord>) -> Option<NameRecord> {
         match self {
             RecordSlots::Plain(all) => std::mem::replace(slot_mut(all, slot), new),
             RecordSlots::Shared(all, pool) => {
                 let place = slot_mut(all, slot);
+                if let (Some(stored), Some(new)) = (place.as_mut(), &new)
+                    && can_share(&stored.record, new)
+                {
+                    let old = stored.get().into_owned();
+                    stored.stamp = new.stamp;
+                    return Some(old);
+                }
                 // Drop the old record first: if only this table held it, its entry in the pool
                 // becomes free.
                 let old = place.take().map(|old| old.get().into_owned());
@@ -137,6 +153,7 @@ fn filled<T>(all: &[Vec<Option<T>>], slot: u32) -> &T {
         .expect("an indexed slot is filled")
 }
 
+#[inline]
 fn slot_mut<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
     let (chunk, at) = (slot as usize / SLOTS_PER_CHUNK, slot as usize % SLOTS_PER_CHUNK);
     if chunk == all.len() {
@@ -152,14 +169,46 @@ fn slot_mut<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
 impl SharedRecord {
     #[inline]
     fn get(&self) -> Cow<'_, NameRecord> {
-        let mut record = Cow::Borrowed(&*self.record);
-        if record.stamp != self.stamp {
-            let own = record.to_mut();
-            own.stamp = self.stamp;
-            own.members.iter_mut().for_each(|member| member.stamp = self.stamp);
+        let (record, stamp) = (&*self.record, self.stamp);
+        if record.stamp == stamp {
+            return Cow::Borrowed(record);
         }
-        record
+        let members = match record.members[..] {
+            [] => Members::none(),
+            [member] => Members::one(Member { stamp, ..member }),
+            _ => unreachable!("a record with several members is not shared"),
+        };
+        Cow::Owned(NameRecord { scope: record.scope.clone(), stamp, members, ..*record })
     }
+}
+
+/// Returns `true` if a [`SharedRecord`] with `shared` and the time stamp of `record` yields `record`.
+#[inline]
+fn can_share(shared: &NameRecord, record: &NameRecord) -> bool {
+    // No field is omitted, so that a new one cannot be forgotten here.
+    let NameRecord {
+        name,
+        ref scope,
+        kind,
+        state,
+        origin,
+        node_type,
+        owner,
+        version,
+        stamp,
+        ref members,
+    } = *shared;
+    let has_members = match (&members[..], &record.members[..]) {
+        ([], []) => true,
+        ([old], [new]) if stamp == record.stamp => old == new,
+        ([old], [new]) => Member { stamp: record.stamp, ..*old } == *new,
+        _ => false,
+    };
+    has_members
+        && (owner, version, name, scope)
+            == (record.owner, record.version, record.name, &record.scope)
+        && (kind, state, origin, node_type)
+            == (record.kind, record.state, record.origin, record.node_type)
 }
 
 impl RecordPool {
@@ -177,8 +226,8 @@ impl RecordPool {
         // A panic elsewhere cannot leave the pool inconsistent, so poisoning is ignored.
         let mut pool = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let pooled = pool.entry_mut(record.owner, record.version);
-        match pooled.upgrade().map(|record| SharedRecord { record, stamp }) {
-            Some(known) if *known.get() == record => known,
+        match pooled.upgrade() {
+            Some(known) if can_share(&known, &record) => SharedRecord { record: known, stamp },
             Some(_) => SharedRecord { record: Arc::new(record), stamp },
             None => {
                 let record = Arc::new(record);
@@ -191,23 +240,37 @@ impl RecordPool {
 
 impl PooledRecords {
     fn entry_mut(&mut self, owner: Owner, version: VersionId) -> &mut Weak<NameRecord> {
+        let key = (owner, version.0 / VERSIONS_PER_ROW as u64);
+        if self.rows.get(self.latest).is_none_or(|row| row.0 != key) {
+            self.latest = self.find_or_add_row(key);
+        }
+        let row = &mut self.rows[self.latest].1;
+        let at = (version.0 % VERSIONS_PER_ROW as u64) as usize;
+        row.get(at + 8).into_iter().for_each(|soon| prefetch_record(soon.as_ptr()));
+        &mut row[at]
+    }
+
+    fn find_or_add_row(&mut self, key: RowKey) -> usize {
         if self.rows.len() > 2 * self.kept {
             self.sweep();
         }
-        let row = self.rows.entry((owner.0.to_bits(), version.0 / VERSIONS_PER_ROW as u64));
-        let row = row.or_insert_with(|| Box::new([const { Weak::new() }; VERSIONS_PER_ROW]));
-        let at = (version.0 % VERSIONS_PER_ROW as u64) as usize;
-        row.get(at + 4).into_iter().for_each(|soon| prefetch_record(soon.as_ptr()));
-        &mut row[at]
+        *self.indexes.entry(key).or_insert_with(|| {
+            self.rows.push((key, Box::new([const { Weak::new() }; VERSIONS_PER_ROW])));
+            self.rows.len() - 1
+        })
     }
 
     /// Removes the records that no table refers to any more.
     fn sweep(&mut self) {
-        self.rows.retain(|_, row| {
+        self.rows.retain_mut(|(_, row)| {
             row.iter_mut().filter(|it| it.strong_count() == 0).for_each(|it| *it = Weak::new());
             row.iter().any(|it| it.strong_count() > 0)
         });
         self.kept = self.rows.len();
+        self.indexes.clear();
+        for (index, row) in self.rows.iter().enumerate() {
+            self.indexes.insert(row.0, index);
+        }
     }
 }
 
@@ -215,7 +278,7 @@ impl PooledRecords {
 mod tests {
     use super::*;
     use crate::wins::tests::{host, unique_record};
-    use crate::wins::{Member, NameKind, NameTable};
+    use crate::wins::{NameKind, NameTable};
     use proptest::prelude::*;
 
     fn record(name: u8, version: u64, stamp: u64, members: &[(u8, u64)]) -> NameRecord {

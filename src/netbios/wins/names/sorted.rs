@@ -28,6 +28,12 @@ pub(super) struct SortedIndex<K> {
 
 impl<K> Default for SortedIndex<K> {
     fn default() -> Self {
+        SortedIndex::new()
+    }
+}
+
+impl<K> SortedIndex<K> {
+    pub(super) const fn new() -> Self {
         SortedIndex { firsts: Vec::new(), chunks: Vec::new(), latest: 0 }
     }
 }
@@ -39,6 +45,7 @@ impl<K: Copy + Ord> SortedIndex<K> {
     }
 
     /// Removes the key `old` and inserts the key `new`, unless they are equal.
+    #[inline]
     pub(super) fn replace(&mut self, old: Option<K>, new: Option<K>) {
         if old != new {
             old.into_iter().for_each(|key| self.remove(&key));
@@ -47,7 +54,15 @@ impl<K: Copy + Ord> SortedIndex<K> {
     }
 
     /// Inserts `key`. Does nothing if it is already present.
+    #[inline]
     fn insert(&mut self, key: K) {
+        match self.chunks.last_mut() {
+            Some(last) if last.len() < CHUNK_KEYS && last.last() < Some(&key) => last.push(key),
+            _ => self.search_and_insert(key),
+        }
+    }
+
+    fn search_and_insert(&mut self, key: K) {
         if self.chunks.is_empty() {
             return self.add_chunk(0, vec![key]);
         }
@@ -62,8 +77,11 @@ impl<K: Copy + Ord> SortedIndex<K> {
         let Err(at) = found else { return };
         if at == CHUNK_KEYS {
             // Start a new chunk instead of splitting, so that ascending insertions leave full
-            // chunks.
-            return self.add_chunk(index + 1, vec![key]);
+            // chunks. A new last chunk is likely to fill up as well.
+            let mut keys =
+                Vec::with_capacity(if index + 1 == self.chunks.len() { CHUNK_KEYS } else { 1 });
+            keys.push(key);
+            return self.add_chunk(index + 1, keys);
         }
         // Split at the insertion point, so that an ascending run followed by other keys also leaves
         // full chunks. For example, one owner's versions are followed by the next owner's.

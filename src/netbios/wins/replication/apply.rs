@@ -35,6 +35,7 @@ pub(in crate::wins) enum ApplyOutcome {
 }
 
 /// Converts `record` to its wire form. The `replica` flag is set unless `own` owns the record.
+#[inline]
 pub(in crate::wins) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let list = || -> Vec<ReplicaMember> {
@@ -64,6 +65,7 @@ pub(in crate::wins) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord
 /// `wall`.
 ///
 /// Returns `None` for the reserved state, which no server may send.
+#[inline]
 pub fn from_wire(
     wire: &ReplicaRecord,
     owner: Owner,
@@ -116,6 +118,7 @@ pub fn from_wire(
 }
 
 /// Returns `true` if `record` is replicated under `scope` (Q251221).
+#[inline]
 pub(crate) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
     scope == ReplicationScope::All
         || record.name.suffix() == Suffix::DOMAIN_MASTER
@@ -125,6 +128,7 @@ pub(crate) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
 /// Converts a pulled record to its stored form and removes the members that were registered at
 /// banned servers. Returns `None` if the record should not be applied, for example because it is
 /// outside the replication `scope`.
+#[inline]
 pub(in crate::wins) fn admit_replica(
     wire: &ReplicaRecord,
     owner: Owner,
@@ -148,6 +152,7 @@ pub(in crate::wins) fn admit_replica(
 
 /// Returns the owner of the static record that keeps this server from handling `incoming`, if any
 /// ([`WinsProfile::static_stops_pull`]). That record is `incoming` itself or the stored one.
+#[inline]
 pub(super) fn blocking_static(core: &Core, incoming: &NameRecord) -> Option<Owner> {
     if !core.profile.static_stops_pull {
         return None;

@@ -323,6 +323,15 @@ impl Replication {
         ctx.core.settle_maximum(owner, ctx.out);
     }
 
+    /// Returns `false` if [`Replication::after_input`] has nothing to do.
+    #[inline]
+    pub(super) fn has_deferred_work(&self, core: &Core) -> bool {
+        !self.recovery.is_idle()
+            || core.changes != Default::default()
+            || !self.deferred.is_empty()
+            || !core.verifications_wanted.is_empty()
+    }
+
     /// Does the replication work that the last server input has made necessary. The server calls
     /// this after every input.
     ///

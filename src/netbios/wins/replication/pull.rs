@@ -237,7 +237,7 @@ impl Replication {
         let is_retry = ctx.core.unmark_missed(fetch.owner, fetch.min);
         for (n, wire) in records.iter().enumerate() {
             // In a large table every lookup is a cache miss. Prefetching lets the misses overlap.
-            if let Some(soon) = records.get(n + 4) {
+            if let Some(soon) = records.get(n + 8) {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
@@ -247,10 +247,12 @@ impl Replication {
                 stopped = true;
                 break;
             }
-            let again = record.clone();
+            let again = (ctx.core.versions_available() == 0).then(|| record.clone());
             match apply(record, ctx) {
                 ApplyOutcome::Stored => stored += 1,
-                ApplyOutcome::Deferred => self.defer(again, ctx.core),
+                ApplyOutcome::Deferred => {
+                    self.defer(again.expect("only a lack of versions defers a replica"), ctx.core);
+                }
                 ApplyOutcome::Refused if ctx.core.profile.bad_replica_stops_pull => {
                     let about = EventSubject::name(wire.name, fetch.from);
                     ctx.log_about(WinsEvent::GroupReplicaFailed, about);
@@ -280,9 +282,11 @@ impl Replication {
     ///
     /// Returns the highest version in `records` if a request was queued, and `None` otherwise.
     fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
+        if records.len() < RESPONSE_RECORDS_MAX {
+            return None;
+        }
         let last = records.iter().map(|record| record.version).max().unwrap_or(0);
-        let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;
-        if !partial || last < fetch.min.0 {
+        if !(fetch.min.0..fetch.max.0).contains(&last) {
             return None;
         }
         let plan = self.current_job().plan.as_mut().expect("the request came from the plan");

@@ -5,11 +5,10 @@
 
 use super::apply::{in_scope, to_wire};
 use super::{Ctx, JOBS_MAX, Job, JobKind, Purpose, Replication};
-use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
+use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent, WinsOutput};
 use crate::wins::policy::Refusal;
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
-use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
 /// The maximum number of records in a replication response. A peer that receives a full response
@@ -72,13 +71,13 @@ impl Replication {
         // Before the fix for Q190506, a group without members is sent as is, and halts the
         // receiver's pull.
         let sends_empty_groups = ctx.core.profile.bad_replica_stops_pull;
-        let visible = |record: &Cow<'_, NameRecord>| {
+        let visible = |record: &&NameRecord| {
             record.state != RecordState::Released
                 && (sends_empty_groups || !record.is_empty_group())
                 && in_scope(scope, record)
         };
         let own = ctx.core.own;
-        let records = ctx.core.names.of_owner(Owner(wanted.owner), range).filter(visible);
+        let records = ctx.core.names.of_owner_unstamped(Owner(wanted.owner), range).filter(visible);
         // A single pass ends with the response, however many more records the range holds.
         let mut statics_kept = false;
         let records = records.filter(|record| {
@@ -86,19 +85,20 @@ impl Replication {
             statics_kept |= is_kept;
             !is_kept
         });
-        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(&record, own));
+        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(record, own));
         let handle = self.associations[&stream].peer_handle;
-        let records: Vec<_> = records.collect();
+        let mut count = 0;
+        let bytes = ctx.out.write(|buf| count = Message::encode_records(handle, records, buf));
         if statics_kept && partner.is_none() {
             ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
         }
-        if records.is_empty() {
+        if count == 0 {
             ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
             if ctx.core.profile.empty_range_is_error {
                 return self.abort(stream, ctx);
             }
         }
-        ctx.send(stream, &Message::records_response(handle, records));
+        ctx.out.push(WinsOutput::StreamSend { stream, bytes });
     }
 
     /// Handles an update notification by queuing a pull from its sender.

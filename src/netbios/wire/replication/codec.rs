@@ -68,10 +68,39 @@ impl Message {
         push_u32(self.body.message_type(), out);
         self.body.encode(out);
         out.extend_from_slice(&self.padding);
-        let len = out.len() - start - LENGTH_LEN;
-        let len = u32::try_from(len).expect("a message is far shorter than 4 GiB");
-        out[start..start + LENGTH_LEN].copy_from_slice(&len.to_be_bytes());
+        set_length(&mut out[start..]);
     }
+
+    /// Appends the encoding of [`Message::records_response`] to `out` without collecting `records`
+    /// first. Returns the number of records.
+    pub(crate) fn encode_records(
+        handle: u32,
+        records: impl Iterator<Item = ReplicaRecord>,
+        out: &mut Vec<u8>,
+    ) -> u32 {
+        let start = out.len();
+        let empty = Message::records_response(handle, Vec::new());
+        empty.encode(out);
+        let first_record = out.len() - empty.padding.len();
+        let mut count = 0u32;
+        records.for_each(|record| {
+            if count == 0 {
+                out.truncate(first_record);
+            }
+            record.encode(out);
+            count += 1;
+        });
+        out[first_record - 4..first_record].copy_from_slice(&count.to_be_bytes());
+        set_length(&mut out[start..]);
+        count
+    }
+}
+
+/// Fills in the length field of an encoded message.
+fn set_length(message: &mut [u8]) {
+    let len = u32::try_from(message.len() - LENGTH_LEN);
+    let len = len.expect("a message is far shorter than 4 GiB");
+    message[..LENGTH_LEN].copy_from_slice(&len.to_be_bytes());
 }
 
 impl ReplicationBody {

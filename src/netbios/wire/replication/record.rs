@@ -86,6 +86,7 @@ impl ReplicaRecord {
     pub(crate) const LEN_MIN: usize = 48;
 
     /// Creates an active, dynamic record for a B node.
+    #[inline]
     pub fn new(
         name: NetbiosName,
         scope: ScopeId,
@@ -114,6 +115,7 @@ impl ReplicaRecord {
     }
 
     /// Returns the encoded flags byte.
+    #[inline]
     pub fn flags(&self) -> u8 {
         u8::from(self.is_static) << 7
             | self.node_type.bits() << 5
@@ -123,7 +125,26 @@ impl ReplicaRecord {
     }
 
     /// Appends the encoded record to `out`.
+    #[inline]
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        match self.addresses {
+            ReplicaAddresses::Unique(address)
+                if self.scope.is_none()
+                    && self.unusual_reserved.is_none()
+                    && self.name.suffix() != Suffix::DOMAIN_MASTER =>
+            {
+                let mut bytes = PLAIN;
+                bytes[4..20].copy_from_slice(self.name.as_bytes());
+                bytes[27] = self.flags();
+                bytes[32..40].copy_from_slice(&self.version.to_be_bytes());
+                bytes[40..44].copy_from_slice(&address.octets());
+                out.extend_from_slice(&bytes);
+            }
+            _ => self.encode_any(out),
+        }
+    }
+
+    fn encode_any(&self, out: &mut Vec<u8>) {
         let usual = ReservedBytes::usual(&self.addresses);
         let reserved = self.unusual_reserved.as_deref().unwrap_or(&usual);
         let mut raw = *self.name.as_bytes();
@@ -157,7 +178,28 @@ impl ReplicaRecord {
         out.extend_from_slice(&reserved.trailer);
     }
 
+    #[inline]
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<ReplicaRecord, ReplicationError> {
+        if !reader.peek_rest().first_chunk().is_some_and(is_plain) {
+            return ReplicaRecord::decode_any(reader);
+        }
+        let [_, _, _, _, name @ ..] = reader.array::<20>()?;
+        let [.., flags, _, _, _, _] = reader.array::<12>()?;
+        let (version, address, _trailer) = (reader.u64()?, reader.ipv4()?, reader.u32()?);
+        let (name, addresses) = (NetbiosName::from_bytes(name), ReplicaAddresses::Unique(address));
+        Ok(ReplicaRecord::new(name, ScopeId::none(), version, addresses).with_flags(flags))
+    }
+
+    /// Sets the fields that the flags byte encodes, other than the record type.
+    fn with_flags(mut self, flags: u8) -> ReplicaRecord {
+        self.is_static = flags & 0x80 != 0;
+        self.node_type = NodeType::from_bits(flags >> 5);
+        self.replica = flags & 0x10 != 0;
+        self.state = ReplicaState::from_bits(flags >> 2);
+        self
+    }
+
+    fn decode_any(reader: &mut Reader<'_>) -> Result<ReplicaRecord, ReplicationError> {
         let start = reader.position();
         let name_len = reader.u32()? as usize;
         let (name, scope, not_swapped) = decode_name(reader, name_len, start)?;
@@ -173,18 +215,32 @@ impl ReplicaRecord {
         let reserved =
             ReservedBytes { padding, before_flags, group, after_count, trailer, not_swapped };
         let usual = reserved == ReservedBytes::usual(&addresses);
-        Ok(ReplicaRecord {
-            name,
-            scope,
-            is_static: flags & 0x80 != 0,
-            node_type: NodeType::from_bits(flags >> 5),
-            replica: flags & 0x10 != 0,
-            state: ReplicaState::from_bits(flags >> 2),
-            version,
-            addresses,
-            unusual_reserved: if usual { None } else { Some(Box::new(reserved)) },
-        })
+        let mut record = ReplicaRecord::new(name, scope, version, addresses).with_flags(flags);
+        record.unusual_reserved = (!usual).then(|| Box::new(reserved));
+        Ok(record)
     }
+}
+
+/// The constant bytes of a *plain* record: a unique name without a scope, with the usual reserved
+/// bytes, that needs no bytes swapped. Nearly all records are plain, so they have a fast path.
+const PLAIN: [u8; ReplicaRecord::LEN_MIN] = {
+    let mut bytes = [0; ReplicaRecord::LEN_MIN];
+    bytes[3] = 17;
+    (bytes[44], bytes[45], bytes[46], bytes[47]) = (0xFF, 0xFF, 0xFF, 0xFF);
+    bytes
+};
+
+/// Returns `true` if `bytes` encode a plain record; see [`PLAIN`].
+#[inline]
+fn is_plain(bytes: &[u8; ReplicaRecord::LEN_MIN]) -> bool {
+    let (first, suffix, flags) = (bytes[4], bytes[19], bytes[27]);
+    bytes[..4] == PLAIN[..4]
+        && bytes[20..27] == PLAIN[20..27]
+        && bytes[28..32] == PLAIN[28..32]
+        && bytes[44..] == PLAIN[44..]
+        && flags & 3 == 0
+        && first != Suffix::DOMAIN_MASTER.0
+        && suffix != Suffix::DOMAIN_MASTER.0
 }
 
 /// Returns the padding after a name: enough to reach a multiple of 4, or 4 bytes if the name is
@@ -279,6 +335,46 @@ impl ReservedBytes {
             after_count: [0; 3],
             trailer: [0xFF; 4],
             not_swapped: false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::replication::Message;
+
+    fn record(name: &str) -> ReplicaRecord {
+        let addresses = ReplicaAddresses::Unique(Ipv4Addr::new(10, 1, 2, 3));
+        ReplicaRecord::new(name.parse().expect("a name"), ScopeId::none(), 0x0102_0304, addresses)
+    }
+
+    #[test]
+    fn the_fast_paths_agree_with_the_general_ones_whichever_byte_differs() {
+        let mut plain = Vec::new();
+        record("PC#20").encode_any(&mut plain);
+        assert!(plain.first_chunk().is_some_and(is_plain));
+        for (place, byte) in (0..plain.len()).flat_map(|at| (0..=u8::MAX).map(move |it| (at, it))) {
+            let mut bytes = plain.clone();
+            bytes[place] = byte;
+            let decoded = ReplicaRecord::decode(&mut Reader::new(&bytes));
+            assert_eq!(decoded, ReplicaRecord::decode_any(&mut Reader::new(&bytes)));
+            let Ok(decoded) = decoded else { continue };
+            let (mut fast, mut general) = (Vec::new(), Vec::new());
+            decoded.encode(&mut fast);
+            decoded.encode_any(&mut general);
+            assert_eq!(fast, general);
+        }
+    }
+
+    #[test]
+    fn streamed_records_encode_like_a_response() {
+        for records in [vec![], vec![record("A#20")], vec![record("A#20"), record("B#1B")]] {
+            let (mut streamed, mut whole) = (vec![1], vec![1]);
+            let count = Message::encode_records(7, records.iter().cloned(), &mut streamed);
+            assert_eq!(count as usize, records.len());
+            Message::records_response(7, records).encode(&mut whole);
+            assert_eq!(streamed, whole);
         }
     }
 }
