@@ -43,7 +43,7 @@ pub struct Core {
     /// The changes to owned records that replication has not yet counted for its notifications.
     pub changes: OwnChanges,
     /// Challenges requested by replication, to be started after the current input.
-    pub challenges_wanted: Vec<ReplicaChallenge>,
+    pub challenges_wanted: VecDeque<ReplicaChallenge>,
     /// Release demands to be sent after the current input.
     pub demands_wanted: Vec<ReleaseDemand>,
     /// The servers that own active replicas whose timestamps have expired. Replication must verify
@@ -157,7 +157,7 @@ impl Core {
             schedule: None,
             paused: false,
             changes: OwnChanges::default(),
-            challenges_wanted: Vec::new(),
+            challenges_wanted: VecDeque::new(),
             undecided: SortedSet::new(),
             held_back: SortedMap::new(),
             demands_wanted: Vec::new(),
@@ -284,7 +284,7 @@ impl Core {
     pub fn owner_versions(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
         let own = std::iter::once((self.own, self.own_maximum()));
         let others = self.names.owners().filter(|&(owner, _)| owner != self.own);
-        own.chain(others.map(|(owner, _)| (owner, self.complete_up_to(owner))))
+        own.chain(others.map(|(owner, maximum)| (owner, self.complete_up_to(owner, maximum))))
     }
 
     /// Records in the table and the database that another owner has versions up to `version`.

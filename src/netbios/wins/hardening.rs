@@ -183,15 +183,17 @@ impl Core {
     }
 
     /// Returns the version up to which no replica of `owner` was refused for lack of room.
-    pub(super) fn complete_up_to(&self, owner: Owner) -> VersionId {
-        let maximum = self.names.maximum(owner);
+    /// `maximum` is the highest version seen from `owner`.
+    #[inline]
+    pub(super) fn complete_up_to(&self, owner: Owner, maximum: VersionId) -> VersionId {
         self.first_missed(owner).map_or(maximum, |first| VersionId(first.0 - 1).min(maximum))
     }
 
     /// Returns the version after which the next pull of `owner` starts. Refused replicas are
     /// requested again only when there is room for them.
     pub(super) fn pulled_up_to(&self, owner: Owner) -> VersionId {
-        if self.is_full() { self.names.maximum(owner) } else { self.complete_up_to(owner) }
+        let maximum = self.names.maximum(owner);
+        if self.is_full() { maximum } else { self.complete_up_to(owner, maximum) }
     }
 
     /// Rebuilds the record counts at startup. The database does not store senders, so each dynamic

@@ -13,11 +13,13 @@
 //! The indexes always agree with the records, and deleting records never lowers an owner's maximum
 //! version.
 
+mod pool;
 mod slots;
 mod sorted;
 
-pub use self::slots::RecordPool;
+pub use self::pool::RecordPool;
 
+use self::pool::SharedRecords;
 use self::slots::RecordSlots;
 use self::sorted::SortedIndex;
 use super::record::{NameRecord, Owner, RecordState, VersionId};
@@ -105,7 +107,7 @@ impl NameTable {
     /// Panics if the table has ever held a record.
     pub fn sharing(self, pool: &RecordPool) -> NameTable {
         assert!(self.is_empty() && self.free.is_empty(), "only an unused table can share a pool");
-        NameTable { slots: RecordSlots::Shared(Vec::new(), pool.clone()), ..self }
+        NameTable { slots: RecordSlots::Shared(Vec::new(), SharedRecords::new(pool)), ..self }
     }
 
     /// Returns the number of records.
@@ -278,10 +280,7 @@ impl NameTable {
         let index = self.owners.get(&owner).map_or(&EMPTY, |entry| &entry.by_version);
         let low = IndexKey { value: versions.start().0, slot: 0 };
         let high = IndexKey { value: versions.end().0, slot: u32::MAX };
-        index.range_slices(low, high).flat_map(|keys| {
-            keys.iter().for_each(|key| self.slots.prefetch(key.slot));
-            keys.iter().map(|key| key.slot)
-        })
+        index.range(low, high).map(|key| key.slot)
     }
 
     /// Returns the records that have expired by the time `wall`, oldest first.

@@ -191,6 +191,7 @@ impl NameRecord {
         self.origin == Origin::Static
     }
     /// Returns the member addresses in stored order.
+    #[inline]
     pub fn addresses(&self) -> impl Iterator<Item = Ipv4Addr> + '_ {
         self.members.iter().map(|member| member.address)
     }
@@ -228,6 +229,7 @@ impl NameRecord {
     }
     /// Returns the members that the server `own` treats as valid at time `wall`; see
     /// [`NameRecord::is_live`].
+    #[inline]
     pub fn live_members(&self, own: Owner, wall: WallTime) -> impl Iterator<Item = &Member> + '_ {
         self.members.iter().filter(move |member| self.is_live(member, own, wall))
     }

@@ -15,7 +15,7 @@ use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SortedMap, WallTime};
+use winstorm_base::{Now, Outbox, SortedMap, SortedSet, WallTime};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
@@ -205,8 +205,17 @@ pub fn mappings_from_lmhosts(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
             continue;
         };
         // If a unique name occurs twice, the last line wins (Q142061).
-        known.addresses.retain(|&address| joins && address != entry.address);
+        if !joins {
+            known.addresses.clear();
+        }
         known.addresses.push(entry.address);
+    }
+    // An address that is listed twice keeps its last position.
+    for addresses in list.iter_mut().map(|it| &mut it.addresses).filter(|it| it.len() > 1) {
+        let mut seen = SortedSet::new();
+        addresses.reverse();
+        addresses.retain(|&address| seen.insert(address));
+        addresses.reverse();
     }
     list
 }

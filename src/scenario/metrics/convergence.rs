@@ -49,6 +49,9 @@ struct ServerView {
     fingerprint: u64,
     active: i64,
     points: Vec<(f64, f64)>,
+    /// The entry of [`Convergence::rows`] that the server used last. A server assigns and pulls
+    /// versions in order, so it is likely to use the entry again.
+    latest_row: Option<((u32, u64), usize)>,
 }
 
 /// Tracks database changes to compute agreement and replication lag.
@@ -68,9 +71,8 @@ pub struct Convergence {
     /// The index in `lag` of each pair, by the address of the record's owner and the index of the
     /// receiving server.
     pairs: SortedMap<(u32, usize), usize>,
-    /// The entries of `rows` and `pairs` that the latest replica used. A pull brings many
-    /// consecutive versions of one owner. Entries are never removed or changed.
-    latest_row: Option<((u32, u64), usize)>,
+    /// The entry of `pairs` that was used last. Entries of `rows` and `pairs` are never removed or
+    /// changed.
     latest_pair: Option<((u32, usize), usize)>,
     lag_all: Distribution,
     /// Whether the databases of the servers that have started currently differ.
@@ -115,10 +117,10 @@ impl Convergence {
         self.changed(server, now);
     }
 
-    /// Records that `owner` has assigned a new version ID to a record.
-    pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let row = self.rows.entry((owner.to_bits(), version / VERSIONS_PER_ROW));
-        let row = *row.or_insert_with(|| {
+    /// Records that `server`, whose address is `owner`, has assigned a new version ID to a record.
+    pub fn version_assigned(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
+        let row = self.find_row(server, owner, version).unwrap_or_else(|| {
+            self.rows.insert((owner.to_bits(), version / VERSIONS_PER_ROW), self.assigned.len());
             self.assigned.push(Box::new([SimTime::MAX; _]));
             self.assigned.len() - 1
         });
@@ -128,16 +130,22 @@ impl Convergence {
     /// Records the replication lag of a record version, which is the time from its assignment by
     /// `owner` until `now`.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let key = (owner.to_bits(), version / VERSIONS_PER_ROW);
-        if self.latest_row.is_none_or(|(latest, _)| latest != key) {
-            self.latest_row = self.rows.get(&key).map(|&row| (key, row));
-        }
-        let at =
-            self.latest_row.map(|it| self.assigned[it.1][(version % VERSIONS_PER_ROW) as usize]);
+        let row = self.find_row(server, owner, version);
+        let at = row.map(|row| self.assigned[row][(version % VERSIONS_PER_ROW) as usize]);
         // A version that was not assigned in this run, such as an imported one, has no lag.
         let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
         self.lag_between(owner, server).record_duration(now.since(at));
         self.lag_all.record_duration(now.since(at));
+    }
+
+    /// Returns the index in `assigned` of the row with `version`, which `server` has reported.
+    fn find_row(&mut self, server: usize, owner: Ipv4Addr, version: u64) -> Option<usize> {
+        let key = (owner.to_bits(), version / VERSIONS_PER_ROW);
+        let latest = &mut self.servers[server].latest_row;
+        if latest.is_none_or(|(known, _)| known != key) {
+            *latest = self.rows.get(&key).map(|&row| (key, row));
+        }
+        latest.map(|(_, row)| row)
     }
 
     fn lag_between(&mut self, owner: Ipv4Addr, server: usize) -> &mut Distribution {
@@ -301,8 +309,8 @@ mod tests {
         let [a, b] = [1, 2].map(|n| Ipv4Addr::new(10, 0, 0, n));
         c.replica_applied(1, a, 1, at(0));
         for version in 1..300 {
-            c.version_assigned(a, version, at(version));
-            c.version_assigned(b, version, at(2 * version));
+            c.version_assigned(0, a, version, at(version));
+            c.version_assigned(1, b, version, at(2 * version));
         }
         c.replica_applied(1, a, 1, at(1000));
         c.replica_applied(1, a, 200, at(1000));
@@ -322,7 +330,7 @@ mod tests {
         assert!(c.agree(&[]));
         c.record_changed(0, 0xF00D, 1, at(10));
         assert!(!c.agree(&[]) && c.agree(&[1]));
-        c.version_assigned(Ipv4Addr::new(10, 0, 0, 1), 7, at(10));
+        c.version_assigned(0, Ipv4Addr::new(10, 0, 0, 1), 7, at(10));
         c.replica_applied(1, Ipv4Addr::new(10, 0, 0, 1), 7, at(40));
         c.record_changed(1, 0xF00D, 1, at(40));
         assert_eq!((c.disagree, c.since), (false, at(40)));

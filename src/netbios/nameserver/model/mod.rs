@@ -39,7 +39,7 @@ use winstorm_sim::{
 };
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
-use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
+use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT, peek_name};
 
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
@@ -357,6 +357,12 @@ impl Service for NetbiosNameService {
         self.act(at, cx, |host, now, fx| {
             work = host.on_datagram(from, bytes, waiting as u32, now, fx);
         });
+        if work == Some(CpuWork::Registration)
+            && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))
+        {
+            // In a large table the lookup is a cache miss, which can overlap with other events.
+            wins.core().names.prefetch(&name, &ScopeId::none());
+        }
         work
     }
 

@@ -116,7 +116,11 @@ impl InvariantChecker for VersionChecker {
 /// Checks that a server with strict commits does not lose acknowledged registrations when it
 /// restarts. An entry is removed when its record goes away.
 #[derive(Default)]
-struct GrantChecker(SortedMap<Owner, SortedMap<NetbiosName, Grant>>);
+struct GrantChecker {
+    grants: SortedMap<Owner, SortedMap<NetbiosName, Grant>>,
+    /// The server at each address seen so far. Finding one in the plan visits every host group.
+    servers: SortedMap<Ipv4Addr, Option<HostRef>>,
+}
 
 /// A registration that a server has acknowledged.
 struct Grant {
@@ -129,17 +133,18 @@ impl InvariantChecker for GrantChecker {
     fn on_event(&mut self, host_event: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
         let &HostEvent { at, host, kind: what } = host_event;
         if let Some(owner) = wiped(host_event, run.plan) {
-            self.0.remove(&owner);
+            self.grants.remove(&owner);
         }
         if let Some(&NbtProtocolEvent::Name(name, NameState::Registered { by })) =
             what.protocol_event()
             && let Registrar::Wins(server) = by
-            && let Some(server) = run.plan.server_at(server)
+            && let Some(server) =
+                *self.servers.entry(server).or_insert_with(|| run.plan.server_at(server))
             && let Some(wins) = wins_at(server, run.plan, run.world)
         {
             let (core, address) = (wins.core(), run.world.host(host).address());
             if core.profile.commit == CommitMode::Strict && resolves_to(core, &name, address) {
-                self.0
+                self.grants
                     .entry(core.own)
                     .or_default()
                     .insert(name, Grant { client: host, address, at });
@@ -151,7 +156,7 @@ impl InvariantChecker for GrantChecker {
             return;
         };
         let Some(wins) = run.world.host(host).wins() else { return };
-        let grants = self.0.entry(wins.core().own).or_default();
+        let grants = self.grants.entry(wins.core().own).or_default();
         let is_gone = |name: &_, grant: &mut Grant| !resolves_to(wins.core(), name, grant.address);
         match *event {
             WinsProtocolEvent::Record { name, .. } => {

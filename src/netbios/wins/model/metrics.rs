@@ -343,7 +343,7 @@ impl WinsCollector {
             }
             Observation::VersionAssigned { owner, version, .. } => {
                 own.add(&VERSIONS, 1);
-                self.convergence.version_assigned(owner.0, version.0, at);
+                self.convergence.version_assigned(s, owner.0, version.0, at);
             }
             Observation::ReplicaApplied { owner, version, .. } => {
                 self.convergence.replica_applied(s, owner.0, version.0, at);

@@ -120,18 +120,13 @@ impl<K: Copy + Ord> SortedIndex<K> {
 
     /// Returns the keys in `low..=high`, in ascending order.
     pub(super) fn range(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = K> + '_ {
-        self.range_slices(low, high).flatten().copied()
-    }
-
-    /// Returns the keys in `low..=high` in ascending order, as one slice per chunk.
-    pub(super) fn range_slices(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = &[K]> {
         let first = self.chunk_of(&low);
         let last = if low <= high { self.chunk_of(&high) + 1 } else { first };
         let chunks = self.chunks.get(first..last.min(self.chunks.len())).unwrap_or_default();
-        chunks.iter().map(move |chunk| {
+        chunks.iter().flat_map(move |chunk| {
             let begin = chunk.partition_point(|key| *key < low);
             let end = chunk.partition_point(|key| *key <= high);
-            &chunk[begin..end]
+            chunk[begin..end].iter().copied()
         })
     }
 }

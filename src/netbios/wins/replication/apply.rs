@@ -216,7 +216,7 @@ pub(in crate::wins) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOu
         Decision::Challenge => {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
             ctx.core.mark_undecided(&incoming);
-            ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
+            ctx.core.challenges_wanted.push_back(ReplicaChallenge { incoming, addresses });
             ApplyOutcome::Unchanged
         }
         Decision::Merge => merge_groups(&rules, stored, incoming, ctx),

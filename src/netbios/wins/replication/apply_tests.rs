@@ -215,7 +215,7 @@ fn only_the_losing_holder_gets_a_release_demand() {
     let held = NameKind::Unique;
     bench.put(stored("A", held, OWN, &[(1, OWN)]));
     bench.apply_wire(&unique("A", 9, 2), OTHER);
-    let challenge = bench.server.core.challenges_wanted.pop().expect("the holder is asked");
+    let challenge = bench.server.core.challenges_wanted.pop_back().expect("the holder is asked");
     let outcome = ChallengeOutcome::Held { addresses: vec![host(2)] };
     apply_challenge_outcome(challenge, outcome, &mut bench.ctx());
     assert_eq!(bench.get("A").unwrap().addresses().next(), Some(host(1)), "it keeps the name");

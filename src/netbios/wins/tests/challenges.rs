@@ -199,7 +199,8 @@ fn the_highest_challenge_limit_leaves_transaction_ids_for_release_demands() {
     let (incoming, address) = (unique_record("A", 1), host(1));
     let demand = ReleaseDemand { name: name("A"), scope: ScopeId::none(), group: false, address };
     let core = &mut bench.server.core;
-    core.challenges_wanted = vec![ReplicaChallenge { incoming, addresses: vec![address] }; 65_535];
+    core.challenges_wanted =
+        vec![ReplicaChallenge { incoming, addresses: vec![address] }; 65_535].into();
     core.demands_wanted = vec![demand; 256];
     bench.durable();
     assert_eq!((bench.server.challenges_in_progress(), bench.sent.len()), (65_280, 65_536));
