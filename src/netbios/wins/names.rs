@@ -48,7 +48,7 @@ pub struct NameTable {
     domain_masters: SortedMap<(NetbiosName, ScopeId), u32>,
 }
 
-/// What a table knows about one owner.
+/// The highest version, the version index and the record counts of one owner.
 #[derive(Clone, Debug, Default)]
 struct OwnerEntry {
     maximum: VersionId,
