@@ -57,6 +57,7 @@ impl WinsServer {
 /// Access lists.
 impl Core {
     /// Returns the policy, unless there is none or `from` is the server's own NetBT client.
+    #[inline]
     fn policy_for(&self, from: SocketAddrV4) -> Option<&Policy> {
         let guard = self.guard.as_ref()?;
         (from != SocketAddrV4::new(self.own.address(), LOOPBACK_PORT)).then_some(&guard.policy)
@@ -74,6 +75,7 @@ impl Core {
     }
 
     /// Returns `true` if `from` may send name queries and node status requests.
+    #[inline]
     pub(crate) fn may_query(&self, from: SocketAddrV4) -> bool {
         self.policy_for(from).is_none_or(|policy| policy.query.contains(*from.ip()))
     }
@@ -117,6 +119,7 @@ impl Ctx<'_> {
 
 /// Record limits.
 impl Core {
+    #[inline]
     fn is_full(&self) -> bool {
         let limit = self.guard.as_ref().and_then(|guard| guard.policy.max_records);
         limit.is_some_and(|limit| self.names.len() >= limit as usize)
@@ -140,6 +143,7 @@ impl Core {
 
     /// Returns `true` if there is no room for `replica`, whose name is new. In that case, also
     /// reports the refusal and arranges for the replica to be pulled again.
+    #[inline]
     pub(super) fn lacks_room_for(
         &mut self,
         replica: &NameRecord,
@@ -179,15 +183,17 @@ impl Core {
     }
 
     /// Returns the version up to which no replica of `owner` was refused for lack of room.
-    pub(super) fn complete_up_to(&self, owner: Owner) -> VersionId {
-        let maximum = self.names.maximum(owner);
+    /// `maximum` is the highest version seen from `owner`.
+    #[inline]
+    pub(super) fn complete_up_to(&self, owner: Owner, maximum: VersionId) -> VersionId {
         self.first_missed(owner).map_or(maximum, |first| VersionId(first.0 - 1).min(maximum))
     }
 
     /// Returns the version after which the next pull of `owner` starts. Refused replicas are
     /// requested again only when there is room for them.
     pub(super) fn pulled_up_to(&self, owner: Owner) -> VersionId {
-        if self.is_full() { self.names.maximum(owner) } else { self.complete_up_to(owner) }
+        let maximum = self.names.maximum(owner);
+        if self.is_full() { maximum } else { self.complete_up_to(owner, maximum) }
     }
 
     /// Rebuilds the record counts at startup. The database does not store senders, so each dynamic
@@ -270,6 +276,7 @@ impl Core {
 /// Static-only names.
 impl Core {
     /// Returns `true` if `name` can only have a static mapping.
+    #[inline]
     pub fn is_static_only(&self, name: &NetbiosName) -> bool {
         let Some(guard) = &self.guard else { return false };
         guard.policy.static_only.iter().any(|listed| {
@@ -282,6 +289,7 @@ impl Core {
 
     /// Returns `true` if `name` can only have a static mapping. In that case, also reports that an
     /// attempt by `from` to claim the name was blocked.
+    #[inline]
     pub(super) fn blocks(
         &self,
         name: NetbiosName,
@@ -299,10 +307,14 @@ impl Core {
     /// a static group record, removes the dynamically registered members from the group.
     ///
     /// This scans the whole table, so it runs only once after the list has gained a name.
+    #[inline]
     pub(super) fn purge_static_only(&mut self, out: &mut Outbox<WinsOutput>) {
-        if !self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
-            return;
+        if self.guard.as_mut().is_some_and(|guard| std::mem::take(&mut guard.purge_due)) {
+            self.purge(out);
         }
+    }
+
+    fn purge(&mut self, out: &mut Outbox<WinsOutput>) {
         self.source = ChangeSource::Maintenance;
         let listed = self.names.unsorted().filter(|record| self.is_static_only(&record.name));
         // A tombstone must stay until the partners have pulled it. Only that of a group resolves.

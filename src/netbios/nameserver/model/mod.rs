@@ -39,7 +39,7 @@ use winstorm_sim::{
 };
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_notices::{NetworkSettings, VirtualNameRequest};
-use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
+use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT, peek_name};
 
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
@@ -150,19 +150,16 @@ impl NetbiosNameService {
             }
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
-        let mut fx = SimulatedEffects { cx, extra_address, wins, after: Default::default() };
+        let mut fx = SimulatedEffects { cx, extra_address, wins, stopped: false };
         input(host, now, &mut fx);
-        let after = fx.after;
-        if !after.inputs.is_empty() {
-            after.inputs.into_iter().for_each(|input| self.handle_wins(input, cx));
-        }
+        let stopped = fx.stopped;
         if has_wins {
             self.after_wins(cx);
         }
-        if after.stopped && cx.host_state() == HostState::ShuttingDown {
+        if stopped && cx.host_state() == HostState::ShuttingDown {
             self.stop_wins(cx);
             cx.stopped();
-        } else if after.stopped {
+        } else if stopped {
             self.on_netbt_stopped(cx);
         }
     }
@@ -360,6 +357,12 @@ impl Service for NetbiosNameService {
         self.act(at, cx, |host, now, fx| {
             work = host.on_datagram(from, bytes, waiting as u32, now, fx);
         });
+        if work == Some(CpuWork::Registration)
+            && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))
+        {
+            // In a large table the lookup is a cache miss, which can overlap with other events.
+            wins.core().names.prefetch(&name, &ScopeId::none());
+        }
         work
     }
 
