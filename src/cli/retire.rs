@@ -10,7 +10,9 @@ use super::signals::Signals;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_explore::{RunOptions, explain_impact, run, threads, weigh_guesses_with};
+use winstorm_explore::{
+    Investigation, RunOptions, explain_impact, run, threads, weigh_guesses_with,
+};
 use winstorm_import::retire::{Alternative, Fix, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
@@ -74,17 +76,19 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let runs = (HOST_RUNS / base.hosts.len().max(1)).clamp(*RUNS.start(), *RUNS.end());
     let runs = arguments.runs.unwrap_or(runs);
     let bar = progress_bar(runs as u64, "{pos} runs, {elapsed}");
-    let simulate = |plan: &Arc<Plan>| {
+    let simulate = |plan: &Arc<Plan>, investigation: Option<&mut Investigation>| {
         let mut progress = |_| !stopped();
         let (progress, has_spare_core) = (Some(&mut progress as _), threads() > 1);
-        let options = RunOptions { progress, has_spare_core, ..RunOptions::default() };
+        let options =
+            RunOptions { progress, has_spare_core, investigation, ..RunOptions::default() };
         let result = run(&file.display().to_string(), plan, options);
         bar.inc(1);
         if stopped() { Err("interrupted".into()) } else { result.map_err(|it| it.to_string()) }
     };
     let fail = |error: String| signals.received().unwrap_or_else(|| report_fatal(error));
-    let mut result = simulate(&plan).map_err(fail)?;
-    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
+    let mut investigation = Investigation::of_impact(&plan);
+    let mut result = simulate(&plan, investigation.as_mut()).map_err(fail)?;
+    explain_impact(&plan, &mut result, investigation, &stopped).map_err(report_fatal)?;
     let mut alternatives = Vec::new();
     weigh_guesses_with(&plan, &mut result, &stopped, &mut |chosen, impact| {
         alternatives.push(Alternative::new(&plan, &chosen, &impact));
@@ -92,7 +96,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     .map_err(report_fatal)?;
     let impact = result.impact.as_ref().expect("the plan has `impact.since`");
     let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &mut |plan| {
-        Ok(simulate(&Arc::new(plan))?.impact.unwrap_or_default())
+        Ok(simulate(&Arc::new(plan), None)?.impact.unwrap_or_default())
     });
     bar.finish_and_clear();
     signals.received().map_or(Ok(()), Err)?;

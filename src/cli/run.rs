@@ -11,8 +11,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
-    run_keeping_world, threads, weigh_guesses,
+    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, explain_impact, exports,
+    first_difference, run, run_keeping_world, threads, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
@@ -105,6 +105,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     };
     let mut excerpts = folder.is_some().then(|| ExcerptRecorder::new(&plan, messages));
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
+    let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions {
         lanes: folder.is_some(),
         has_spare_core: arguments.threads.map_or_else(threads, usize::from) > 1,
@@ -114,6 +115,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         tracers: tracers.chain(excerpts.iter_mut().map(|it| it as _)).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
+        investigation: investigation.as_mut(),
         ..RunOptions::default()
     };
     let (mut result, world) = run_keeping_world(&name, &plan, options).map_err(report_fatal)?;
@@ -131,7 +133,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let wall_s = Some(started.elapsed().as_secs_f64());
 
     let stopped = || signals.received().is_some();
-    explain_impact(&plan, &mut result, &stopped).map_err(report_fatal)?;
+    explain_impact(&plan, &mut result, investigation, &stopped).map_err(report_fatal)?;
     weigh_guesses(&plan, &mut result, &stopped).map_err(report_fatal)?;
     let failure = result.first_failure();
     let diagnosis = failure.and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));

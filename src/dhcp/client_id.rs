@@ -4,6 +4,7 @@ use super::message::{DhcpMessage, HardwareAddress};
 use super::options::CLIENT_ID_MAX;
 use dhcproto::v4::OptionCode;
 use std::fmt;
+use std::sync::Arc;
 
 /// The key by which a DHCP server identifies a client. The key is the client identifier (option 61)
 /// if the client sends one, and otherwise its hardware type and address (RFC 2131 4.2).
@@ -11,12 +12,14 @@ use std::fmt;
 /// Windows sends exactly the hardware type and address as option 61, so both forms identify the
 /// same client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ClientId(Box<[u8]>);
+pub struct ClientId(Arc<[u8]>);
 
 impl ClientId {
     /// Returns the identifier of a client with the given hardware address.
     pub(crate) fn from_hardware(hardware: HardwareAddress) -> ClientId {
-        ClientId([&[hardware.kind()], hardware.as_bytes()].concat().into())
+        ClientId(
+            std::iter::once(hardware.kind()).chain(hardware.as_bytes().iter().copied()).collect(),
+        )
     }
 
     /// Creates an identifier from the value of option 61. Returns `None` unless `bytes` is 1 to 255

@@ -6,7 +6,7 @@
 //! into several pieces (RFC 3396).
 
 use super::options::{OptionError, Options};
-use dhcproto::v4::{Encoder, Flags, MessageType, Opcode, OptionCode, borrowed};
+use dhcproto::v4::{Flags, MessageType, Opcode, OptionCode, borrowed};
 use std::fmt;
 use std::net::Ipv4Addr;
 use thiserror::Error;
@@ -138,7 +138,7 @@ impl DhcpMessage {
             next_server: Ipv4Addr::UNSPECIFIED,
             relay: Ipv4Addr::UNSPECIFIED,
             hardware,
-            options: Options::default(),
+            options: Options::for_message(),
         }
     }
 
@@ -207,35 +207,25 @@ impl DhcpMessage {
     ///
     /// Options are written in order. Returns the number of options that did not fit.
     pub fn encode(&self, options_max: usize, out: &mut Vec<u8>) -> usize {
-        let mut bytes = Vec::with_capacity(MESSAGE_MIN);
-        let left_out = self.write(options_max, &mut bytes);
-        bytes.resize(bytes.len().max(MESSAGE_MIN), 0);
-        out.extend_from_slice(&bytes);
-        left_out
-    }
-
-    fn write(&self, options_max: usize, bytes: &mut Vec<u8>) -> usize {
-        let mut to = Encoder::new(bytes);
+        let start = out.len();
         let op = if self.is_request { Opcode::BootRequest } else { Opcode::BootReply };
         let flags =
             if self.broadcast { Flags::default().set_broadcast() } else { Flags::default() };
         let HardwareAddress { kind, len, bytes: chaddr } = self.hardware;
-        let header = [op.into(), kind, len, self.hops];
-        let addresses = [self.client, self.yours, self.next_server, self.relay].map(u32::from);
-        let mut write = || {
-            to.write(header)?;
-            to.write_u32(self.xid)?;
-            to.write_u16(self.secs)?;
-            to.write_u16(flags.into())?;
-            addresses.iter().try_for_each(|&address| to.write_u32(address))?;
-            to.write(chaddr)?;
-            to.write([0; MAGIC - SNAME])?;
-            to.write(dhcproto::v4::MAGIC)?;
-            to.write([OptionCode::MessageType.into(), 1, self.kind.into()])
-        };
-        write().expect("a vector grows as it must");
-        let left_out = self.options.encode(options_max.saturating_sub(4), &mut to);
-        to.write_u8(OptionCode::End.into()).expect("a vector grows as it must");
+        out.extend_from_slice(&[op.into(), kind, len, self.hops]);
+        out.extend_from_slice(&self.xid.to_be_bytes());
+        out.extend_from_slice(&self.secs.to_be_bytes());
+        out.extend_from_slice(&u16::from(flags).to_be_bytes());
+        for address in [self.client, self.yours, self.next_server, self.relay] {
+            out.extend_from_slice(&address.octets());
+        }
+        out.extend_from_slice(&chaddr);
+        out.resize(start + MAGIC, 0);
+        out.extend_from_slice(&dhcproto::v4::MAGIC);
+        out.extend_from_slice(&[OptionCode::MessageType.into(), 1, self.kind.into()]);
+        let left_out = self.options.encode(options_max.saturating_sub(4), out);
+        out.push(OptionCode::End.into());
+        out.resize(out.len().max(start + MESSAGE_MIN), 0);
         left_out
     }
 

@@ -1,7 +1,7 @@
 //! An ordered list of DHCP options (RFC 2132), for messages and configurations, with raw and typed
 //! accessors.
 
-use dhcproto::v4::{Encoder, OptionCode, encode_long_opt_bytes};
+use dhcproto::v4::OptionCode;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
@@ -45,6 +45,11 @@ impl Options {
     /// The empty list.
     pub(super) const NONE: Options = Options { bytes: Vec::new() };
 
+    /// Creates an empty list with room for the options of a typical message.
+    pub(super) fn for_message() -> Options {
+        Options { bytes: Vec::with_capacity(120) }
+    }
+
     /// Returns `true` if the list has no options.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
@@ -65,9 +70,13 @@ impl Options {
         // No real value comes close to the limit of the two-byte length.
         let value = &value[..value.len().min(usize::from(u16::MAX))];
         let length = (value.len() as u16).to_be_bytes();
-        let entry = [code.into(), length[0], length[1]].into_iter().chain(value.iter().copied());
-        let (start, end) = self.find_entry(code).unwrap_or((self.bytes.len(), self.bytes.len()));
-        self.bytes.splice(start..end, entry);
+        let head = [code.into(), length[0], length[1]];
+        if let Some((start, end)) = self.find_entry(code) {
+            self.bytes.splice(start..end, [&head, value].concat());
+        } else {
+            self.bytes.extend_from_slice(&head);
+            self.bytes.extend_from_slice(value);
+        }
         self
     }
 
@@ -137,7 +146,7 @@ impl Options {
 
     /// Decodes the options in several fields as one list, concatenating split options (RFC 3396).
     pub(super) fn decode(fields: &[&[u8]]) -> Result<Options, OptionError> {
-        let mut options = Options::default();
+        let mut options = Options::for_message();
         for field in fields {
             options.read(field)?;
         }
@@ -169,9 +178,10 @@ impl Options {
     }
 
     /// Writes as many options as fit into `room` bytes. Returns the number that did not fit.
-    pub(super) fn encode(&self, mut room: usize, to: &mut Encoder<'_>) -> usize {
+    pub(super) fn encode(&self, mut room: usize, out: &mut Vec<u8>) -> usize {
         let mut left_out = 0;
-        for (code, value) in self.iter() {
+        for (code, start, end) in self.entries() {
+            let value = &self.bytes[start + HEAD..end];
             let pieces = value.len().div_ceil(usize::from(u8::MAX)).max(1);
             let length = value.len() + 2 * pieces;
             if length > room {
@@ -179,18 +189,18 @@ impl Options {
                 continue;
             }
             room -= length;
-            let written = match value {
-                // The codec would write nothing for an empty value.
-                [] => to.write([code.into(), 0]),
-                _ => encode_long_opt_bytes(code, value, to),
-            };
-            written.expect("a vector grows as it must");
+            // RFC 3396: a long value is split. An empty value still takes one piece.
+            for piece in value.chunks(u8::MAX.into()).chain(value.is_empty().then_some(value)) {
+                out.extend_from_slice(&[code, piece.len() as u8]);
+                out.extend_from_slice(piece);
+            }
         }
         left_out
     }
 
     fn find_entry(&self, code: OptionCode) -> Option<(usize, usize)> {
-        let place = self.entries().find(|place| place.0 == u8::from(code));
+        let code = u8::from(code);
+        let place = self.entries().find(|place| place.0 == code);
         place.map(|(_, start, end)| (start, end))
     }
 

@@ -1,11 +1,13 @@
 //! Domain names (RFC 1035 2.3.4).
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
 const LABEL_MAX: usize = 63;
-const NAME_MAX: usize = 253;
+/// The maximum length of a name as dotted text, in bytes.
+pub(crate) const NAME_MAX: usize = 253;
 
 /// The prefix under which a domain lists its domain controllers (MS-ADTS 6.3.2.3).
 pub const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
@@ -26,6 +28,9 @@ impl FromStr for DnsName {
     /// script.
     fn from_str(text: &str) -> Result<DnsName, BadDnsName> {
         let name = text.strip_suffix('.').unwrap_or(text).to_lowercase();
+        if let Some(name) = DnsName::from_canonical(&name) {
+            return Ok(name);
+        }
         let why = if name.len() > NAME_MAX {
             "it is longer than 253 bytes"
         } else if !name.split('.').all(|label| (1..=LABEL_MAX).contains(&label.len())) {
@@ -40,6 +45,19 @@ impl FromStr for DnsName {
 }
 
 impl DnsName {
+    /// Like `parse`, but faster, and only for ASCII text in lower case without a trailing dot.
+    pub(crate) fn from_canonical(text: &str) -> Option<DnsName> {
+        let mut label = 0;
+        for byte in text.bytes() {
+            label = match byte {
+                b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' if label < LABEL_MAX => label + 1,
+                b'.' if label > 0 => 0,
+                _ => return None,
+            };
+        }
+        (label > 0 && text.len() <= NAME_MAX).then(|| DnsName(text.into()))
+    }
+
     /// Returns `true` if BIND's `check-names` accepts this name as the owner of an A record: every
     /// label has only letters, digits and inner hyphens (RFC 1123 2.1). Active Directory's prefix
     /// `gc._msdcs` is exempt.
@@ -55,9 +73,14 @@ impl DnsName {
         &self.0
     }
 
+    /// Returns the first label, and the other labels, which may be empty.
+    pub(crate) fn split(&self) -> (&str, &str) {
+        self.0.split_once('.').unwrap_or((&self.0, ""))
+    }
+
     /// Returns the first label.
     pub(crate) fn first_label(&self) -> DnsName {
-        self.0.split_once('.').map_or_else(|| self.clone(), |(first, _)| DnsName(first.into()))
+        DnsName(self.split().0.into())
     }
 
     /// Returns the name without its first label, or `None` if it has only one.
@@ -72,13 +95,28 @@ impl DnsName {
 
     /// Appends `suffix` to the name. Returns `None` if the result would be too long.
     pub fn with_suffix(&self, suffix: &DnsName) -> Option<DnsName> {
-        (self.0.len() + suffix.0.len() < NAME_MAX)
-            .then(|| DnsName([&*self.0, &suffix.0].join(".").into()))
+        self.join(&suffix.0)
+    }
+
+    /// Returns the mDNS form of a single-label name, `name.local` (RFC 6762 section 3).
+    pub(crate) fn in_mdns(&self) -> Option<DnsName> {
+        self.join("local")
+    }
+
+    fn join(&self, suffix: &str) -> Option<DnsName> {
+        (self.0.len() + suffix.len() < NAME_MAX)
+            .then(|| DnsName([&self.0, ".", suffix].concat().into()))
     }
 
     /// Returns `true` if the name is `zone` or lies below it.
     pub fn is_in(&self, zone: &DnsName) -> bool {
         self.0.strip_suffix(&*zone.0).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+    }
+}
+
+impl Borrow<str> for DnsName {
+    fn borrow(&self) -> &str {
+        &self.0
     }
 }
 

@@ -54,14 +54,19 @@ struct TrackedNeed {
     is_evaluated: bool,
     /// Whether a lookup began so late that even a cached answer dates from after the change.
     has_late_lookup: bool,
-    baselines: SortedMap<HostRef, HostBaseline>,
+    hosts: SortedMap<HostRef, TrackedHost>,
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
-    harmed: SortedMap<HostRef, HostHarm>,
-    outcomes: SortedMap<HostRef, ProgramOutcome>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
     /// to.
     healed: SimTime,
+}
+
+/// The lookups of one name by one kind of program on one host.
+struct TrackedHost {
+    baseline: HostBaseline,
+    harm: Option<HostHarm>,
+    outcome: ProgramOutcome,
 }
 
 /// The lookup history of one host before the change. Hosts of the same entry may differ.
@@ -150,17 +155,6 @@ impl ImpactCollector {
         // names, only the address identifies the target.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
-        let outcome = need.outcomes.entry(HostRef(lookup.client)).or_insert(ProgramOutcome {
-            program: ended.program,
-            before: Vec::new(),
-            after: None,
-            harm: None,
-        });
-        if lookup.started >= self.since {
-            outcome.after = Some(ended.found.to_vec());
-        } else if !ended.found.is_empty() {
-            outcome.before = ended.found.to_vec();
-        }
         match lookup.started < self.since {
             true => need.record_before(ended, is_by_address),
             false => need.record_after(ended),
@@ -207,31 +201,30 @@ impl ImpactCollector {
                 evidence: evidence.unwrap_or_default(),
                 uncertain: Vec::new(),
             };
-            let mut is_failing: SortedMap<HostRef, bool> = SortedMap::new();
-            let mut outcomes: SortedMap<HostRef, Vec<ProgramOutcome>> = SortedMap::new();
+            let mut outcomes = Vec::new();
             for tracked in programs {
                 let is_uninformative = need.harm() == Some(NotAsked) && !tracked.is_evaluated
                     || tracked.harm() == Some(FailedBefore) && tracked.before.always_failed();
                 impact.lookups += if is_uninformative { 0 } else { tracked.after.asked };
-                for (&host, past) in &tracked.baselines {
-                    *is_failing.entry(host).or_default() |= past.is_failing;
-                }
-                for (&host, own) in tracked.harmed.iter().filter(|(_, own)| own.harm <= Slower) {
-                    touched.insert(host);
-                    cut_off.extend((own.harm <= Elsewhere).then_some(host));
-                }
-                for (host, outcome) in tracked.outcomes {
-                    let harm = tracked.harmed.get(&host).map(|own| own.harm);
-                    outcomes.entry(host).or_default().push(ProgramOutcome { harm, ..outcome });
-                }
+                outcomes.extend(tracked.hosts);
             }
-            impact.health.pairs += is_failing.len() as u64;
-            impact.health.failing_pairs += is_failing.values().filter(|it| **it).count() as u64;
-            for (host, mut programs) in outcomes {
-                sort_by_key(&mut programs, |it| {
-                    (it.harm.unwrap_or(Unaffected), it.after.is_none())
-                });
+            sort_by_key(&mut outcomes, |(host, own)| {
+                (*host, own.harm.map_or(Unaffected, |it| it.harm), own.outcome.after.is_none())
+            });
+            let mut outcomes = outcomes.into_iter().peekable();
+            while let Some(&(host, _)) = outcomes.peek() {
+                let (mut programs, mut has_asked, mut is_failing) = (Vec::new(), false, false);
+                while let Some((_, own)) = outcomes.next_if(|it| it.0 == host) {
+                    has_asked |= own.baseline.asked > 0;
+                    is_failing |= own.baseline.is_failing;
+                    programs
+                        .push(ProgramOutcome { harm: own.harm.map(|it| it.harm), ..own.outcome });
+                }
+                impact.health.pairs += u64::from(has_asked);
+                impact.health.failing_pairs += u64::from(is_failing);
                 let ProgramOutcome { before, after, harm, .. } = programs[0].clone();
+                touched.extend(harm.filter(|it| *it <= Slower).map(|_| host));
+                cut_off.extend(harm.filter(|it| *it <= Elsewhere).map(|_| host));
                 let uncertain = Vec::new();
                 let outcome = PairOutcome { before, after, harm, uncertain, is_judged, programs };
                 impact.pairs.insert((plan.name_of(host).into(), name), outcome);
@@ -272,10 +265,14 @@ impl TrackedNeed {
         before.missed += u64::from(!is_right);
         // Keep the latest lookup, because the first ones run while the network is still starting.
         if took.is_some() && (is_right || before.missed == before.asked) {
-            (before.took_ns, before.way) = (took, ended.method.description().into());
+            before.took_ns = took;
+            ended.method.description().clone_into(&mut before.way);
             before.is_misdirected = !is_right && !ended.found.is_empty();
         }
-        let past = self.baselines.entry(HostRef(ended.lookup.client)).or_default();
+        let TrackedHost { baseline: past, outcome, .. } = client_in(&mut self.hosts, ended);
+        if !ended.found.is_empty() {
+            ended.found.clone_into(&mut outcome.before);
+        }
         past.asked += 1;
         past.has_found |= is_right;
         past.is_failing = ended.lookup.answer == LookupResult::Failed;
@@ -289,8 +286,7 @@ impl TrackedNeed {
     }
 
     fn record_after(&mut self, ended: &CompletedLookup<'_>) {
-        let (host, at, took) =
-            (HostRef(ended.lookup.client), ended.lookup.started, uncached_latency_ns(ended));
+        let (at, took) = (ended.lookup.started, uncached_latency_ns(ended));
         // A correct answer with a new address, obtained by the same method as before, means that
         // the target has moved.
         if ended.lookup.answer == LookupResult::Right
@@ -311,8 +307,9 @@ impl TrackedNeed {
         if took > self.after.took_ns {
             (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
         }
-        let mut unknown = HostBaseline::default();
-        let past = self.baselines.get_mut(&host).unwrap_or(&mut unknown);
+        let host = client_in(&mut self.hosts, ended);
+        ended.found.clone_into(host.outcome.after.get_or_insert_default());
+        let past = &mut host.baseline;
         let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
             .then_some(Slower);
         let (lost, harm) = if !past.other_addresses.is_empty() {
@@ -323,11 +320,11 @@ impl TrackedNeed {
         } else {
             (missed, missed.or(slower))
         };
-        match (self.harmed.get_mut(&host), harm) {
+        match (&mut host.harm, harm) {
             (Some(own), _) if lost.is_none() && own.harm <= Elsewhere => {
                 (own.harm, self.healed) = (Interrupted, at)
             }
-            (Some(own), None) if own.harm == FailedBefore => _ = self.harmed.remove(&host),
+            (Some(own), None) if own.harm == FailedBefore => host.harm = None,
             (Some(own), Some(harm))
                 if harm == own.harm || harm < Interrupted && own.harm <= Interrupted =>
             {
@@ -338,8 +335,7 @@ impl TrackedNeed {
             }
             (Some(own), Some(harm)) if harm > own.harm => {}
             (_, Some(harm)) => {
-                let new = HostHarm { harm, first: at, last: at, method: ended.method };
-                self.harmed.insert(host, new);
+                host.harm = Some(HostHarm { harm, first: at, last: at, method: ended.method });
             }
             (_, None) => {}
         }
@@ -348,17 +344,38 @@ impl TrackedNeed {
     /// Assumes that a host that has not retried has recovered like most of its peers, if no lookup
     /// has failed since they recovered.
     fn assume_recoveries(&mut self) {
-        let healed = self.harmed.values().filter(|own| own.harm == Interrupted).count();
-        let mut missing =
-            Vec::from_iter(self.harmed.values_mut().filter(|it| it.harm <= Elsewhere));
+        let healed = self.harmed().filter(|(_, own)| own.harm == Interrupted).count();
+        let harms = self.hosts.values_mut().filter_map(|it| it.harm.as_mut());
+        let mut missing = Vec::from_iter(harms.filter(|it| it.harm <= Elsewhere));
         if missing.len() < healed && missing.iter().all(|own| own.last < self.healed) {
             missing.iter_mut().for_each(|own| own.harm = Interrupted);
         }
     }
 
     fn harm(&self) -> Option<ImpactKind> {
-        self.harmed.values().map(|own| own.harm).min()
+        self.harmed().map(|(_, own)| own.harm).min()
     }
+
+    fn harmed(&self) -> impl Iterator<Item = (HostRef, HostHarm)> {
+        self.hosts.iter().filter_map(|(&host, own)| Some((host, own.harm?)))
+    }
+}
+
+/// Returns the entry of the client of `ended`, and creates it if necessary.
+fn client_in<'a>(
+    hosts: &'a mut SortedMap<HostRef, TrackedHost>,
+    ended: &CompletedLookup<'_>,
+) -> &'a mut TrackedHost {
+    hosts.entry(HostRef(ended.lookup.client)).or_insert_with(|| TrackedHost {
+        baseline: HostBaseline::default(),
+        harm: None,
+        outcome: ProgramOutcome {
+            program: ended.program,
+            before: Vec::new(),
+            after: None,
+            harm: None,
+        },
+    })
 }
 
 impl HostBaseline {
@@ -381,9 +398,10 @@ impl HostBaseline {
 /// Returns the worst effect on any of `programs`.
 fn worst_effect(plan: &Plan, programs: &[TrackedNeed]) -> Option<AdverseEffect> {
     let harm = programs.iter().filter_map(TrackedNeed::harm).min()?;
-    let harmed = || programs.iter().flat_map(|it| &it.harmed).filter(|(_, own)| own.harm == harm);
+    let harmed =
+        || programs.iter().flat_map(TrackedNeed::harmed).filter(|(_, own)| own.harm == harm);
     let (_, latest) = harmed().max_by_key(|(_, own)| own.last)?;
-    let hosts = SortedSet::from_iter(harmed().map(|(host, _)| *host));
+    let hosts = SortedSet::from_iter(harmed().map(|(host, _)| host));
     let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
     Some(AdverseEffect {
         harm,

@@ -1,5 +1,6 @@
-//! The investigators of a replay, and the questions that are put to them during and after it.
+//! The investigators of a run, and the questions that are put to them during and after it.
 
+use super::affected_lookups::AffectedLookups;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::Findings;
@@ -12,11 +13,13 @@ use winstorm_sim::HostEvent;
 /// findings are kept; later findings replace earlier ones with the same number.
 pub(super) type LookupSelector = Box<dyn FnMut(&CompletedLookup<'_>) -> Option<usize>>;
 
-/// The investigation of one replay. The default value investigates nothing.
+/// The investigation of one run. The default value investigates nothing.
 #[derive(Default)]
 pub struct Investigation {
     investigators: Vec<Box<dyn Investigator>>,
     select: Option<LookupSelector>,
+    /// Selects the lookups in place of `select`, if the subject is an impact table.
+    pub(super) affected: Option<AffectedLookups>,
     /// Whether every protocol is asked about a selected lookup, even after one has found a cause.
     pub(super) asks_all: bool,
     /// The selected lookups that completed during the current event.
@@ -30,6 +33,13 @@ pub struct Investigation {
 }
 
 impl Investigation {
+    /// Creates the investigation that [`explain_impact`](crate::explain_impact) needs from a run of
+    /// `plan`. Returns `None` if the plan has no impact analysis.
+    pub fn of_impact(plan: &Arc<Plan>) -> Option<Investigation> {
+        let affected = Some(AffectedLookups::new(plan)?);
+        Some(Investigation { affected, asks_all: true, ..Investigation::new(plan, None) })
+    }
+
     pub(super) fn new(plan: &Arc<Plan>, select: Option<LookupSelector>) -> Investigation {
         let investigators =
             plan.plugins().iter().filter_map(|it| (it.reporting.investigator)(plan));
@@ -41,7 +51,11 @@ impl Investigation {
     }
 
     pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
-        if let Some(number) = self.select.as_mut().and_then(|select| select(ended)) {
+        let number = match &mut self.affected {
+            Some(affected) => affected.select(ended),
+            None => self.select.as_mut().and_then(|select| select(ended)),
+        };
+        if let Some(number) = number {
             self.pending.push((number, ended.into()));
         }
     }

@@ -11,6 +11,7 @@
 
 mod ablation;
 mod activity;
+mod affected_lookups;
 mod caveats;
 mod collectors;
 mod damage;

@@ -4,6 +4,7 @@
 use super::diagnosis::{Diagnosis, DiagnosisError, explain_impact};
 use super::fingerprint::role_of;
 use super::guesses::weigh_guesses;
+use super::investigation::Investigation;
 use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
 use std::fmt;
@@ -18,7 +19,7 @@ use winstorm_scenario::metrics::sweep::{
 use winstorm_scenario::metrics::{Cause, FailureCause, FaultSpan, RunResult};
 use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
 
-/// The number of seeds of each combination whose impact is investigated, which takes a replay each.
+/// The number of seeds of each combination whose impact is investigated.
 /// They are the first seeds, so that the causes do not depend on how the sweep is divided.
 const IMPACT_SEEDS_EXPLAINED: u64 = 3;
 
@@ -286,12 +287,18 @@ fn run_one(
         on = !(options.stopped)();
         on
     };
-    let run_options =
-        RunOptions { seed: Some(seed), progress: Some(&mut progress), ..RunOptions::default() };
+    let is_explained = seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED;
+    let mut investigation = is_explained.then(|| Investigation::of_impact(&plan)).flatten();
+    let run_options = RunOptions {
+        seed: Some(seed),
+        progress: Some(&mut progress),
+        investigation: investigation.as_mut(),
+        ..RunOptions::default()
+    };
     let mut result = run(options.scenario, &plan, run_options)
         .map_err(|error| SweepError::Build(error.to_string()))?;
-    if on && seed - options.seeds.start() < IMPACT_SEEDS_EXPLAINED {
-        explain_impact(&plan, &mut result, &options.stopped)
+    if on && is_explained {
+        explain_impact(&plan, &mut result, investigation, &options.stopped)
             .map_err(|error| SweepError::Build(error.to_string()))?;
         if seed == *options.seeds.start() {
             weigh_guesses(&plan, &mut result, &options.stopped)

@@ -4,7 +4,7 @@
 use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
@@ -90,24 +90,53 @@ pub(super) fn diagnose(error: &ConfigError, scope: Span, table: &Table) -> Diagn
 
 /// Validates the finished plan, emitting errors and warnings.
 pub(super) fn check(builder: &mut PlanBuilder<'_>) {
-    let mut diagnostics = static_address_conflicts(builder);
-    diagnostics.extend(relays_to_non_servers(&builder.plan));
+    let (servers, targets) = (by_host::<ServerFact>(&builder.plan), relay_targets(&builder.plan));
+    let mut diagnostics = static_address_conflicts(builder, &servers);
+    diagnostics.extend(relays_to_non_servers(&builder.plan, &servers, &targets));
     diagnostics.extend(cluster_mismatches(&builder.plan));
-    diagnostics.into_iter().for_each(|diagnostic| builder.out.add(diagnostic));
     let mut warnings = overlapping_ranges(&builder.plan);
     warnings.extend(unused_reservations(&builder.plan));
-    warnings.extend(unserved_subnets(&builder.plan));
+    warnings.extend(unserved_subnets(&builder.plan, &targets));
     warnings.extend(relay_port_conflicts(&builder.plan));
-    warnings.extend(ineffective_settings(&builder.plan));
+    warnings.extend(ineffective_settings(&builder.plan, &targets));
+    diagnostics.into_iter().for_each(|diagnostic| builder.out.add(diagnostic));
     warnings.into_iter().for_each(|warning| builder.out.warn(warning));
 }
 
+/// The first fact of one type on each host that has one.
+type ByHost<'a, T> = SortedMap<HostRef, &'a T>;
+
+fn by_host<T: Any>(plan: &Plan) -> ByHost<'_, T> {
+    let mut all = ByHost::new();
+    for (hosts, fact) in facts(plan) {
+        hosts.iter().for_each(|&host| _ = all.entry(host).or_insert(fact));
+    }
+    all
+}
+
+/// The addresses to which relay agents forward, each with the first host that has it.
+type RelayTargets = SortedMap<Ipv4Addr, Option<HostRef>>;
+
+fn relay_targets(plan: &Plan) -> RelayTargets {
+    let addresses = facts::<RelayFact>(plan).flat_map(|(_, relay)| &relay.servers);
+    let mut targets = RelayTargets::from_iter(addresses.map(|&address| (address, None)));
+    for (host, own) in plan.host_refs().zip(&plan.hosts) {
+        let addresses = own.interfaces.iter().map(|it| it.address).chain([own.address]);
+        for address in addresses.filter(|it| !it.is_unspecified()) {
+            targets.entry(address).and_modify(|first| *first = first.or(Some(host)));
+        }
+    }
+    targets
+}
+
 /// Reports DHCP clients that also have a static address, or that are servers and so need one.
-fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
+fn static_address_conflicts(
+    builder: &PlanBuilder<'_>,
+    servers: &ByHost<'_, ServerFact>,
+) -> Vec<Diagnostic> {
+    let (mut found, clients) = (Vec::new(), by_host::<ClientFact>(&builder.plan));
     for (host, table) in builder.first_hosts() {
-        let asks = facts::<ClientFact>(&builder.plan).find(|(hosts, _)| hosts.contains(&host));
-        let Some((_, ClientFact(span))) = asks else { continue };
+        let Some(ClientFact(span)) = clients.get(&host) else { continue };
         if let Some(node) = table.get("address") {
             let diagnostic =
                 Diagnostic::new(node.span, "a host cannot have both `address` and `dhcp`");
@@ -116,7 +145,7 @@ fn static_address_conflicts(builder: &PlanBuilder<'_>) -> Vec<Diagnostic> {
             );
         }
         let is_server = builder.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
-            || ServerFact::on(&builder.plan, host).is_some()
+            || servers.contains_key(&host)
             || builder.plan.failover_set_of(host).is_some();
         if is_server {
             let diagnostic = Diagnostic::new(*span, "a server cannot get its address from DHCP");
@@ -158,7 +187,7 @@ fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
 }
 
 /// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
-fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
+fn ineffective_settings(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (span, scope) in ServerFact::of(plan).flat_map(|(_, server)| &server.scopes) {
         if scope.is_active && shared_address(scope, scope).is_none() {
@@ -168,7 +197,7 @@ fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     }
     let is_virtual = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
     for (_, RelayFact { span, servers }) in facts(plan) {
-        for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_virtual(at)) {
+        for at in servers.iter().filter(|&&at| targets[&at].is_none() && !is_virtual(at)) {
             let warning = Diagnostic::new(*span, format!("no host has the address {at}"));
             found.push(warning.hint("specify a host that has `dhcp_server`"));
         }
@@ -192,12 +221,16 @@ fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
 
 /// Reports relay agents that forward to a host without a DHCP server. Unknown addresses are
 /// skipped, since they may belong to a cluster.
-fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
+fn relays_to_non_servers(
+    plan: &Plan,
+    servers: &ByHost<'_, ServerFact>,
+    targets: &RelayTargets,
+) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (_, relay) in facts::<RelayFact>(plan) {
         for &server in &relay.servers {
-            let Some(host) = host_at(plan, server) else { continue };
-            if ServerFact::on(plan, host).is_none() {
+            let Some(host) = targets[&server] else { continue };
+            if !servers.contains_key(&host) {
                 let name = plan.name_of(host);
                 let diagnostic =
                     Diagnostic::new(relay.span, format!("`{name}` is not a DHCP server"));
@@ -208,14 +241,6 @@ fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
         }
     }
     found
-}
-
-fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
-    let has = |host: &winstorm_scenario::HostPlan| {
-        host.address == address || host.interfaces.iter().any(|i| i.address == address)
-    };
-    let index = plan.hosts.iter().position(has).filter(|_| !address.is_unspecified())?;
-    Some(HostRef(index as u32))
 }
 
 /// Reports pairs of DHCP servers whose address ranges overlap. Neither server knows the other's
@@ -231,12 +256,12 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
         cluster.is_none_or(|cluster| seen.insert(cluster))
     });
     let mut found = Vec::new();
-    for (n, (host, server)) in servers.iter().enumerate() {
+    let mut earlier: SortedMap<ScopeSubnet, Vec<_>> = SortedMap::new();
+    for (host, server) in &servers {
         for (span, scope) in &server.scopes {
-            let others = servers[..n].iter().flat_map(|(host, server)| {
-                server.scopes.iter().map(move |(_, other)| (*host, other))
-            });
-            for (other_host, other) in others {
+            // A server has one scope per subnet, so the others belong to other servers.
+            let others = earlier.entry(scope.subnet).or_default();
+            for &(other_host, other) in &*others {
                 let Some(address) = shared_address(scope, other) else { continue };
                 let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
                 let message = format!("`{one}` and `{two}` can both lease {address}");
@@ -245,6 +270,7 @@ fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
                             address in use and have to request another";
                 found.push(Diagnostic::new(*span, message).hint(hint).note(note));
             }
+            others.push((*host, scope));
         }
     }
     found
@@ -289,10 +315,24 @@ fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
 }
 
 /// Reports subnets with clients whose broadcasts no server answers.
-fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
+fn unserved_subnets(plan: &Plan, targets: &RelayTargets) -> Vec<Diagnostic> {
     let is_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
+    let mut relayed: SortedSet<(SubnetId, Option<HostRef>)> = SortedSet::new();
+    for (hosts, relay) in facts::<RelayFact>(plan) {
+        for (subnet, _) in hosts.iter().flat_map(|host| plan.hosts[host.index()].adapters()) {
+            relayed.extend(relay.servers.iter().map(|to| (subnet, targets[to])));
+        }
+    }
+    let mut serving: SortedMap<ScopeSubnet, Vec<&[HostRef]>> = SortedMap::new();
+    for (hosts, server) in ServerFact::of(plan) {
+        for (_, scope) in server.scopes.iter().filter(|(_, scope)| scope.is_active) {
+            serving.entry(scope.subnet).or_default().push(hosts);
+        }
+    }
+    let forwarding = plan.routers.iter().filter(|router| router.config.forward_broadcasts);
+    let forwarded = SortedSet::from_iter(forwarding.flat_map(|it| &it.attached).map(|it| it.0));
     let mut seen = SortedSet::new();
     let mut found = Vec::new();
     for (hosts, ClientFact(span)) in facts::<ClientFact>(plan) {
@@ -301,27 +341,18 @@ fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
             continue;
         }
         let own = &plan.subnets[subnet.index()];
-        let has_scope = |server: &ServerFact| {
-            let mut active = server.scopes.iter().filter(|(_, scope)| scope.is_active);
-            active.any(|(_, scope)| own.prefix.contains(scope.range.first))
-        };
-        let serving: Vec<_> =
-            ServerFact::of(plan).filter(|(_, server)| has_scope(server)).collect();
-        let targets: Vec<Ipv4Addr> = facts::<RelayFact>(plan)
-            .filter(|(hosts, _)| is_on(hosts, subnet))
-            .flat_map(|(_, relay)| relay.servers.iter().copied())
-            .collect();
+        let scope = ScopeSubnet::new(own.prefix.network(), own.prefix.bits());
+        let serving = serving.get(&scope).map_or(&[][..], Vec::as_slice);
+        // An address that no host has may belong to a cluster.
         let is_relayed = |hosts: &[HostRef]| {
-            targets.iter().any(|&to| host_at(plan, to).is_none_or(|host| hosts.contains(&host)))
+            let mut targets = hosts.iter().copied().map(Some).chain([None]);
+            targets.any(|target| relayed.contains(&(subnet, target)))
         };
-        let forwards = plan.routers.iter().any(|router| {
-            router.config.forward_broadcasts && router.attached.iter().any(|(on, _)| *on == subnet)
-        });
         let (message, hint) = if serving.is_empty() {
             let message = format!("no DHCP server has addresses for subnet `{}`", own.name);
             (message, "add a scope for the subnet to a `dhcp_server`")
-        } else if !forwards
-            && !serving.iter().any(|(hosts, _)| is_on(hosts, subnet) || is_relayed(hosts))
+        } else if !forwarded.contains(&subnet)
+            && !serving.iter().any(|hosts| is_relayed(hosts) || is_on(hosts, subnet))
         {
             let message = format!("requests from subnet `{}` cannot reach a DHCP server", own.name);
             (message, "routers do not forward broadcasts; add `dhcp_relay` to the subnet's router")

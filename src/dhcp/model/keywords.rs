@@ -3,7 +3,7 @@
 use super::checks::{ClientFact, OptionChange, RelayFact, ServerFact, diagnose};
 use super::client::install_client;
 use super::relay::relay;
-use super::server::{ServerService, change_server_options, install_server};
+use super::server::{ServerService, install_server};
 use crate::{
     AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, DhcpServerInjectedBug,
     OptionCode, Options, Reservation, ScopeConfig, ScopeSubnet,
@@ -173,7 +173,7 @@ fn set_options(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
 /// Returns a server configuration with the given server-wide options and no scopes.
 fn without_scopes(profile: DhcpProfile, options: &Options) -> DhcpConfig {
     let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
-    change_server_options(&mut config, options);
+    config.change_options(options, None);
     config
 }
 
@@ -367,8 +367,7 @@ fn server(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledServi
         let AddressRange { first, last } = scope.range;
         description.push(format!("{first} to {last}"));
         config.scopes.push(scope);
-        // Earlier scopes were valid, so any error comes from the new one.
-        let errors = config.check();
+        let errors = config.check_last_scope();
         errors.iter().for_each(|error| builder.out.add(diagnose(error, node.span, table)));
         match errors.is_empty() {
             true => spans.push(table.span_or("range", node.span)),

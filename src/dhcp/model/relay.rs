@@ -6,7 +6,7 @@ use crate::{
     CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Outbox, SimTime, SortedSet};
+use winstorm_base::{Machine, SimTime, SortedSet, SpareOutbox};
 use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
@@ -66,12 +66,13 @@ impl Service for Relay {
         };
         let now = cx.now();
         let agent = self.agent.as_mut()?;
-        let mut out = Outbox::default();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         agent.handle(RelayInput { interface, bytes: received.bytes }, now, &mut out);
         for item in &out.items {
             let RelayOutput::Send { interface, to, bytes } = item;
             send(*interface, *to, out.bytes(*bytes), cx);
         }
+        cx.shared::<SpareOutbox<_>>().put_back(out);
         None
     }
 

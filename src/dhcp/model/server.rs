@@ -37,37 +37,6 @@ fn options_key() -> KeyPath {
     KeyPath::parse(&format!(r"{CONFIGURATION_W2K}\GlobalOptions")).expect("it is a path")
 }
 
-/// Sets `options` for all scopes, replacing any scope-level values. An empty value removes the
-/// option.
-pub(super) fn change_server_options(config: &mut DhcpConfig, options: &Options) {
-    for (code, value) in options.iter() {
-        config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
-        match value {
-            [] => config.options.remove(code),
-            _ => _ = config.options.set(code, value),
-        }
-    }
-}
-
-/// Sets `options` for the scope of `subnet` only. An empty value removes the option from that
-/// scope.
-///
-/// A scope cannot switch off an option that is set for the whole server. Any server-level value of
-/// a changed option is therefore removed, and copied into the other scopes that relied on it.
-fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet) {
-    for (code, value) in options.iter() {
-        for scope in &mut config.scopes {
-            let before =
-                scope.options.get(code).or(config.options.get(code)).unwrap_or_default().to_vec();
-            match if scope.subnet == subnet { value } else { &before } {
-                [] => scope.options.remove(code),
-                value => _ = scope.options.set(code, value),
-            }
-        }
-        config.options.remove(code);
-    }
-}
-
 /// Returns a service definition that installs a DHCP server with the configuration `config` on a
 /// host.
 pub(super) fn install_server(
@@ -145,13 +114,12 @@ impl ServerService {
                 debug_assert!(set.is_ok(), "a value has room for any option");
             }
             cx.registry_changed();
-        } else if let Some(scope) = scope {
-            change_scope(&mut self.config, options, scope);
-        } else {
-            change_server_options(&mut self.config, options);
+            let config = self.current_config(cx);
+            return self.server.as_mut().is_none_or(|server| server.configure(config).is_ok());
         }
-        let config = self.current_config(cx);
-        self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
+        self.config.change_options(options, scope);
+        self.server.iter_mut().for_each(|server| server.change_options(options, scope));
+        true
     }
 
     /// Returns the configuration, including options that were changed on any cluster node.
@@ -163,7 +131,7 @@ impl ServerService {
                 changed.set(code.into(), &value.data());
             }
         }
-        change_server_options(&mut config, &changed);
+        config.change_options(&changed, None);
         config
     }
 

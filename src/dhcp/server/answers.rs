@@ -28,8 +28,12 @@ impl DhcpServer {
         self.config.scopes[scope].subnet
     }
 
-    pub(super) fn send(&mut self, interface: Ipv4Addr, reply: &DhcpMessage, out: &mut ServerOut) {
-        let mut reply = reply.clone();
+    pub(super) fn send(
+        &mut self,
+        interface: Ipv4Addr,
+        mut reply: DhcpMessage,
+        out: &mut ServerOut,
+    ) {
         // The client's maximum message size was carried in the reply only to be read here.
         let takes = reply.options.get(OptionCode::MaxMessageSize).and_then(|v| v.try_into().ok());
         reply.options.remove(OptionCode::MaxMessageSize);
@@ -49,10 +53,10 @@ impl DhcpServer {
         out: &mut ServerOut,
     ) {
         let until = now.time + self.config.profile.offer_hold;
-        self.pools[req.scope].offer(address, req.client, until);
+        self.pools.update(req.scope, |pool| pool.offer(address, req.client, until));
         let mut reply = self.grant(MessageType::Offer, req, address);
         reply.client = Ipv4Addr::UNSPECIFIED;
-        self.send(req.interface, &reply, out);
+        self.send(req.interface, reply, out);
         let client = req.message.hardware;
         out.push(ServerOutput::Observe(ServerEvent::Offered { address, client }));
     }
@@ -70,7 +74,7 @@ impl DhcpServer {
         // (RFC 2131 4.3.2).
         reply.broadcast |= !reply.relay.is_unspecified();
         echo_relay_information(req.message, &mut reply);
-        self.send(req.interface, &reply, out);
+        self.send(req.interface, reply, out);
         let client = req.message.hardware;
         out.push(ServerOutput::Observe(ServerEvent::Refused { address, client, reason: why }));
     }
@@ -89,7 +93,7 @@ impl DhcpServer {
         self.add_configured(req, &mut reply.options);
         reply.options.remove(OptionCode::Renewal);
         reply.options.remove(OptionCode::Rebinding);
-        self.send(req.interface, &reply, out);
+        self.send(req.interface, reply, out);
     }
 
     /// Builds a reply that carries a lease.
@@ -128,10 +132,8 @@ impl DhcpServer {
     /// (Q187742).
     fn layers(&self, req: Request<'_>) -> [&Options; 3] {
         let scope = &self.config.scopes[req.scope];
-        let reserved = self.pools[req.scope].is_reserved_for(req.client);
-        let mut reservations = scope.reservations.iter().filter(|_| reserved);
-        let nearest = reservations.find(|reservation| reservation.client == *req.client);
-        let nearest = nearest.map_or(&NO_OPTIONS, |reservation| &reservation.options);
+        let reservation = self.pools[req.scope].reservation_index(req.client);
+        let nearest = reservation.map_or(&NO_OPTIONS, |index| &scope.reservations[index].options);
         [nearest, &scope.options, &self.config.options]
     }
 

@@ -175,14 +175,51 @@ impl DhcpConfig {
     pub fn check(&self) -> Vec<ConfigError> {
         let mut errors = Vec::new();
         check_options(OptionLevel::Server, &self.options, &mut errors);
-        for (n, scope) in self.scopes.iter().enumerate() {
-            scope.check(&mut errors);
-            let before = self.scopes[..n].iter().map(|scope| scope.subnet);
-            let overlapping = before.filter(|other| other.overlaps(scope.subnet));
-            errors
-                .extend(overlapping.map(|other| ConfigError::SubnetsOverlap(other, scope.subnet)));
-        }
+        (0..self.scopes.len()).for_each(|index| self.check_scope(index, &mut errors));
         errors
+    }
+
+    /// Like [`DhcpConfig::check`], if all scopes but the last are known to be valid.
+    pub(crate) fn check_last_scope(&self) -> Vec<ConfigError> {
+        let mut errors = Vec::new();
+        check_options(OptionLevel::Server, &self.options, &mut errors);
+        self.check_scope(self.scopes.len() - 1, &mut errors);
+        errors
+    }
+
+    /// Sets `options` for the scope of `subnet`, or else for all scopes, replacing any scope-level
+    /// values. An empty value removes the option.
+    ///
+    /// A scope cannot switch off an option that is set for the whole server. A change of one scope
+    /// therefore moves the server-level value into the other scopes that relied on it.
+    pub(crate) fn change_options(&mut self, options: &Options, subnet: Option<ScopeSubnet>) {
+        for (code, value) in options.iter() {
+            let set = |options: &mut Options, value: &[u8]| match value {
+                [] => options.remove(code),
+                _ => _ = options.set(code, value),
+            };
+            let inherited = self.options.get(code);
+            for scope in &mut self.scopes {
+                match (subnet, inherited) {
+                    (None, _) => scope.options.remove(code),
+                    (Some(subnet), _) if subnet == scope.subnet => set(&mut scope.options, value),
+                    (_, Some(inherited)) if scope.options.get(code).is_none() => {
+                        set(&mut scope.options, inherited)
+                    }
+                    _ => {}
+                }
+            }
+            set(&mut self.options, if subnet.is_none() { value } else { &[] });
+        }
+    }
+
+    /// Checks one scope by itself and against the scopes before it.
+    fn check_scope(&self, index: usize, errors: &mut Vec<ConfigError>) {
+        let scope = &self.scopes[index];
+        scope.check(errors);
+        let before = self.scopes[..index].iter().map(|scope| scope.subnet);
+        let overlapping = before.filter(|other| other.overlaps(scope.subnet));
+        errors.extend(overlapping.map(|other| ConfigError::SubnetsOverlap(other, scope.subnet)));
     }
 }
 

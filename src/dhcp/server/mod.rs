@@ -10,6 +10,7 @@ mod config;
 mod io;
 mod lease_file;
 mod pool;
+mod pools;
 mod profile;
 mod requests;
 
@@ -20,11 +21,12 @@ pub use io::{Refusal, ServerEvent, ServerInput, ServerOutput};
 pub use lease_file::{Holder, LeaseFile, StoredLease};
 pub use profile::DhcpProfile;
 
-use super::ClientId;
 use super::message::DhcpMessage;
+use super::{ClientId, Options};
 use answers::ServerOut;
 use dhcproto::v4::MessageType;
 use pool::Pool;
+use pools::Pools;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, SimDuration, SimTime, TimerPhase};
@@ -50,8 +52,7 @@ const RECORDS_MIN: usize = 1_000;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpServer {
     config: DhcpConfig,
-    /// The address pool of each scope.
-    pools: Vec<Pool>,
+    pools: Pools,
     probing: Vec<PendingProbe>,
     held: VecDeque<HeldReply>,
     /// The number of records in the lease file, or `None` if the file must be rewritten before
@@ -113,7 +114,7 @@ impl DhcpServer {
         }
         let whole = file.torn == 0 && file.records > 0;
         let mut server = DhcpServer {
-            pools: Vec::new(),
+            pools: Pools::default(),
             probing: Vec::new(),
             held: VecDeque::new(),
             records: whole.then_some(file.records),
@@ -150,6 +151,17 @@ impl DhcpServer {
         Ok(())
     }
 
+    /// Applies [`DhcpConfig::change_options`], for which `options` must be valid. The effect is that
+    /// of [`DhcpServer::configure`], without the cost of rebuilding the pools.
+    pub(crate) fn change_options(&mut self, options: &Options, subnet: Option<ScopeSubnet>) {
+        self.config.change_options(options, subnet);
+        debug_assert_eq!(self.config.check(), []);
+        self.probing.clear();
+        for scope in 0..self.pools.len() {
+            self.pools.update(scope, |pool| pool.withdraw_offers(SimTime::MAX));
+        }
+    }
+
     /// Returns the configuration in effect.
     pub fn config(&self) -> &DhcpConfig {
         &self.config
@@ -172,11 +184,11 @@ impl DhcpServer {
 
     /// Rebuilds the pools from `leases`, discarding leases whose subnet has no scope.
     fn fill_pools(&mut self, leases: impl IntoIterator<Item = (Ipv4Addr, StoredLease)>) {
-        self.pools = self.config.scopes.iter().map(Pool::new).collect();
+        self.pools = Pools::new(&self.config.scopes);
         for (address, lease) in leases {
             let grace = self.grace(&lease);
             if let Some(scope) = self.scope_of(address) {
-                self.pools[scope].store(address, lease, grace);
+                self.pools.update(scope, |pool| pool.store(address, lease, grace));
             }
         }
     }
@@ -188,7 +200,7 @@ impl DhcpServer {
 
     /// Returns the index of the scope whose subnet contains `address`.
     fn scope_of(&self, address: Ipv4Addr) -> Option<usize> {
-        self.config.scopes.iter().position(|scope| scope.subnet.contains(address))
+        self.pools.scope_of(address)
     }
 
     /// Returns the index `scope`, followed by the indexes of the other active scopes in the same
@@ -196,11 +208,12 @@ impl DhcpServer {
     fn scopes_on_segment(&self, scope: usize) -> impl Iterator<Item = usize> + use<> {
         let scopes = &self.config.scopes;
         let superscope = scopes[scope].superscope;
-        let is_sibling = |n: &usize| {
-            let other = &scopes[*n];
-            *n != scope && superscope.is_some() && other.superscope == superscope && other.is_active
+        let is_sibling =
+            |&n: &usize| n != scope && scopes[n].superscope == superscope && scopes[n].is_active;
+        let siblings: Vec<usize> = match superscope {
+            Some(_) => (0..scopes.len()).filter(is_sibling).collect(),
+            None => Vec::new(),
         };
-        let siblings: Vec<usize> = (0..scopes.len()).filter(is_sibling).collect();
         std::iter::once(scope).chain(siblings)
     }
 
@@ -263,7 +276,7 @@ impl DhcpServer {
     }
 
     fn reclaim(&mut self, scope: usize, now: Now, out: &mut ServerOut) {
-        for address in self.pools[scope].reclaim(now) {
+        for address in self.pools.update(scope, |pool| pool.reclaim(now)) {
             out.push(ServerOutput::Observe(ServerEvent::Freed { address }));
             self.write(address, None, out);
         }
@@ -278,7 +291,7 @@ impl DhcpServer {
     ) -> u64 {
         self.last_ticket += 1;
         let ticket = self.last_ticket;
-        let leases: usize = self.pools.iter().map(|pool| pool.used() as usize).sum();
+        let leases = self.pools.used();
         match &mut self.records {
             Some(records) if *records < RECORDS_MIN.max(leases * RECORDS_PER_LEASE) => {
                 *records += 1;
@@ -296,7 +309,7 @@ impl DhcpServer {
 
     fn durable(&mut self, ticket: u64, out: &mut ServerOut) {
         while let Some(held) = self.held.pop_front_if(|held| held.ticket <= ticket) {
-            self.send(held.interface, &held.reply, out);
+            self.send(held.interface, held.reply, out);
             out.push(ServerOutput::Observe(held.event));
         }
     }
@@ -323,7 +336,7 @@ impl Machine for DhcpServer {
             }
             ServerInput::DeleteLease { address } => {
                 if let Some(scope) = self.scope_of(address) {
-                    self.pools[scope].free(address);
+                    self.pools.update(scope, |pool| pool.free(address));
                     self.write(address, None, out);
                 }
             }

@@ -30,7 +30,8 @@ pub(super) struct Pool {
     bindings: SortedMap<Ipv4Addr, Binding>,
     by_client: SortedMap<ClientId, Ipv4Addr>,
     reserved: SortedMap<Ipv4Addr, ClientId>,
-    reserved_for: SortedMap<ClientId, Ipv4Addr>,
+    /// The reserved address of each client, and the index of its reservation in the scope.
+    reserved_for: SortedMap<ClientId, (Ipv4Addr, usize)>,
     /// The addresses below `fresh` that were once in use and are free again.
     freed: SortedSet<Ipv4Addr>,
     /// The start of the part of the pool that has not yet been searched for free addresses, as a
@@ -67,7 +68,10 @@ impl Pool {
         let beside = reservations().filter(|r| !scope.range.contains(r.0)).count() as u32;
         Pool {
             reserved: reservations().collect(),
-            reserved_for: reservations().map(|(address, client)| (client, address)).collect(),
+            reserved_for: reservations()
+                .zip(0..)
+                .map(|((at, client), n)| (client, (at, n)))
+                .collect(),
             fresh: scope.range.first.into(),
             size: scope.range.len().saturating_sub(excluded) + beside,
             ..Pool::default()
@@ -83,14 +87,14 @@ impl Pool {
     /// or if the reserved address is still occupied by someone else. In the latter case, the client
     /// is treated as having no reservation until the address is free.
     fn reservation(&self, client: &ClientId) -> Option<Ipv4Addr> {
-        let reserved = *self.reserved_for.get(client)?;
+        let (reserved, _) = *self.reserved_for.get(client)?;
         let binding = self.bindings.get(&reserved);
         binding.is_none_or(|binding| binding.client() == Some(client)).then_some(reserved)
     }
 
-    /// Returns `true` if `client` has a reservation.
-    pub(super) fn is_reserved_for(&self, client: &ClientId) -> bool {
-        self.reserved_for.contains_key(client)
+    /// Returns the index of the reservation of `client` in [`ScopeConfig::reservations`].
+    pub(super) fn reservation_index(&self, client: &ClientId) -> Option<usize> {
+        self.reserved_for.get(client).map(|&(_, index)| index)
     }
 
     /// Returns the lease or bad-address entry for `address`. Offers are not included.
@@ -224,11 +228,16 @@ impl Pool {
         client
     }
 
-    /// Frees expired offers and leases. Returns the addresses whose leases were removed.
-    pub(super) fn reclaim(&mut self, now: Now) -> Vec<Ipv4Addr> {
-        while let Some(&(_, address)) = self.offers.first().filter(|it| it.0 <= now.time) {
+    /// Frees the addresses of the offers that expire by `time`.
+    pub(super) fn withdraw_offers(&mut self, time: SimTime) {
+        while let Some(&(_, address)) = self.offers.first().filter(|it| it.0 <= time) {
             self.free(address);
         }
+    }
+
+    /// Frees expired offers and leases. Returns the addresses whose leases were removed.
+    pub(super) fn reclaim(&mut self, now: Now) -> Vec<Ipv4Addr> {
+        self.withdraw_offers(now.time);
         let mut gone = Vec::new();
         let has_ended = |&&(end, _): &&_| end <= now.wall && end != WallTime::NEVER;
         while let Some(&(_, address)) = self.ends.first().filter(has_ended) {

@@ -44,7 +44,8 @@ impl DhcpServer {
             return;
         }
         // Hold the address, so that it is not offered to another client during the pings.
-        self.pools[scope].offer(address, req.client, until + self.config.profile.offer_hold);
+        let held_until = until + self.config.profile.offer_hold;
+        self.pools.update(scope, |pool| pool.offer(address, req.client, held_until));
         self.probing.push(PendingProbe {
             address,
             client: req.client.clone(),
@@ -65,7 +66,9 @@ impl DhcpServer {
 
     fn next_free(&mut self, segment: &[usize]) -> Option<(usize, Ipv4Addr)> {
         let (pools, scopes) = (&mut self.pools, &self.config.scopes);
-        segment.iter().find_map(|&scope| Some((scope, pools[scope].lowest_free(&scopes[scope])?)))
+        segment.iter().find_map(|&scope| {
+            Some((scope, pools.update(scope, |pool| pool.lowest_free(&scopes[scope]))?))
+        })
     }
 
     fn availability(&self, scope: usize, address: Ipv4Addr, req: &Request<'_>) -> Availability {
@@ -100,7 +103,7 @@ impl DhcpServer {
         let forgets = self.has_bug(DhcpServerInjectedBug::ForgetsDecline);
         let bad_for = if forgets { SimDuration::ZERO } else { self.config.profile.bad_for };
         let lease = StoredLease { holder: None, until: Self::expiry_time(now, bad_for) };
-        self.pools[scope].store(address, lease.clone(), SimDuration::ZERO);
+        self.pools.update(scope, |pool| pool.store(address, lease.clone(), SimDuration::ZERO));
         self.write(address, Some(&lease), out);
         out.push(ServerOutput::Observe(ServerEvent::InUse { address, declined }));
     }
@@ -177,11 +180,11 @@ impl DhcpServer {
         self.probing.retain(|probing| probing.client != *req.client);
         let keeps = self.config.profile.keeps_unchosen;
         for scope in self.scopes_on_segment(req.scope).filter(|_| !keeps) {
-            let pool = &mut self.pools[scope];
+            let pool = &self.pools[scope];
             if let Some(address) = pool.address_of(req.client)
                 && pool.lease(address).is_none()
             {
-                pool.free(address);
+                self.pools.update(scope, |pool| pool.free(address));
             }
         }
         let client = req.message.hardware;
@@ -213,11 +216,12 @@ impl DhcpServer {
         let until = scope.lease.map_or(WallTime::NEVER, |lease| Self::expiry_time(now, lease));
         let name = req.message.options.text(OptionCode::Hostname).unwrap_or_default();
         let lease = StoredLease::held(req.client.clone(), name, until);
-        let pool = &mut self.pools[req.scope];
+        let pool = &self.pools[req.scope];
         // A client that accepts an offer has no lease, whatever is still recorded here (RFC 2131
         // 4.3.2).
         let renewed = pool.lease(address).is_some() && req.message.server().is_none();
-        pool.store(address, lease.clone(), self.config.profile.grace);
+        let grace = self.config.profile.grace;
+        self.pools.update(req.scope, |pool| pool.store(address, lease.clone(), grace));
         let writes = renewed || !self.has_bug(DhcpServerInjectedBug::LeaseNotWritten);
         let ticket = writes.then(|| self.write(address, Some(&lease), out));
         let event = ServerEvent::Leased { address, client: req.message.hardware, renewed };
@@ -227,7 +231,7 @@ impl DhcpServer {
         {
             self.held.push_back(HeldReply { ticket, interface: req.interface, reply, event });
         } else {
-            self.send(req.interface, &reply, out);
+            self.send(req.interface, reply, out);
             out.push(ServerOutput::Observe(event));
         }
     }
@@ -260,11 +264,11 @@ impl DhcpServer {
     /// Frees `address` if it is leased to the requesting client. Returns `true` if it was.
     fn free_if_holder(&mut self, req: Request<'_>, address: Ipv4Addr, out: &mut ServerOut) -> bool {
         let Some(scope) = self.scope_of(address) else { return false };
-        let pool = &mut self.pools[scope];
+        let pool = &self.pools[scope];
         let holder = pool.lease(address).and_then(|lease| lease.holder.as_ref());
         let is_holder = holder.is_some_and(|holder| holder.client == *req.client);
         if is_holder {
-            pool.free(address);
+            self.pools.update(scope, |pool| pool.free(address));
             self.write(address, None, out);
         }
         is_holder

@@ -293,3 +293,19 @@ fn a_changed_configuration_keeps_the_leases() {
     ask(&mut bench, MessageType::Release, 1, holding(near(100)));
     assert_eq!(lease(&mut bench, 3), near(103), "what is excluded is not given out again");
 }
+
+#[test]
+fn changed_options_keep_the_leases_and_withdraw_the_offers() {
+    let mut bench = Bench::w2k();
+    assert_eq!(lease(&mut bench, 1), near(100));
+    let offer = ask(&mut bench, MessageType::Discover, 2, |_| ()).expect("an offer");
+    let mut change = Options::default();
+    change.set(OptionCode::NetBiosNameServers, &[]);
+    let server = bench.server.as_mut().expect("it runs");
+    server.change_options(&change, Some(ScopeSubnet::new(near(0), 24)));
+    let scopes = server.config().scopes.iter();
+    let servers = scopes.map(|it| it.options.addresses(OptionCode::NetBiosNameServers).count());
+    assert_eq!(Vec::from_iter(servers), [0, 2], "the other scope keeps the server's value");
+    assert_eq!(lease(&mut bench, 3), offer.yours);
+    assert_eq!(bench.last(MessageType::Ack).options.get(OptionCode::NetBiosNameServers), None);
+}

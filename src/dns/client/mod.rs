@@ -15,7 +15,7 @@ pub(crate) use shared_state::ResolverState;
 use super::cache::AnswerCache;
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
 use io::ResolverOutbox;
-use search::{NameSearch, SearchContext, mdns_name};
+use search::{NameSearch, SearchContext};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use update::{DynamicUpdate, VirtualName};
@@ -40,15 +40,7 @@ impl Resolver {
     /// Creates the resolver of the host named `computer`, without any addresses. Transaction ids
     /// start after `last_id`.
     pub fn new(config: Arc<ResolverConfig>, computer: &str, last_id: u16) -> Resolver {
-        let state = ResolverState {
-            config,
-            name: computer.parse().ok(),
-            addresses: Vec::new(),
-            leased_servers: Vec::new(),
-            leased_domain: None,
-            cache: AnswerCache::default(),
-            last_id,
-        };
+        let state = ResolverState::new(config, computer.parse().ok(), last_id);
         let (searches, update, virtual_names) = Default::default();
         Resolver { state, searches, update, virtual_names }
     }
@@ -58,7 +50,8 @@ impl Resolver {
     pub(crate) fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
         let (profile, name) = (&self.state.config.profile, self.state.name.as_ref());
         let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));
-        let mdns = name.filter(|_| profile.mdns).and_then(mdns_name).map(|name| (MDNS_PORT, name));
+        let mdns =
+            name.filter(|_| profile.mdns).and_then(DnsName::in_mdns).map(|name| (MDNS_PORT, name));
         llmnr.into_iter().chain(mdns)
     }
 
@@ -87,7 +80,7 @@ impl Resolver {
             {
                 let answer = DnsAnswer::of(self.state.addresses.clone(), ON_LINK_TTL);
                 let message = DnsMessage { id, name, body: DnsBody::Answer(answer) };
-                let bytes = out.write(|buffer| buffer.extend(message.encode(true)));
+                let bytes = out.write(|buffer| message.encode_into(true, buffer));
                 out.push(ResolverOutput::Send { port, to: from, bytes });
             }
             // Queries for other hosts, and messages that do not belong on this port.
@@ -107,7 +100,7 @@ impl Machine for Resolver {
                 (state.addresses, self.update) = (addresses, DynamicUpdate::at(now.time));
             }
             ResolverInput::Lease { servers, domain } => {
-                (state.leased_servers, state.leased_domain) = (servers.to_vec(), domain);
+                state.set_lease(servers, domain);
                 if !state.addresses.is_empty() {
                     self.update = DynamicUpdate::at(now.time);
                 }

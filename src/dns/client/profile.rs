@@ -269,22 +269,31 @@ impl ResolverProfile {
     /// Returns the effective lookup order, without disabled sources: for file sharing if `is_smb`,
     /// or else for socket programs.
     pub fn stages(&self, is_smb: bool) -> SourceOrder {
+        let sources = self.sources(is_smb);
+        let stages = sources.chunk_by(|a, b| a.0 == b.0);
+        stages.map(|stage| stage.iter().map(|it| it.1).collect()).collect()
+    }
+
+    /// Returns the sources of [`ResolverProfile::stages`] in one list, each after a number that
+    /// identifies its stage.
+    pub(super) fn sources(&self, is_smb: bool) -> Vec<(usize, NameSource)> {
         let written = if is_smb { &self.smb_order } else { &self.order };
-        let expand = |stage: &Vec<_>| {
-            if stage == &[Sockets] { self.order.clone() } else { vec![stage.clone()] }
-        };
-        let mut stages: SourceOrder = written.iter().flat_map(expand).collect();
-        let has_netbios = stages.iter().any(|stage| stage.contains(&Netbios));
-        stages.retain_mut(|stage| {
-            stage.retain(|source| match source {
-                Llmnr => self.llmnr,
-                Mdns => self.mdns,
-                Netbios => !self.netbios_last,
-                HostsFile | Lmhosts | Dns | Wins | Broadcast | Sockets => true,
-            });
-            !stage.is_empty()
+        let stages = written.iter().flat_map(|stage| match stage[..] {
+            [Sockets] => &self.order[..],
+            _ => std::slice::from_ref(stage),
         });
-        stages.extend((has_netbios && self.netbios_last).then(|| vec![Netbios]));
-        stages
+        let (mut all, mut last) = (Vec::with_capacity(8), None);
+        for (number, stage) in stages.enumerate() {
+            for &source in stage {
+                match source {
+                    Llmnr if !self.llmnr => {}
+                    Mdns if !self.mdns => {}
+                    Netbios if self.netbios_last => last = Some((usize::MAX, Netbios)),
+                    _ => all.push((number, source)),
+                }
+            }
+        }
+        all.extend(last);
+        all
     }
 }

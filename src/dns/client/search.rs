@@ -40,7 +40,8 @@ pub(super) struct NameSearch {
     netbios_name: NetbiosName,
     /// The name in DNS form, or `None` if only NetBIOS can resolve it.
     name: Option<DnsName>,
-    stages: VecDeque<Vec<NameSource>>,
+    /// The sources that remain to be tried, each after the number of its stage.
+    sources: VecDeque<(usize, NameSource)>,
     /// The time at which the next stage starts even if the DNS stage has not finished.
     next_stage_at: SimTime,
     /// The fully qualified names that remain to be queried in DNS.
@@ -63,17 +64,17 @@ impl NameSearch {
         use CallerKind::*;
         let (profile, text) = (&state.config.profile, asked.text_in(state.config.code_page));
         let name: Option<DnsName> = text.parse().ok();
-        let (stages, candidates) = match caller {
+        let (sources, candidates) = match caller {
             Sockets | Smb => {
-                (profile.stages(caller == Smb), name.as_ref().map(|name| state.candidates(name)))
+                (profile.sources(caller == Smb), name.as_ref().map(|name| state.candidates(name)))
             }
             Locator if profile.locates_by_dns => {
                 let service =
                     state.domain().and_then(|it| format!("{CONTROLLERS}.{it}").parse().ok());
-                let stages = vec![vec![NameSource::Dns], vec![NameSource::Netbios]];
-                (stages, service.map(|name| vec![name]))
+                let sources = vec![(0, NameSource::Dns), (1, NameSource::Netbios)];
+                (sources, service.map(|name| vec![name]))
             }
-            Locator | Netbios => (vec![vec![NameSource::Netbios]], None),
+            Locator | Netbios => (vec![(0, NameSource::Netbios)], None),
         };
         let (found, way) = match (caller, text.parse::<u32>()) {
             (Sockets, Ok(number)) => (vec![number.into()], Number),
@@ -88,7 +89,7 @@ impl NameSearch {
             started: now,
             netbios_name: asked.with_suffix(suffix),
             name: name.filter(|_| caller != Netbios),
-            stages: stages.into(),
+            sources: sources.into(),
             next_stage_at: SimTime::MAX,
             candidates: candidates.unwrap_or_default().into(),
             open: Vec::new(),
@@ -110,12 +111,13 @@ impl NameSearch {
             let is_idle = self.open.is_empty() && self.pending_netbios == 0;
             if let Some(index) = self.open.iter().position(|query| query.due <= cx.now) {
                 self.send(index, cx);
-            } else if is_idle && self.stages.is_empty() {
+            } else if is_idle && self.sources.is_empty() {
                 break;
             } else if is_idle || self.next_stage_at <= cx.now {
                 self.next_stage_at = SimTime::MAX;
                 // The head start of DNS may end although no stage follows.
-                for source in self.stages.pop_front().unwrap_or_default() {
+                let stage = self.sources.front().map(|it| it.0);
+                while let Some((_, source)) = self.sources.pop_front_if(|it| Some(it.0) == stage) {
                     self.begin(source, cx);
                 }
             } else {
@@ -134,7 +136,7 @@ impl NameSearch {
 
     fn begin(&mut self, source: NameSource, cx: &mut SearchContext<'_>) {
         let config = &cx.state.config;
-        let short = self.name.clone().filter(DnsName::is_short);
+        let short = self.name.as_ref().filter(|name| name.is_short());
         match source {
             _ if !self.found.is_empty() => {}
             NameSource::HostsFile => {
@@ -152,9 +154,10 @@ impl NameSearch {
                     config.profile.head_start.map_or(SimTime::MAX, |time| cx.now + time);
                 self.next_candidate(cx);
             }
-            NameSource::Llmnr => self.ask(LLMNR_PORT, short, cx),
-            NameSource::Mdns => self.ask(MDNS_PORT, short.as_ref().and_then(mdns_name), cx),
-            NameSource::Netbios if self.name != short && !config.profile.netbios_for_dotted => {}
+            NameSource::Llmnr => self.ask(LLMNR_PORT, short.cloned(), cx),
+            NameSource::Mdns => self.ask(MDNS_PORT, short.and_then(DnsName::in_mdns), cx),
+            NameSource::Netbios
+                if self.name.as_ref() != short && !config.profile.netbios_for_dotted => {}
             NameSource::Netbios => self.ask_netbios(LookupSources::All, cx),
             NameSource::Wins => self.ask_netbios(LookupSources::Servers, cx),
             NameSource::Broadcast => self.ask_netbios(LookupSources::Broadcast, cx),
@@ -181,13 +184,13 @@ impl NameSearch {
 
     fn next_candidate(&mut self, cx: &mut SearchContext<'_>) {
         while let Some(name) = self.candidates.pop_front().filter(|_| self.found.is_empty()) {
-            let Some(cached) = cx.state.cache.get(&name, cx.now) else {
+            let Some((_, cached)) = cx.state.cache.entry(&name, cx.now) else {
                 self.report(&name, QueryStep::Sent, cx);
                 return self.ask(PORT, Some(name), cx);
             };
-            self.report(&name, QueryStep::Cached, cx);
             self.way = NotInDns;
             self.accept_addresses(&cached.addresses, Cache);
+            self.report(&name, QueryStep::Cached, cx);
         }
     }
 
@@ -214,7 +217,7 @@ impl NameSearch {
                 .map(|(_, wait)| wait)
         } else {
             (query.sent < profile.multicast_tries.into()).then(|| {
-                let bytes = cx.out.write(|buffer| buffer.extend(message.encode(true)));
+                let bytes = cx.out.write(|buffer| message.encode_into(true, buffer));
                 cx.out.push(ResolverOutput::Multicast { port: query.port, bytes });
                 profile.multicast_timeout
             })
@@ -271,9 +274,4 @@ impl NameSearch {
         self.open.remove(index);
         self.next_candidate(cx);
     }
-}
-
-/// Returns the mDNS form of a single-label name, `name.local` (RFC 6762 section 3).
-pub(super) fn mdns_name(name: &DnsName) -> Option<DnsName> {
-    format!("{name}.local").parse().ok()
 }

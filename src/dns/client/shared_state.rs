@@ -14,12 +14,33 @@ pub(crate) struct ResolverState {
     pub name: Option<DnsName>,
     pub addresses: Vec<Ipv4Addr>,
     pub leased_servers: Vec<Ipv4Addr>,
-    pub leased_domain: Option<DnsName>,
+    leased_domain: Option<DnsName>,
+    /// The suffix search list, which follows from `config` and `leased_domain`.
+    suffixes: Vec<DnsName>,
     pub cache: AnswerCache,
     pub last_id: u16,
 }
 
 impl ResolverState {
+    pub(super) fn new(config: Arc<ResolverConfig>, name: Option<DnsName>, last_id: u16) -> Self {
+        let suffixes = config.suffixes(None);
+        let (addresses, leased_servers, leased_domain, cache) = Default::default();
+        Self { config, name, addresses, leased_servers, leased_domain, suffixes, cache, last_id }
+    }
+
+    pub(super) fn set_lease(&mut self, servers: &[Ipv4Addr], domain: Option<DnsName>) {
+        servers.clone_into(&mut self.leased_servers);
+        if domain != self.leased_domain {
+            self.suffixes = self.config.suffixes(domain.as_ref());
+            self.leased_domain = domain;
+        }
+    }
+
+    /// Returns the domain from the DHCP lease.
+    pub(crate) fn leased_domain(&self) -> Option<&DnsName> {
+        self.leased_domain.as_ref()
+    }
+
     pub(super) fn new_id(&mut self) -> u16 {
         self.last_id = self.last_id.wrapping_add(1);
         self.last_id
@@ -37,8 +58,9 @@ impl ResolverState {
     }
 
     /// Returns the suffix search list.
-    pub(crate) fn suffixes(&self) -> Vec<DnsName> {
-        self.config.suffixes(self.leased_domain.as_ref())
+    pub(crate) fn suffixes(&self) -> &[DnsName] {
+        debug_assert_eq!(self.suffixes, self.config.suffixes(self.leased_domain()));
+        &self.suffixes
     }
 
     /// Returns the names to query, in order, to resolve `name`.
@@ -55,7 +77,7 @@ impl ResolverState {
 
 /// Sends a request to DNS servers.
 pub(super) fn send_to(servers: &[Ipv4Addr], message: &DnsMessage, out: &mut ResolverOutbox) {
-    let bytes = out.write(|buffer| buffer.extend(message.encode(false)));
+    let bytes = out.write(|buffer| message.encode_into(false, buffer));
     for &server in servers {
         let to = SocketAddrV4::new(server, PORT);
         out.push(ResolverOutput::Send { port: CLIENT_PORT, to, bytes });

@@ -7,7 +7,7 @@ use crate::{
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime, hash_bytes};
+use winstorm_base::{Machine, Now, Outbox, SimTime, SpareOutbox, hash_bytes};
 use winstorm_netbios::nbt::model::NbtProtocolEvent;
 use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
@@ -78,7 +78,7 @@ impl ResolverService {
         cx: &mut HostContext<'_>,
         input: impl FnOnce(&mut Resolver, Now, &mut Outbox<ResolverOutput>),
     ) {
-        let mut out = Outbox::default();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         input(&mut self.machine, cx.now(), &mut out);
         for output in &out.items {
             match *output {
@@ -108,6 +108,7 @@ impl ResolverService {
                 }
             }
         }
+        cx.shared::<SpareOutbox<_>>().put_back(out);
     }
 
     /// Tells the resolver that `name`, or every name if `None`, is not online at the cluster
@@ -234,6 +235,6 @@ pub(super) const HOOK: ResolverHook = ResolverHook {
     is_in_domain: |host, name, world| {
         let resolver = world.host(host).service::<ResolverService>();
         let domain = resolver.and_then(|resolver| resolver.machine.state.domain());
-        domain.is_some_and(|domain| domain.first_label().as_str().eq_ignore_ascii_case(name))
+        domain.is_some_and(|domain| domain.split().0.eq_ignore_ascii_case(name))
     },
 };

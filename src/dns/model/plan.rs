@@ -26,6 +26,10 @@ impl DnsPlanExt for WorldPlan {
     }
 
     fn dns_servers(&self) -> impl Iterator<Item = (HostRef, &DnsServerConfig)> {
-        self.host_refs().filter_map(|host| Some((host, self.dns_server_of(host)?)))
+        let groups = self.by_group().filter_map(|(first, hosts)| {
+            let config = self.dns_server_of(first)?;
+            Some((first.0..).take(hosts.len()).map(move |host| (HostRef(host), config)))
+        });
+        groups.flatten()
     }
 }

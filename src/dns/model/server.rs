@@ -2,7 +2,7 @@
 
 use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
 use std::net::SocketAddrV4;
-use winstorm_base::{Machine, Outbox, SimTime};
+use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind};
@@ -32,7 +32,7 @@ impl DnsService {
 /// Carries out the DNS server's outputs. `asked` is the request being handled, if any. The reply to
 /// that request is sent from the same address that the request was sent to.
 fn apply_outputs(
-    out: &Outbox<DnsServerOutput>,
+    out: Box<Outbox<DnsServerOutput>>,
     asked: Option<&Received<'_>>,
     cx: &mut HostContext<'_>,
 ) {
@@ -50,6 +50,7 @@ fn apply_outputs(
             }
         }
     }
+    cx.shared::<SpareOutbox<_>>().put_back(out);
 }
 
 impl Service for DnsService {
@@ -74,9 +75,9 @@ impl Service for DnsService {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let mut out = Outbox::default();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         self.machine.handle((received.from, received.bytes), cx.now(), &mut out);
-        apply_outputs(&out, Some(received), cx);
+        apply_outputs(out, Some(received), cx);
         None
     }
 
@@ -85,9 +86,9 @@ impl Service for DnsService {
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
-        let mut out = Outbox::default();
+        let mut out = cx.shared::<SpareOutbox<_>>().take();
         self.machine.on_deadline(cx.now(), &mut out);
-        apply_outputs(&out, None, cx);
+        apply_outputs(out, None, cx);
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {

@@ -5,11 +5,12 @@ use super::keywords::KEYS;
 use super::plan::DnsPlanExt;
 use super::resolver_config::read_resolver;
 use super::server::DnsService;
-use super::zones::{declare_aliases, dns_server, names_defined_by, short_names};
+use super::zones::{AliasTargets, declare_aliases, dns_server, short_names};
 use crate::{DnsName, DnsServerConfig, DnsSoftware, NameSource, ResolverConfig, Zone};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_base::keyword_of;
+use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::possible_holders::Assignee;
 use winstorm_scenario::grammar::ContributedKeys;
@@ -73,9 +74,10 @@ impl Setup for DnsSetup {
     }
 
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
+        let writable = writable_zones(builder.plan);
         for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
             if let Some(config) = builder.plan.dns_server_of(host) {
-                let server = DnsService::new(with_replicas(builder.plan, host, config));
+                let server = DnsService::new(with_replicas(config, host, &writable));
                 builder.world.add_service(host.id(), Box::new(server));
             }
             if let Some(config) = builder.plan.resolver_of(host) {
@@ -88,17 +90,30 @@ impl Setup for DnsSetup {
     }
 }
 
-/// Returns `config` with the replicas of each zone filled in: the other servers that accept
-/// updates for a zone of the same name.
-fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> DnsServerConfig {
+/// The servers that accept updates for each zone, with their addresses.
+type WritableZones<'a> = SortedMap<&'a DnsName, Vec<(HostRef, Ipv4Addr)>>;
+
+fn writable_zones(plan: &WorldPlan) -> WritableZones<'_> {
+    let mut all = WritableZones::new();
+    for (host, config) in plan.dns_servers() {
+        for zone in config.zones.iter().filter(|it| it.dynamic_update && it.forwarders.is_empty()) {
+            all.entry(&zone.name).or_default().push((host, plan.hosts[host.index()].address));
+        }
+    }
+    all
+}
+
+/// Returns the `config` of `host` with the replicas of each zone filled in: the other servers that
+/// accept updates for a zone of the same name.
+fn with_replicas(
+    config: &DnsServerConfig,
+    host: HostRef,
+    writable: &WritableZones<'_>,
+) -> DnsServerConfig {
     let mut config = config.clone();
     for zone in &mut config.zones {
-        let is_same =
-            |it: &Zone| it.name == zone.name && it.dynamic_update && it.forwarders.is_empty();
-        let others = plan
-            .dns_servers()
-            .filter(|(other, theirs)| *other != host && theirs.zones.iter().any(is_same));
-        zone.replicas = others.map(|(other, _)| plan.hosts[other.index()].address).collect();
+        let servers = writable.get(&zone.name).into_iter().flatten();
+        zone.replicas = servers.filter(|it| it.0 != host).map(|it| it.1).collect();
     }
     config
 }
@@ -107,11 +122,11 @@ fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> D
 /// records, hosts files, and hosts without NetBIOS. The oracles use these names to judge whether a
 /// lookup returned the right address.
 fn declare_dns_names(plan: &mut WorldPlan) {
-    let mut names = Vec::new();
+    let (mut names, targets) = (Vec::new(), AliasTargets::new(plan));
     for (first, hosts) in plan.by_group() {
         if let Some(config) = plan.dns_server_of(first) {
             let all = config.zones.iter().map(|zone| &zone.records).chain([&config.global_names]);
-            names.extend(all.flat_map(|records| names_defined_by(plan, records)));
+            names.extend(all.flat_map(|records| targets.names_defined_by(records)));
         }
         let Some(config) = plan.resolver_of(first) else { continue };
         for (name, &address) in &config.hosts_file {

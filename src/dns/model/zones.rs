@@ -5,9 +5,10 @@ use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use super::server::DnsService;
 use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData};
+use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SortedMap, keyword_of};
+use winstorm_base::{SortedMap, SortedSet, keyword_of};
 use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
@@ -66,10 +67,10 @@ pub(super) fn dns_server(
     if !table.items("forwarders").is_empty() {
         builder.warn_no_effect(table, "reaches_internet", "the server asks only its `forwarders`");
     }
-    let mut zones: Vec<Zone> = Vec::new();
+    let (mut zones, mut names) = (Vec::new(), SortedSet::new());
     for node in table.items("zones") {
         match read_zone(builder, host, software, node.keys()) {
-            Some(zone) if zones.iter().any(|other| other.name == zone.name) => {
+            Some(zone) if !names.insert(zone.name.clone()) => {
                 builder
                     .report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
             }
@@ -227,9 +228,13 @@ fn is_global(zone: &DnsName) -> bool {
     zone.as_str() == "globalnames"
 }
 
-/// Removes the records that have no addresses, which is how a scenario deletes a record.
+/// Returns `true` for a record without addresses, which is how a scenario deletes a record.
+fn is_deleted(data: &ZoneData) -> bool {
+    matches!(data, ZoneData::Addresses(all) if all.is_empty())
+}
+
 fn without_deleted(mut records: ZoneRecords) -> ZoneRecords {
-    records.retain(|_, data| *data != ZoneData::Addresses(Vec::new()));
+    records.retain(|_, data| !is_deleted(data));
     records
 }
 
@@ -292,7 +297,7 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let changes = abbreviate_list(changes.iter());
     let description =
         format!("{}: zone {}: {changes}", builder.describer().hosts(&servers), table.text("zone")?);
-    let names = names_defined_by(&builder.plan, &records);
+    let names = AliasTargets::new(&builder.plan).names_defined_by(&records);
     declare_aliases(&mut builder.plan, &names);
     let fact = ZoneChange {
         servers: servers.clone(),
@@ -309,8 +314,12 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
                 }
                 None => &mut config.global_names,
             };
-            own.extend(records.clone());
-            *own = without_deleted(std::mem::take(own));
+            for (name, data) in &records {
+                match is_deleted(data) {
+                    true => own.remove(name),
+                    false => own.insert(name.clone(), data.clone()),
+                };
+            }
             config.load_zones();
         };
         if unavailable_reason(host, context.world).is_none() {
@@ -333,37 +342,64 @@ pub(super) fn describe_record(data: &ZoneData) -> String {
     }
 }
 
-/// Returns the names defined by the DNS `records`, converted to NetBIOS names. Each is paired with
-/// the host or address that it should resolve to, after following aliases.
-///
-/// The result is used to decide whether a lookup returned a correct answer.
-pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<NameAssignment> {
-    /// The maximum number of records followed in an alias chain.
-    const DEPTH: usize = 8;
-    let zones = Vec::from_iter(plan.dns_servers().flat_map(|(_, config)| &config.zones));
-    let find = |name: &DnsName| {
-        records.get(name).or_else(|| zones.iter().find_map(|zone| zone.records.get(name)))
-    };
-    let mut names = Vec::new();
-    for (name, data) in records {
-        let chain = std::iter::successors(Some(data), |data| {
-            if let ZoneData::Alias(to) = data { find(to) } else { None }
-        });
-        let holders = match chain.take(DEPTH).last().unwrap_or(data) {
-            ZoneData::Addresses(all) | ZoneData::Registered(all, _) => {
-                all.iter().copied().map(Assignee::Address).collect()
-            }
-            ZoneData::Alias(to) => {
-                let computer = to.first_label().as_str().to_uppercase();
-                let is_target = |it: &HostRef| plan.hosts[it.index()].computer == computer;
-                Vec::from_iter(plan.host_refs().filter(is_target).map(Assignee::Host))
-            }
-        };
-        for holder in holders {
-            names.extend(short_names(plan, name.first_label().as_str(), holder));
-        }
+/// The records and hosts of a plan that an alias can point to. Each index is built when an alias
+/// first needs it.
+pub(super) struct AliasTargets<'a> {
+    plan: &'a WorldPlan,
+    /// The first record of each name in any zone.
+    records: OnceCell<SortedMap<&'a DnsName, &'a ZoneData>>,
+    computers: OnceCell<SortedMap<&'a str, Vec<Assignee>>>,
+}
+
+impl<'a> AliasTargets<'a> {
+    pub(super) fn new(plan: &'a WorldPlan) -> AliasTargets<'a> {
+        AliasTargets { plan, records: OnceCell::new(), computers: OnceCell::new() }
     }
-    names
+
+    /// Returns the names defined by the DNS `records`, converted to NetBIOS names. Each is paired
+    /// with the host or address that it should resolve to, after following aliases.
+    ///
+    /// The result is used to decide whether a lookup returned a correct answer.
+    pub(super) fn names_defined_by(&self, records: &ZoneRecords) -> Vec<NameAssignment> {
+        /// The maximum number of records followed in an alias chain.
+        const DEPTH: usize = 8;
+        let mut names = Vec::new();
+        for (name, data) in records {
+            let chain = std::iter::successors(Some(data), |data| match data {
+                ZoneData::Alias(to) => records.get(to).or_else(|| self.record(to)),
+                _ => None,
+            });
+            let holders = match chain.take(DEPTH).last().unwrap_or(data) {
+                ZoneData::Addresses(all) | ZoneData::Registered(all, _) => {
+                    all.iter().copied().map(Assignee::Address).collect()
+                }
+                ZoneData::Alias(to) => self.hosts_named(&to.split().0.to_uppercase()),
+            };
+            for holder in holders {
+                names.extend(short_names(self.plan, name.split().0, holder));
+            }
+        }
+        names
+    }
+
+    fn record(&self, name: &DnsName) -> Option<&'a ZoneData> {
+        let all = self.records.get_or_init(|| {
+            let zones = Vec::from_iter(self.plan.dns_servers().flat_map(|it| &it.1.zones));
+            zones.into_iter().rev().flat_map(|zone| &zone.records).collect()
+        });
+        all.get(name).copied()
+    }
+
+    fn hosts_named(&self, computer: &str) -> Vec<Assignee> {
+        let all = self.computers.get_or_init(|| {
+            let mut all: SortedMap<&str, Vec<_>> = SortedMap::new();
+            for (host, own) in self.plan.host_refs().zip(&self.plan.hosts) {
+                all.entry(&own.computer).or_default().push(Assignee::Host(host));
+            }
+            all
+        });
+        all.get(computer).cloned().unwrap_or_default()
+    }
 }
 
 /// Records in the plan each name in `names` that DNS assigns to a host, as an alias of that host.

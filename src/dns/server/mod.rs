@@ -113,10 +113,9 @@ impl DnsServer {
             Source::Alias(_) => return answer(client, DnsAnswer::failed(), out),
             Source::Wins(Zone { wins, ttl, .. }) => {
                 let (ttl, negative_ttl) = (ttl_seconds(wins.cache), ttl_seconds(*ttl));
-                let (label, page) = (name.first_label(), self.config.code_page);
+                let (label, page) = (name.split().0, self.config.code_page);
                 // WINS is queried for the workstation name, not the server name (Q173161).
-                let Ok(name) = NetbiosName::new_in(label.as_str(), Suffix::WORKSTATION, page)
-                else {
+                let Ok(name) = NetbiosName::new_in(label, Suffix::WORKSTATION, page) else {
                     return answer(client, no_such_name(negative_ttl), out);
                 };
                 let kind = UpstreamKind::Wins { name, ttl, negative_ttl };
@@ -167,7 +166,7 @@ impl DnsServer {
             }
         };
         let is_blocked =
-            self.config.block_updates && self.config.global_names.contains_key(&name.first_label());
+            self.config.block_updates && self.config.global_names.contains_key(name.split().0);
         let zone = &mut self.config.zones[index];
         let is_replica = client.from.port() == PORT && zone.replicas.contains(client.from.ip());
         match zone.records.get(&name) {
@@ -217,9 +216,10 @@ impl DnsServer {
     /// Sends a request to the next forwarder or WINS server in its list. If no server is left,
     /// sends a failure or a negative answer to the waiting clients.
     fn try_next(&mut self, id: u16, request: Upstream, now: SimTime, out: &mut DnsOut) {
-        if let Some((to, bytes)) = request.encode(id) {
+        if let Some(to) = request.destination() {
+            let bytes = out.write(|buffer| request.encode(id, buffer));
             self.pending.insert(id, Upstream { due: now + request.timeout, ..request });
-            return send(to, &bytes, out);
+            return out.push(DnsServerOutput::Send(to, bytes));
         }
         let body = match request.kind {
             UpstreamKind::Forward(DnsBody::Query) => DnsBody::Answer(DnsAnswer::failed()),
@@ -325,7 +325,7 @@ impl Machine for DnsServer {
         }
         for (&replica, backlog) in &mut self.backlogs {
             if let Some(message) = backlog.next(&mut self.last_id, now.time) {
-                send(SocketAddrV4::new(replica, PORT), &message.encode(false), out);
+                send(SocketAddrV4::new(replica, PORT), message, out);
             }
         }
     }
@@ -361,10 +361,10 @@ fn reply(client: ClientRequest, mut body: DnsBody, out: &mut DnsOut) {
     } else {
         name = name.parent().unwrap_or(name);
     }
-    send(from, &DnsMessage { id, name, body }.encode(false), out);
+    send(from, &DnsMessage { id, name, body }, out);
 }
 
-fn send(to: SocketAddrV4, bytes: &[u8], out: &mut DnsOut) {
-    let bytes = out.write(|buffer| buffer.extend_from_slice(bytes));
+fn send(to: SocketAddrV4, message: &DnsMessage, out: &mut DnsOut) {
+    let bytes = out.write(|buffer| message.encode_into(false, buffer));
     out.push(DnsServerOutput::Send(to, bytes));
 }

@@ -42,19 +42,25 @@ pub(super) struct Upstream {
 }
 
 impl Upstream {
-    /// Returns the destination and encoded bytes of the next request, or `None` if no server is
-    /// left.
-    pub(super) fn encode(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
-        let (port, bytes) = match &self.kind {
+    /// Returns the destination of the next request, or `None` if no server is left.
+    pub(super) fn destination(&self) -> Option<SocketAddrV4> {
+        let port = match self.kind {
+            UpstreamKind::Forward(_) => PORT,
+            UpstreamKind::Wins { .. } => name_service::PORT,
+        };
+        Some(SocketAddrV4::new(*self.servers.front()?, port))
+    }
+
+    /// Appends the request to `out`.
+    pub(super) fn encode(&self, id: u16, out: &mut Vec<u8>) {
+        match &self.kind {
             UpstreamKind::Forward(body) => {
-                (PORT, DnsMessage { id, name: self.name.clone(), body: body.clone() }.encode(false))
+                DnsMessage { id, name: self.name.clone(), body: body.clone() }
+                    .encode_into(false, out)
             }
             UpstreamKind::Wins { name, .. } => {
-                let mut bytes = Vec::new();
-                compose::query(id, name, &ScopeId::none(), false, &mut bytes);
-                (name_service::PORT, bytes)
+                compose::query(id, name, &ScopeId::none(), false, out)
             }
-        };
-        Some((SocketAddrV4::new(*self.servers.front()?, port), bytes))
+        }
     }
 }

@@ -166,11 +166,12 @@ impl DnsServerConfig {
         if zone.rejected_name.is_some() {
             return Source::Local(DnsAnswer::failed());
         }
-        let is_at_top = name.parent().as_ref() == Some(&zone.name);
+        let (label, parent) = name.split();
+        let is_at_top = parent == zone.name.as_str();
         let applies = |data: &&ZoneData| {
             is_at_top && !is_target && !matches!(data, ZoneData::Alias(to) if to == name)
         };
-        let global = self.global_names.get(&name.first_label()).filter(applies);
+        let global = self.global_names.get(label).filter(applies);
         let (local, ttl) = (zone.records.get(name), ttl_seconds(zone.ttl));
         match if self.global_names_first { global.or(local) } else { local.or(global) } {
             Some(ZoneData::Addresses(all)) => Source::Local(DnsAnswer::of(all.clone(), ttl)),

@@ -1,19 +1,16 @@
-//! Asks the plugins' investigators for the cause of a failure, or of the rows of an impact table.
+//! Asks the plugins' investigators for the cause of a failure.
 
 use super::failure::{Diagnosis, DiagnosisError};
 use crate::investigation::{Investigation, LookupSelector};
-use crate::run::{RunOptions, run};
-use crate::world_builder::BuildError;
+use crate::run::RunOptions;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{SimDuration, SortedSet};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::impact::{ImpactCause, NOTICED_NS};
+use winstorm_scenario::metrics::impact::NOTICED_NS;
 use winstorm_scenario::metrics::lookups::LookupResult::{
     self, ClientDown, Failed, Ghost, Right, RightlyAbsent, Stale, Wrong,
 };
-use winstorm_scenario::metrics::{
-    Cause, CauseKind, ExpectationKind, Findings, RunResult, Violation,
-};
+use winstorm_scenario::metrics::{Cause, ExpectationKind, Findings, Violation};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric, HostRef,
     HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
@@ -22,9 +19,6 @@ use winstorm_scenario::{
 /// The number of candidates for the representative lookup that are all investigated. Beyond it,
 /// ever fewer are, so that the cost grows with the logarithm of their number.
 const CANDIDATES_IN_FULL: u64 = 32;
-
-/// The maximum number of entries of an impact analysis that are investigated, most urgent first.
-const IMPACT_NEEDS_MAX: usize = 300;
 
 /// The maximum number of hosts that are examined when an event was not logged.
 const SILENT_HOSTS_MAX: usize = 4;
@@ -68,67 +62,8 @@ impl Diagnosis<'_> {
     }
 }
 
-/// Finds the cause of the last affected lookup for each row of the impact analysis of `result`, in
-/// one replay. Does nothing if no lookup was affected. `stopped` is polled to decide whether to
-/// give up.
-///
-/// # Errors
-///
-/// Fails under the same conditions as [`run`].
-pub fn explain_impact(
-    plan: &Arc<Plan>,
-    result: &mut RunResult,
-    stopped: &dyn Fn() -> bool,
-) -> Result<(), BuildError> {
-    let Some(impact) = &mut result.impact else { return Ok(()) };
-    let needs = impact.needs.iter().enumerate();
-    let mut harmed = Vec::from_iter(needs.filter_map(|(n, it)| Some((n, it, it.worst.as_ref()?))));
-    sort_by_key(&mut harmed, |(_, need, worst)| (worst.harm, !need.is_of_domain));
-    let mut wanted: SortedMap<SimTime, Vec<_>> = SortedMap::new();
-    for (index, need, worst) in harmed.into_iter().take(IMPACT_NEEDS_MAX) {
-        let row = (index, need.who.clone(), need.name.clone(), worst.named.clone());
-        wanted.entry(SimTime(worst.last_ns)).or_default().push(row);
-    }
-    if wanted.is_empty() {
-        return Ok(());
-    }
-    let same = plan.clone();
-    let select = move |ended: &CompletedLookup<'_>| {
-        let (rows, client) = (wanted.get(&ended.lookup.started)?, HostRef(ended.lookup.client));
-        let mut asked = ended.name.to_string();
-        same.code_page.decode_escapes(&mut asked);
-        let row = rows.iter().find(|(_, who, name, hosts)| {
-            let is_named = hosts.is_empty() || hosts.iter().any(|it| it == same.name_of(client));
-            *who == same.group_of(client).name && *name == asked && is_named
-        });
-        row.map(|row| row.0).filter(|_| ended.lookup.answer != Right || is_slow(ended))
-    };
-    let mut investigation = Investigation::new(plan, Some(Box::new(select)));
-    investigation.asks_all = true;
-    let options = RunOptions {
-        seed: Some(result.seed),
-        until: Some(SimTime::ZERO + result.sim_time),
-        progress: Some(&mut |_| !stopped()),
-        investigation: Some(&mut investigation),
-        ..RunOptions::default()
-    };
-    run(&result.scenario, plan, options)?;
-    for (index, mut findings) in investigation.of_lookups {
-        tidy(&mut findings.causes, plan);
-        let worst = impact.needs[index].worst.as_mut().expect("only harmed needs are selected");
-        // An event is usually the planned change itself. The reader wants to know why no other
-        // method takes over.
-        let first = findings.causes.into_iter().min_by_key(|it| it.kind == CauseKind::Event);
-        worst.cause = first.map(|cause| {
-            let Cause { code, host, summary, settings, .. } = cause;
-            ImpactCause { code: code.into(), host, summary, settings }
-        });
-    }
-    Ok(())
-}
-
 /// Removes repeated causes and decodes the names in the others.
-fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
+pub(super) fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
     let mut seen = SortedSet::new();
     causes.retain(|cause| seen.insert(cause.summary.clone()));
     for Cause { summary, path, .. } in causes {

@@ -9,6 +9,7 @@ mod excerpts;
 mod failure;
 mod fixes;
 mod focus;
+mod impact;
 mod investigate;
 mod reasons;
 mod when;
@@ -16,4 +17,4 @@ mod why;
 
 pub use excerpts::ExcerptRecorder;
 pub use failure::{Diagnosis, DiagnosisError};
-pub use investigate::explain_impact;
+pub use impact::explain_impact;

@@ -31,6 +31,7 @@ pub(super) struct Variant {
 }
 
 /// The result of simulating a set of changes.
+#[derive(Clone)]
 pub(super) struct Trial {
     pub changes: Changes,
     pub pairs: Pairs,
@@ -100,12 +101,12 @@ pub(super) fn search<'a>(
         search.late = fill_gaps(&mut variant.baseline, &unchanged);
         start.failing = failing(&variant.baseline, &start.pairs);
     }
-    let trial = search.repair(&variant, start, &variant.baseline, false)?;
+    let trial = search.repair(&variant, start.clone(), &variant.baseline, false)?;
     // Keep half of the remaining runs for the guesses.
     let reserved =
         if alternatives.is_empty() { 0 } else { runs_max.saturating_sub(search.runs) / 2 };
     search.runs_max -= reserved;
-    let mut trial = search.prune(&variant, trial, &Changes::new())?;
+    let mut trial = search.prune(&variant, trial, &start)?;
     search.runs_max = runs_max;
     let mut precautions = Changes::new();
     if original.is_estimated {
@@ -211,6 +212,21 @@ impl Search<'_, '_> {
         Ok(Trial { failing: failing(baseline, &pairs), changes, pairs })
     }
 
+    /// Like `trial`, but does not simulate the changes of `known` again. The trial counts as a run
+    /// either way.
+    fn trial_or_reuse(
+        &mut self,
+        variant: &Variant,
+        changes: Changes,
+        known: &Trial,
+    ) -> Result<Trial, String> {
+        if changes != known.changes {
+            return self.trial(variant, changes);
+        }
+        self.runs += 1;
+        Ok(known.clone())
+    }
+
     /// Simulates `site` with `changes` in place of the plan.
     fn pairs(&mut self, site: &Site, changes: &Changes) -> Result<Pairs, String> {
         let mut all = overrides(site, self.goal, changes);
@@ -265,15 +281,15 @@ impl Search<'_, '_> {
         Ok(trial)
     }
 
-    /// Removes the changes of `trial`, other than `given`, without which no further pair fails.
+    /// Removes the changes of `trial`, other than those of `start`, without which no further pair fails.
     fn prune(
         &mut self,
         variant: &Variant,
         mut trial: Trial,
-        given: &Changes,
+        start: &Trial,
     ) -> Result<Trial, String> {
         let page = variant.site.plan.code_page;
-        let own = trial.changes.iter().filter(|it| !given.contains(*it));
+        let own = trial.changes.iter().filter(|it| !start.changes.contains(*it));
         let mut untested = sorted_by_key(own.map(|it| (reach(it, page), it.clone())), |it| it.0.0);
         while let Some(&((kind, _), _)) = untested.first().filter(|_| self.has_runs(2)) {
             let mut keys = SortedSet::new();
@@ -285,7 +301,7 @@ impl Search<'_, '_> {
                     trial.changes.iter().filter(|it| !batch.contains_key(*it)).cloned(),
                 )
             };
-            let mut next = self.trial(variant, without(&batch))?;
+            let mut next = self.trial_or_reuse(variant, without(&batch), start)?;
             let broken = next.failing.iter().filter(|it| !trial.failing.contains(*it));
             let needed = SortedSet::from_iter(broken.map(|pair| kind.key_of(pair, page)));
             batch.retain(|_, key| !needed.contains(key));
@@ -365,11 +381,9 @@ impl Search<'_, '_> {
         }
         let given = outcome.trial.changes.clone();
         let start = self.trial(&variant, given.clone())?;
-        let unrepaired =
-            Trial { changes: given.clone(), pairs: Pairs::new(), failing: start.failing.clone() };
-        let repaired = self.repair(&variant, start, &outcome.variant.baseline, true)?;
+        let repaired = self.repair(&variant, start.clone(), &outcome.variant.baseline, true)?;
         let unproven = self.unproven;
-        let repaired = self.prune(&variant, repaired, &given)?;
+        let repaired = self.prune(&variant, repaired, &start)?;
         if repaired.changes == given {
             return Ok((variant, repaired));
         }
@@ -387,7 +401,7 @@ impl Search<'_, '_> {
             }
             _ => {
                 self.unproven = unproven;
-                Ok((variant, unrepaired))
+                Ok((variant, start))
             }
         }
     }

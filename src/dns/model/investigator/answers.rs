@@ -156,8 +156,9 @@ impl Case<'_, '_> {
                     self.name(client),
                     query.name
                 );
-                let search =
-                    quoted_list(own.parent().into_iter().chain(lookup.resolver.suffixes()));
+                let search = quoted_list(
+                    own.parent().into_iter().chain(lookup.resolver.suffixes().to_vec()),
+                );
                 self.blame(
                     client,
                     "dns.suffix-order",

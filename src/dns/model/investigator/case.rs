@@ -134,7 +134,7 @@ impl<'a> Case<'_, 'a> {
         self.servers().into_iter().find_map(|server| {
             let mut names =
                 self.server(server).config.zones.iter().flat_map(|it| it.records.keys());
-            Some((server, names.find(|name| name.first_label() == *label)?))
+            Some((server, names.find(|name| name.split().0 == label.as_str())?))
         })
     }
 
@@ -229,7 +229,7 @@ impl<'a> Case<'_, 'a> {
         }
         let is_leased = self.resolver(host).is_some_and(|it| match option {
             Some((SERVERS, _)) => !it.leased_servers.is_empty(),
-            Some(_) => it.leased_domain.is_some(),
+            Some(_) => it.leased_domain().is_some(),
             None => false,
         });
         let overrides = if is_leased { " Its static setting overrides its lease." } else { "" };

@@ -12,12 +12,8 @@ use winstorm_wire::NetbiosName;
 
 #[derive(Default)]
 pub(super) struct History {
-    /// The lookups in progress, by client and request number.
-    open: SortedMap<(HostRef, u32), (NetbiosName, Attempt)>,
-    /// The latest finished lookup of each name by each client.
-    pub lookups: SortedMap<(HostRef, NetbiosName), Attempt>,
-    /// The server that last responded to each client.
-    pub responders: SortedMap<HostRef, Ipv4Addr>,
+    /// The history of each resolver, indexed by host.
+    pub clients: Vec<ClientHistory>,
     /// The latest response of each server for each name.
     pub answers: SortedMap<(HostRef, DnsName), (SimTime, DnsStatus)>,
     /// The result of the latest WINS lookup of each server for each name.
@@ -28,6 +24,16 @@ pub(super) struct History {
     pub updates: SortedMap<DnsName, (SimTime, HostRef, Result<(), UpdateRefusal>)>,
     /// The time at which each host's disk was last wiped.
     pub wiped: SortedMap<HostRef, SimTime>,
+}
+
+#[derive(Default)]
+pub(super) struct ClientHistory {
+    /// The lookups in progress, by request number.
+    open: SortedMap<u32, (NetbiosName, Attempt)>,
+    /// The latest finished lookup of each name.
+    pub lookups: SortedMap<NetbiosName, Attempt>,
+    /// The server that last responded.
+    pub responder: Option<Ipv4Addr>,
 }
 
 /// A lookup that went through a resolver.
@@ -48,14 +54,19 @@ pub(super) struct Query {
 }
 
 impl History {
+    pub(super) fn new(hosts: usize) -> History {
+        let clients = std::iter::repeat_with(ClientHistory::default).take(hosts).collect();
+        History { clients, ..History::default() }
+    }
+
     pub(super) fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>) {
         let host = HostRef(host.0);
         if let Some(event) = kind.protocol_event() {
             self.on_resolver_event(at, host, event);
         } else if let Some(&NbtProtocolEvent::Resolved { request, .. }) = kind.protocol_event()
-            && let Some((name, attempt)) = self.open.remove(&(host, request))
+            && let Some((name, attempt)) = self.clients[host.index()].open.remove(&request)
         {
-            self.lookups.insert((host, name), Attempt { ended: at, ..attempt });
+            self.clients[host.index()].lookups.insert(name, Attempt { ended: at, ..attempt });
         } else if let Some(DnsProtocolEvent(name, event)) = kind.protocol_event() {
             self.on_server_event(at, host, name.clone(), *event);
         } else if let Some(DiskWiped) = kind.protocol_event() {
@@ -64,15 +75,16 @@ impl History {
     }
 
     fn on_resolver_event(&mut self, at: SimTime, host: HostRef, event: &ResolverEvent) {
+        let client = &mut self.clients[host.index()];
         match *event {
             ResolverEvent::Started(request, name, caller) => {
                 let attempt = Attempt { caller, started: at, ended: at, queries: Vec::new() };
-                self.open.insert((host, request), (name, attempt));
+                client.open.insert(request, (name, attempt));
             }
             ResolverEvent::Progress(request, ref name, step) => {
-                let Some((_, attempt)) = self.open.get_mut(&(host, request)) else { return };
+                let Some((_, attempt)) = client.open.get_mut(&request) else { return };
                 if let QueryStep::Answered(server, _) = step {
-                    self.responders.insert(host, server);
+                    client.responder = Some(server);
                     attempt.queries.last_mut().expect("a query was sent").step = (step, at);
                 } else {
                     attempt.queries.push(Query {

@@ -65,7 +65,7 @@ impl Case<'_, '_> {
         if self.is_unavailable(client) {
             return;
         }
-        let Some(attempt) = self.history.lookups.get(&(client, failed.name)) else {
+        let Some(attempt) = self.history.clients[client.index()].lookups.get(&failed.name) else {
             self.inquiry.ask(&UnresolvedName { client, name: failed.name });
             return;
         };
@@ -211,7 +211,9 @@ impl Case<'_, '_> {
     ) -> Option<(HostRef, SimTime)> {
         let (address, since) = match query.step.0 {
             QueryStep::Sent => return None,
-            QueryStep::Cached => (*self.history.responders.get(&lookup.client)?, SimTime::ZERO),
+            QueryStep::Cached => {
+                (self.history.clients[lookup.client.index()].responder?, SimTime::ZERO)
+            }
             QueryStep::Answered(address, _) => (address, query.started),
         };
         Some((self.server_at(address)?, since))
@@ -314,7 +316,7 @@ impl Case<'_, '_> {
             ("dns.no-suffix", "has no DNS suffix to append to a single-label name".into(), blame)
         } else {
             let search = quoted_list(suffixes.iter().chain(&domain));
-            let tried = abbreviate_list(&suffixes);
+            let tried = abbreviate_list(suffixes);
             let is_parent = resolver
                 .config
                 .domain

@@ -21,7 +21,7 @@ use winstorm_scenario::{FailedMetric, Inquiry, Investigator, Plan, Setup, View};
 use winstorm_sim::HostEvent;
 
 pub(super) fn investigator(plan: &Arc<Plan>) -> Option<Box<dyn Investigator>> {
-    DnsSetup.is_used_by(plan).then(|| Box::<History>::default() as _)
+    DnsSetup.is_used_by(plan).then(|| Box::new(History::new(plan.hosts.len())) as _)
 }
 
 impl Investigator for History {

@@ -1,7 +1,11 @@
-//! DNS messages, encoded with `hickory-proto`. LLMNR and mDNS use the same format.
+//! DNS messages. LLMNR and mDNS use the same format.
+//!
+//! `direct` writes and reads the most common messages, and `hickory-proto` all others.
+
+mod direct;
 
 use super::name::{CONTROLLERS, DnsName};
-use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::rdata::{A, CNAME, SOA, SRV};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use std::net::Ipv4Addr;
@@ -61,6 +65,26 @@ pub struct DnsAnswer {
     pub ttl: u32,
 }
 
+impl DnsStatus {
+    fn from_code(code: u16) -> DnsStatus {
+        match code {
+            0 => DnsStatus::Done,
+            3 => DnsStatus::NoSuchName,
+            5 => DnsStatus::Refused,
+            _ => DnsStatus::Failed,
+        }
+    }
+
+    fn code(self) -> u16 {
+        match self {
+            DnsStatus::Done => 0,
+            DnsStatus::Failed => 2,
+            DnsStatus::NoSuchName => 3,
+            DnsStatus::Refused => 5,
+        }
+    }
+}
+
 impl DnsAnswer {
     /// Creates an answer with `addresses`, or an NXDOMAIN answer if there are none.
     pub fn of(addresses: Vec<Ipv4Addr>, ttl: u32) -> DnsAnswer {
@@ -83,9 +107,32 @@ impl DnsMessage {
     /// Encodes the message. Set `on_link` for LLMNR and mDNS, where the recursion bits are unused
     /// or have another meaning.
     pub fn encode(&self, on_link: bool) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.encode_into(on_link, &mut bytes);
+        bytes
+    }
+
+    /// Like [`DnsMessage::encode`], but appends the bytes to `out`.
+    pub(crate) fn encode_into(&self, on_link: bool, out: &mut Vec<u8>) {
+        direct::write(self, on_link, out)
+            .unwrap_or_else(|| out.extend(self.encode_by_library(on_link)));
+    }
+
+    /// Decodes a message. Returns `None` if it is malformed or of a type that [`DnsBody`] does not
+    /// cover.
+    pub fn decode(bytes: &[u8]) -> Option<DnsMessage> {
+        direct::read(bytes).or_else(|| DnsMessage::decode_by_library(bytes))
+    }
+
+    /// Returns `true` if the name is that of a domain's list of controllers.
+    fn is_service(&self) -> bool {
+        self.name.as_str().starts_with(CONTROLLERS)
+    }
+
+    fn encode_by_library(&self, on_link: bool) -> Vec<u8> {
         let name = to_wire_name(&self.name);
         let zone = self.name.parent().as_ref().map_or_else(Name::root, to_wire_name);
-        let is_service = self.name.as_str().starts_with(CONTROLLERS);
+        let is_service = self.is_service();
         let record_type = if is_service { RecordType::SRV } else { RecordType::A };
         let (status, opcode, subject, record_type) = match &self.body {
             DnsBody::Query => (None, OpCode::Query, &name, record_type),
@@ -99,12 +146,7 @@ impl DnsMessage {
         message.metadata.recursion_desired = !on_link && opcode == OpCode::Query;
         message.metadata.recursion_available =
             message.metadata.recursion_desired && status.is_some();
-        message.metadata.response_code = match status {
-            None | Some(DnsStatus::Done) => ResponseCode::NoError,
-            Some(DnsStatus::NoSuchName) => ResponseCode::NXDomain,
-            Some(DnsStatus::Refused) => ResponseCode::Refused,
-            Some(DnsStatus::Failed) => ResponseCode::ServFail,
-        };
+        message.metadata.response_code = status.map_or(0, DnsStatus::code).into();
         match &self.body {
             DnsBody::Answer(answer) => add_answer(&mut message, name, zone, answer, is_service),
             DnsBody::Update(addresses, ttl) => {
@@ -118,21 +160,14 @@ impl DnsMessage {
         message.to_vec().expect("names are valid, and the codec cuts what is too long")
     }
 
-    /// Decodes a message. Returns `None` if it is malformed or of a type that [`DnsBody`] does not
-    /// cover.
-    pub fn decode(bytes: &[u8]) -> Option<DnsMessage> {
+    fn decode_by_library(bytes: &[u8]) -> Option<DnsMessage> {
         let message = Message::from_vec(bytes).ok()?;
         let question = message.queries.first()?;
         let address = |record: &Record| {
             if let RData::A(A(address)) = record.data { Some(address) } else { None }
         };
         let addresses = message.all_sections().filter_map(address).collect();
-        let status = match message.response_code {
-            ResponseCode::NoError => DnsStatus::Done,
-            ResponseCode::NXDomain => DnsStatus::NoSuchName,
-            ResponseCode::Refused => DnsStatus::Refused,
-            _ => DnsStatus::Failed,
-        };
+        let status = DnsStatus::from_code(message.response_code.into());
         let is_supported = matches!(question.query_type, RecordType::A | RecordType::SRV);
         let (name, body) = match (message.op_code, message.message_type) {
             (OpCode::Query, MessageType::Query) if is_supported => (&question.name, DnsBody::Query),
