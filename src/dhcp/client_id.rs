@@ -12,12 +12,22 @@ use std::sync::Arc;
 /// Windows sends exactly the hardware type and address as option 61, so both forms identify the
 /// same client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ClientId(Arc<[u8]>);
+pub struct ClientId {
+    /// The first of `bytes`, which decide most comparisons without a read from the heap.
+    head: u64,
+    bytes: Arc<[u8]>,
+}
 
 impl ClientId {
+    fn new(bytes: Arc<[u8]>) -> ClientId {
+        let mut head = [0; 8];
+        head.iter_mut().zip(&*bytes).for_each(|(to, byte)| *to = *byte);
+        ClientId { head: u64::from_be_bytes(head), bytes }
+    }
+
     /// Returns the identifier of a client with the given hardware address.
     pub(crate) fn from_hardware(hardware: HardwareAddress) -> ClientId {
-        ClientId(
+        ClientId::new(
             std::iter::once(hardware.kind()).chain(hardware.as_bytes().iter().copied()).collect(),
         )
     }
@@ -25,7 +35,7 @@ impl ClientId {
     /// Creates an identifier from the value of option 61. Returns `None` unless `bytes` is 1 to 255
     /// bytes long.
     pub fn from_bytes(bytes: &[u8]) -> Option<ClientId> {
-        (1..=CLIENT_ID_MAX).contains(&bytes.len()).then(|| ClientId(bytes.into()))
+        (1..=CLIENT_ID_MAX).contains(&bytes.len()).then(|| ClientId::new(bytes.into()))
     }
 
     /// Returns the identifier of the sender of `message`, or `None` if it has neither option 61 nor
@@ -40,12 +50,12 @@ impl ClientId {
 
     /// Returns the identifier as the value of option 61.
     pub fn as_bytes(&self) -> &[u8] {
-        &self.0
+        &self.bytes
     }
 }
 
 impl fmt::Debug for ClientId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        self.bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }

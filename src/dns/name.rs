@@ -13,8 +13,12 @@ pub(crate) const NAME_MAX: usize = 253;
 pub const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
 
 /// A domain name of one or more labels, in lower case and without the trailing dot.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct DnsName(Arc<str>);
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DnsName {
+    /// The first bytes of `text`, which decide most comparisons without a read from the heap.
+    head: u64,
+    text: Arc<str>,
+}
 
 /// An error from parsing a [`DnsName`]: the text, and the reason why it is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -38,13 +42,20 @@ impl FromStr for DnsName {
         } else if !name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c)) {
             "only letters, digits, hyphens and underscores are allowed"
         } else {
-            return Ok(DnsName(name.into()));
+            return Ok(DnsName::new(&name));
         };
         Err(BadDnsName(text.into(), why))
     }
 }
 
 impl DnsName {
+    /// Creates a name from valid text.
+    fn new(text: &str) -> DnsName {
+        let mut head = [0; 8];
+        head.iter_mut().zip(text.bytes()).for_each(|(to, byte)| *to = byte);
+        DnsName { head: u64::from_be_bytes(head), text: text.into() }
+    }
+
     /// Like `parse`, but faster, and only for ASCII text in lower case without a trailing dot.
     pub(crate) fn from_canonical(text: &str) -> Option<DnsName> {
         let mut label = 0;
@@ -55,14 +66,14 @@ impl DnsName {
                 _ => return None,
             };
         }
-        (label > 0 && text.len() <= NAME_MAX).then(|| DnsName(text.into()))
+        (label > 0 && text.len() <= NAME_MAX).then(|| DnsName::new(text))
     }
 
     /// Returns `true` if BIND's `check-names` accepts this name as the owner of an A record: every
     /// label has only letters, digits and inner hyphens (RFC 1123 2.1). Active Directory's prefix
     /// `gc._msdcs` is exempt.
     pub fn is_host_name(&self) -> bool {
-        self.0.trim_start_matches("gc._msdcs.").split('.').all(|label| {
+        self.text.trim_start_matches("gc._msdcs.").split('.').all(|label| {
             label.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
                 && label.trim_matches('-') == label
         })
@@ -70,32 +81,32 @@ impl DnsName {
 
     /// Returns the name as dotted text.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.text
     }
 
     /// Returns the first label, and the other labels, which may be empty.
     pub(crate) fn split(&self) -> (&str, &str) {
-        self.0.split_once('.').unwrap_or((&self.0, ""))
+        self.text.split_once('.').unwrap_or((&self.text, ""))
     }
 
     /// Returns the first label.
     pub(crate) fn first_label(&self) -> DnsName {
-        DnsName(self.split().0.into())
+        DnsName::new(self.split().0)
     }
 
     /// Returns the name without its first label, or `None` if it has only one.
     pub fn parent(&self) -> Option<DnsName> {
-        self.0.split_once('.').map(|(_, rest)| DnsName(rest.into()))
+        self.text.split_once('.').map(|(_, rest)| DnsName::new(rest))
     }
 
     /// Returns `true` if the name is a single label.
     pub fn is_short(&self) -> bool {
-        !self.0.contains('.')
+        !self.text.contains('.')
     }
 
     /// Appends `suffix` to the name. Returns `None` if the result would be too long.
     pub fn with_suffix(&self, suffix: &DnsName) -> Option<DnsName> {
-        self.join(&suffix.0)
+        self.join(&suffix.text)
     }
 
     /// Returns the mDNS form of a single-label name, `name.local` (RFC 6762 section 3).
@@ -104,31 +115,46 @@ impl DnsName {
     }
 
     fn join(&self, suffix: &str) -> Option<DnsName> {
-        (self.0.len() + suffix.len() < NAME_MAX)
-            .then(|| DnsName([&self.0, ".", suffix].concat().into()))
+        (self.text.len() + suffix.len() < NAME_MAX)
+            .then(|| DnsName::new(&[&self.text, ".", suffix].concat()))
     }
 
     /// Returns `true` if the name is `zone` or lies below it.
     pub fn is_in(&self, zone: &DnsName) -> bool {
-        self.0.strip_suffix(&*zone.0).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+        self.text
+            .strip_suffix(&*zone.text)
+            .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
     }
 }
 
 impl Borrow<str> for DnsName {
     fn borrow(&self) -> &str {
-        &self.0
+        &self.text
+    }
+}
+
+impl fmt::Debug for DnsName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DnsName").field(&self.text).finish()
     }
 }
 
 impl fmt::Display for DnsName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn names_are_ordered_like_their_text(one in "a{0,8}[ab-]{1,3}", two in "a{0,8}[ab-]{1,3}") {
+            assert_eq!(DnsName::new(&one).cmp(&DnsName::new(&two)), one.cmp(&two));
+        }
+    }
 
     #[test]
     fn a_zone_ends_at_a_dot() {

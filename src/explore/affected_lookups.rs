@@ -69,7 +69,7 @@ impl Row {
             self.gap_max = self.gap_max.max(lookup.ended.since(self.last_ended));
         }
         self.last_ended = lookup.ended;
-        let may_be_last = end.since(lookup.ended) / 2 <= self.gap_max;
+        let may_be_last = end.since(lookup.ended) <= self.gap_max + self.gap_max / 2;
         let limit = if may_be_last { LOOKUPS_MAX } else { FIRST_LOOKUPS };
         let is_selected = is_allowed && self.selected < limit;
         match is_selected {

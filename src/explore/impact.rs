@@ -54,7 +54,8 @@ struct TrackedNeed {
     is_evaluated: bool,
     /// Whether a lookup began so late that even a cached answer dates from after the change.
     has_late_lookup: bool,
-    hosts: SortedMap<HostRef, TrackedHost>,
+    /// The entries are boxed, so that a search reads few cache lines.
+    hosts: SortedMap<HostRef, Box<TrackedHost>>,
     /// The addresses that the name resolved to before the change.
     known_addresses: SortedSet<Ipv4Addr>,
     /// The time of the most recent recovery, at which a host resolved the name again after failing
@@ -363,18 +364,13 @@ impl TrackedNeed {
 
 /// Returns the entry of the client of `ended`, and creates it if necessary.
 fn client_in<'a>(
-    hosts: &'a mut SortedMap<HostRef, TrackedHost>,
+    hosts: &'a mut SortedMap<HostRef, Box<TrackedHost>>,
     ended: &CompletedLookup<'_>,
 ) -> &'a mut TrackedHost {
-    hosts.entry(HostRef(ended.lookup.client)).or_insert_with(|| TrackedHost {
-        baseline: HostBaseline::default(),
-        harm: None,
-        outcome: ProgramOutcome {
-            program: ended.program,
-            before: Vec::new(),
-            after: None,
-            harm: None,
-        },
+    hosts.entry(HostRef(ended.lookup.client)).or_insert_with(|| {
+        let outcome =
+            ProgramOutcome { program: ended.program, before: Vec::new(), after: None, harm: None };
+        Box::new(TrackedHost { baseline: HostBaseline::default(), harm: None, outcome })
     })
 }
 

@@ -197,6 +197,13 @@ impl Pool {
     }
 
     fn bind(&mut self, address: Ipv4Addr, binding: Binding) {
+        // Most bindings renew a lease or confirm an offer, which leaves the other indexes as they are.
+        if let Some(old) =
+            self.bindings.get_mut(&address).filter(|it| it.client() == binding.client())
+        {
+            let old = std::mem::replace(old, binding);
+            return self.forget_end(address, &old);
+        }
         self.free(address);
         self.freed.remove(&address);
         if let Some(client) = binding.client() {
@@ -218,14 +225,18 @@ impl Pool {
     fn unbind(&mut self, address: Ipv4Addr) -> Option<ClientId> {
         let binding = self.bindings.remove(&address)?;
         let client = binding.client().cloned();
-        match binding {
-            Binding::Offered { until, .. } => self.offers.remove(&(until, address)),
-            Binding::Stored { end, .. } => self.ends.remove(&(end, address)),
-        };
+        self.forget_end(address, &binding);
         if u32::from(address) < self.fresh && !self.reserved.contains_key(&address) {
             self.freed.insert(address);
         }
         client
+    }
+
+    fn forget_end(&mut self, address: Ipv4Addr, binding: &Binding) {
+        match *binding {
+            Binding::Offered { until, .. } => self.offers.remove(&(until, address)),
+            Binding::Stored { end, .. } => self.ends.remove(&(end, address)),
+        };
     }
 
     /// Frees the addresses of the offers that expire by `time`.

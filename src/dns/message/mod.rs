@@ -131,18 +131,22 @@ impl DnsMessage {
 
     fn encode_by_library(&self, on_link: bool) -> Vec<u8> {
         let name = to_wire_name(&self.name);
-        let zone = self.name.parent().as_ref().map_or_else(Name::root, to_wire_name);
+        let zone = || self.name.parent().as_ref().map_or_else(Name::root, to_wire_name);
         let is_service = self.is_service();
         let record_type = if is_service { RecordType::SRV } else { RecordType::A };
         let (status, opcode, subject, record_type) = match &self.body {
-            DnsBody::Query => (None, OpCode::Query, &name, record_type),
-            DnsBody::Answer(answer) => (Some(answer.status), OpCode::Query, &name, record_type),
-            DnsBody::Update(..) => (None, OpCode::Update, &zone, RecordType::SOA),
-            DnsBody::Updated(status) => (Some(*status), OpCode::Update, &name, RecordType::SOA),
+            DnsBody::Query => (None, OpCode::Query, name.clone(), record_type),
+            DnsBody::Answer(answer) => {
+                (Some(answer.status), OpCode::Query, name.clone(), record_type)
+            }
+            DnsBody::Update(..) => (None, OpCode::Update, zone(), RecordType::SOA),
+            DnsBody::Updated(status) => {
+                (Some(*status), OpCode::Update, name.clone(), RecordType::SOA)
+            }
         };
         let direction = if status.is_some() { MessageType::Response } else { MessageType::Query };
         let mut message = Message::new(self.id, direction, opcode);
-        message.queries.push(Query::query(subject.clone(), record_type));
+        message.queries.push(Query::query(subject, record_type));
         message.metadata.recursion_desired = !on_link && opcode == OpCode::Query;
         message.metadata.recursion_available =
             message.metadata.recursion_desired && status.is_some();
@@ -196,7 +200,7 @@ impl DnsMessage {
 fn add_answer(
     message: &mut Message,
     mut name: Name,
-    zone: Name,
+    zone: impl Fn() -> Name,
     answer: &DnsAnswer,
     is_service: bool,
 ) {
@@ -212,6 +216,7 @@ fn add_answer(
     section.extend(a_records(&name, &answer.addresses, answer.ttl));
     if answer.status == DnsStatus::NoSuchName {
         // Only the TTL of the SOA record matters here.
+        let zone = zone();
         let start = SOA::new(zone.clone(), zone.clone(), 1, 0, 0, 0, answer.ttl);
         message.authorities.push(Record::from_rdata(zone, answer.ttl, RData::SOA(start)));
     }

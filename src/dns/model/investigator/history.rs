@@ -87,6 +87,8 @@ impl History {
                     client.responder = Some(server);
                     attempt.queries.last_mut().expect("a query was sent").step = (step, at);
                 } else {
+                    // Most lookups try only one name.
+                    attempt.queries.reserve_exact(1);
                     attempt.queries.push(Query {
                         name: name.clone(),
                         started: at,
