@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use std::ops::Deref;
 use winstorm_base::sorted_by_key;
 
-/// One pool for each scope, in the order of the configuration.
+/// The pools of a server, in the order of its scopes.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pools {
     all: Vec<Pool>,
