@@ -12,8 +12,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, RunOptions, Tracer, explain_impact, exports, first_difference, run,
-    run_keeping_world, weigh_guesses,
+    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, explain_impact, exports,
+    first_difference, run, run_keeping_world, weigh_guesses,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::RunResult;
@@ -102,6 +102,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     };
     let mut excerpts = folder.is_some().then(|| ExcerptRecorder::new(&plan, messages));
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
+    let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions {
         lanes: folder.is_some(),
         seed: arguments.chosen.seed,
@@ -110,6 +111,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         tracers: tracers.chain(excerpts.iter_mut().map(|it| it as _)).collect(),
         progress: Some(&mut progress),
         at_end: folder.is_some().then_some(&mut at_end),
+        investigation: investigation.as_mut(),
         ..RunOptions::default()
     };
     let outcome = signals.interruptible(|| run_keeping_world(&name, &plan, options));
@@ -144,7 +146,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         signals
             .interruptible(|| {
                 *world = None;
-                explain_impact(&plan, &mut result, &stopped)?;
+                explain_impact(&plan, &mut result, investigation, &stopped)?;
                 weigh_guesses(&plan, &mut result, &stopped)
             })
             .map_err(report_fatal)?;

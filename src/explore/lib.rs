@@ -12,6 +12,7 @@
 mod ablation;
 mod active_intervals;
 mod activity;
+mod affected_lookups;
 mod caveats;
 mod damage;
 mod diagnosis;
