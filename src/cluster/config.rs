@@ -227,6 +227,14 @@ pub(crate) const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
 
+impl NetworkConfig {
+    /// Returns `true` if the network carries traffic between nodes.
+    #[inline]
+    pub(crate) fn is_internal(&self) -> bool {
+        matches!(self.role, NetworkRole::Internal | NetworkRole::All)
+    }
+}
+
 impl GroupConfig {
     /// Creates a group with Cluster Administrator's defaults: no preferred owners, no failback, and
     /// online at startup.
@@ -272,12 +280,14 @@ impl ResourceConfig {
 
 impl ClusterConfig {
     /// Returns the quorum's disk resource, or `None` if the quorum is not on a disk.
+    #[inline]
     pub(crate) fn quorum_resource(&self) -> Option<&ResourceConfig> {
         let QuorumKind::Disk(resource) = self.quorum else { return None };
         self.resources.get(usize::from(resource.0))
     }
 
     /// Returns the quorum disk, or `None` if the quorum is not on a disk.
+    #[inline]
     pub(crate) fn quorum_disk(&self) -> Option<DiskId> {
         match self.quorum_resource()?.kind {
             ResourceKind::PhysicalDisk { disk, .. } => Some(disk),
@@ -286,6 +296,7 @@ impl ClusterConfig {
     }
 
     /// Returns the node with the given ID.
+    #[inline]
     pub fn node(&self, id: NodeId) -> Option<&NodeConfig> {
         self.nodes.get((id.0 as usize).checked_sub(1)?)
     }
@@ -296,8 +307,18 @@ impl ClusterConfig {
     }
 
     /// Returns the networks that carry traffic between nodes, highest priority first.
+    #[inline]
     pub(crate) fn internal_networks(&self) -> impl Iterator<Item = NetworkId> + '_ {
-        let carries = |role| matches!(role, NetworkRole::Internal | NetworkRole::All);
-        (0..).zip(&self.networks).filter(move |(_, n)| carries(n.role)).map(|(i, _)| NetworkId(i))
+        let mut next = 0;
+        // Adapters such as `zip` would not be inlined, and this runs for every heartbeat.
+        std::iter::from_fn(move || {
+            loop {
+                let network = self.networks.get(next)?;
+                next += 1;
+                if network.is_internal() {
+                    return Some(NetworkId((next - 1) as u8));
+                }
+            }
+        })
     }
 }

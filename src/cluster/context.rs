@@ -160,6 +160,7 @@ impl Context<'_> {
     }
 
     /// Emits an observation for metrics and invariants.
+    #[inline]
     pub(crate) fn observe(&mut self, observation: ClusterObservation) {
         self.out.push(ClusterOutput::Observe(observation));
     }
@@ -185,6 +186,7 @@ impl Context<'_> {
     }
 
     /// Issues a SCSI command.
+    #[inline]
     pub(crate) fn scsi(&mut self, ticket: Ticket, disk: DiskId, command: ScsiCommand) {
         self.out.push(ClusterOutput::Scsi { ticket, disk, command });
     }

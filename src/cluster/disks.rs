@@ -15,7 +15,7 @@ use crate::{
     ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind, ScsiCommand,
     ScsiResult, Ticket,
 };
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, earliest};
 
 /// The number of attempts to break another node's reservation before the disk counts as
 /// unavailable. A live owner restores its reservation at the next renewal, so more attempts would
@@ -31,6 +31,9 @@ const DISK_BITS: u32 = 16;
 pub(super) struct DiskDriver {
     /// The disks that have been requested since the service started.
     disks: SortedMap<DiskId, ManagedDisk>,
+    /// The disks that this node waits before reserving, after it broke another node's reservation,
+    /// each with the end of its wait. The wait lets a live owner restore its reservation.
+    waits: SortedMap<DiskId, SimTime>,
     /// The time of the next renewal, or `None` if this node holds no disk.
     renewal: Option<SimTime>,
     /// The number of commands sent, used to number tickets.
@@ -58,9 +61,6 @@ struct ManagedDisk {
     /// The number of times this node has tried to break another node's reservation during the
     /// current attempt to take the disk.
     breaks: u8,
-    /// The time until which this node waits before reserving the disk, after it broke another
-    /// node's reservation. The wait lets an owner that is still alive restore its reservation.
-    wait: Option<SimTime>,
 }
 
 /// The state that a disk has been requested to reach.
@@ -127,7 +127,7 @@ impl DiskDriver {
     pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.goal = Goal::Give { orderly };
-        it.wait = None;
+        self.waits.remove(&disk);
         self.advance(disk, cx);
     }
 
@@ -198,10 +198,11 @@ impl DiskDriver {
     /// Retries the disks whose wait has ended, and renews the reservations if that is due.
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
-        let end_wait = |it: &mut ManagedDisk| it.wait.take_if(|wait| *wait <= now);
-        let due = self.disks.iter_mut().filter_map(|(&disk, it)| end_wait(it).map(|_| disk));
-        for disk in due.collect::<Vec<_>>() {
-            self.advance(disk, cx);
+        if !self.waits.is_empty() {
+            let due = self.waits.extract_if(.., |_, until| *until <= now);
+            for (disk, _) in due.collect::<Vec<_>>() {
+                self.advance(disk, cx);
+            }
         }
         if self.renewal.is_some_and(|at| at <= now) {
             self.renewal = Some(now + cx.config.profile.reservation_renewal);
@@ -210,8 +211,17 @@ impl DiskDriver {
     }
 
     /// Returns the time of the next retry or renewal.
+    #[inline]
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
-        self.disks.values().filter_map(|it| it.wait).chain(self.renewal).min()
+        if self.waits.is_empty() {
+            self.renewal
+        } else {
+            earliest(&[self.first_retry(), self.renewal])
+        }
+    }
+
+    fn first_retry(&self) -> Option<SimTime> {
+        self.waits.values().copied().min()
     }
 
     /// Renews every reservation.
@@ -292,7 +302,7 @@ impl DiskDriver {
                 }
             }
             (ScsiCommand::Reset, ScsiResult::Done) => {
-                it.wait = Some(now + cx.config.profile.data_disk_wait);
+                self.waits.insert(disk, now + cx.config.profile.data_disk_wait);
             }
             (ScsiCommand::Mount { .. }, ScsiResult::Done) => it.mounted = it.held,
             (ScsiCommand::Mount { .. }, ScsiResult::Conflict) => {
@@ -308,6 +318,7 @@ impl DiskDriver {
 
     /// Sends the next command for a disk, unless one is in progress.
     fn advance(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        let is_waiting = self.waits.contains_key(&disk);
         let it = self.disk_mut(disk);
         if it.busy.is_some() {
             return;
@@ -318,7 +329,7 @@ impl DiskDriver {
                 it.goal = Goal::Nothing;
                 return cx.notice(Notice::DiskOnline { disk, ok: true });
             }
-            Goal::Take { .. } if it.wait.is_some() => return,
+            Goal::Take { .. } if is_waiting => return,
             Goal::Take { .. } if !it.held => ScsiCommand::Reserve,
             Goal::Take { skip_chkdsk, conditional_mount } => {
                 ScsiCommand::Mount { skip_chkdsk, conditional_mount }
@@ -353,7 +364,7 @@ impl DiskDriver {
         if !profile.reset_for_each_disk
             && let Some(reset) = reset_since
         {
-            it.wait = Some((reset + profile.data_disk_wait).max(cx.now.time));
+            self.waits.insert(disk, (reset + profile.data_disk_wait).max(cx.now.time));
             return;
         }
         self.reset_sent = Some(cx.now.time);
@@ -414,6 +425,7 @@ impl DiskDriver {
 }
 
 /// Issues a SCSI command, and increments `count`, the number of commands sent.
+#[inline]
 fn send(count: &mut u32, disk: DiskId, command: ScsiCommand, cx: &mut Context<'_>) -> SentCommand {
     *count = count.wrapping_add(1);
     let ticket = Ticket { part: Part::Disks, number: (*count << DISK_BITS) | u32::from(disk.0) };

@@ -148,11 +148,11 @@ impl Failover {
 
     fn online_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) -> ControlOutcome {
         let resource = &self.resources[&id];
-        if !resource.can_run_on(cx.me) {
+        if !resource.possible_owners().contains(cx.me) {
             return Err(errors::NOT_POSSIBLE_OWNER);
         }
         let group = resource.config.group;
-        if !self.can_host(&self.groups[&group], cx.me) {
+        if !self.groups[&group].can_run_on(cx.me) {
             return Err(errors::CANT_HOST);
         }
         let all = self.closure(id, |it| &it.needs);
@@ -163,7 +163,7 @@ impl Failover {
 
     fn online_group(&mut self, id: GroupId, cx: &mut Context<'_>) -> ControlOutcome {
         let group = &self.groups[&id];
-        if !self.can_host(group, cx.me) {
+        if !group.can_run_on(cx.me) {
             return Err(errors::CANT_HOST);
         }
         let all = group.resources.iter().copied().collect();
@@ -186,7 +186,7 @@ impl Failover {
             Some(to) if !self.members.contains(to) => return Err(errors::NODE_DOWN),
             Some(to) if self.paused.contains(to) => return Err(errors::NODE_PAUSED),
             Some(to) if self.stopping.contains(to) => return Err(errors::SHUTTING_DOWN),
-            Some(to) if !self.can_host(group, to) => return Err(errors::CANT_HOST),
+            Some(to) if !group.can_run_on(to) => return Err(errors::CANT_HOST),
             Some(to) => to,
             None => match self.best_owner(group, cx.me, cx.config) {
                 Some(to) => to,
@@ -222,9 +222,8 @@ impl Failover {
     /// them. This happens when an administrator brings the resources online.
     fn clear_failure_history(&mut self, ids: &SortedSet<ResourceId>) {
         for &id in ids {
-            let resource = self.resource_mut(id);
-            resource.hold = Hold::Free;
-            resource.restarts.clear();
+            self.set_hold(id, Hold::Free);
+            self.resource_mut(id).restarts.clear();
             self.timers.clear(Timer::Restart(id));
             self.timers.clear(Timer::Retry(id));
             self.mark_dirty(id);

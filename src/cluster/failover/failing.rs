@@ -24,7 +24,7 @@ impl Failover {
         let profile = &cx.config.profile;
         let resource = &self.resources[&id];
 
-        if resource.phase != Phase::Online || resource.is_alive {
+        if resource.phase() != Phase::Online || resource.is_alive {
             self.timers.clear(Timer::Poll(id));
             return;
         }
@@ -42,7 +42,7 @@ impl Failover {
     /// Handles a poll that finds a resource dead.
     pub(super) fn polled(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = &self.resources[&id];
-        if resource.phase == Phase::Online && !resource.is_alive {
+        if resource.phase() == Phase::Online && !resource.is_alive {
             self.failed(id, cx);
         }
     }
@@ -50,7 +50,7 @@ impl Failover {
     /// Handles a resource failure: terminates the resource and applies its restart policy.
     pub(super) fn failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = self.resource_mut(id);
-        let phase = resource.phase;
+        let phase = resource.phase();
         if matches!(phase, Phase::Idle | Phase::Saving | Phase::ReleasingDisk) {
             return;
         }
@@ -68,7 +68,7 @@ impl Failover {
 
     /// Terminates whatever is left of a failed resource.
     fn clean_up_failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        if self.resources[&id].phase == Phase::Restoring {
+        if self.resources[&id].phase() == Phase::Restoring {
             // A restore in progress cannot be cancelled, so abort once it completes.
             self.resource_mut(id).abort = true;
             self.report_state(id, cx);
@@ -89,7 +89,7 @@ impl Failover {
         let counted = count_recent(&mut resource.restarts, period, cx.now.time);
         match resource.config.restart_action {
             RestartAction::None => {
-                resource.hold = Hold::GivenUp;
+                self.set_hold(id, Hold::GivenUp);
                 let why = GiveUpReason::NeverRestarted;
                 cx.observe(ClusterObservation::GaveUp { resource: id, why });
             }
@@ -106,7 +106,7 @@ impl Failover {
     }
 
     fn restart_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        self.resource_mut(id).hold = Hold::Delay;
+        self.set_hold(id, Hold::Delay);
         self.timers.set(Timer::Restart(id), cx.now.time + cx.config.profile.restart_delay);
     }
 
@@ -117,7 +117,7 @@ impl Failover {
     }
 
     fn retry_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        self.resource_mut(id).hold = Hold::GivenUp;
+        self.set_hold(id, Hold::GivenUp);
         let period = cx.config.profile.retry_period;
         if !period.is_zero() {
             self.timers.set(Timer::Retry(id), cx.now.time + period);
@@ -159,7 +159,7 @@ impl Failover {
 
     /// Allows a failed resource to start again, for example once its restart delay has passed.
     pub(super) fn release(&mut self, id: ResourceId) {
-        self.resource_mut(id).hold = Hold::Free;
+        self.set_hold(id, Hold::Free);
         self.mark_dirty(id);
     }
 
@@ -195,7 +195,7 @@ impl Failover {
             cx.log(ClusterEvent::ResourceMonitorDied { resource: id });
         }
         for id in inside {
-            let was_stopping = self.resources[&id].phase == Phase::Stopping;
+            let was_stopping = self.resources[&id].phase() == Phase::Stopping;
             self.resource_mut(id).failed = true;
             self.clean_up_failed(id, cx);
             match self.resources[&id].config.restart_action {

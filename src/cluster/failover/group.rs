@@ -1,6 +1,7 @@
 //! The state of a group: the part that every member shares, and the part that only its owner uses.
 
-use crate::{GroupConfig, Inaction, NodeId, OwnerChange, ResourceId};
+use super::dependencies::GroupProgress;
+use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
 
@@ -20,6 +21,14 @@ pub(super) enum Activity {
     Closing,
 }
 
+/// The circumstances that decide about all resources of a group alike.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) struct Circumstances {
+    pub activity: Activity,
+    pub given_up: bool,
+    pub may_start: bool,
+}
+
 #[derive(Debug)]
 pub(super) struct Group {
     pub config: GroupConfig,
@@ -27,6 +36,10 @@ pub(super) struct Group {
     pub guid: String,
     /// The group's resources in dependency order.
     pub resources: Vec<ResourceId>,
+    /// The group's resources in ID order, including those whose dependencies cannot be met.
+    pub contents: Vec<ResourceId>,
+    /// The nodes that can run all of `resources`, which is required to own the group (Q224967).
+    pub possible_owners: NodeSet,
     /// Whether the group moves with the quorum, because it contains the quorum resource or is the
     /// Cluster Group.
     pub follows_quorum: bool,
@@ -53,6 +66,10 @@ pub(super) struct Group {
     pub given_up: bool,
     /// The reason that was last reported for not starting the group.
     pub declined: Option<Inaction>,
+    /// The circumstances in which the group was last reconciled, or `None` if the group has since
+    /// been reloaded or has left this node.
+    pub reconciled: Option<Circumstances>,
+    pub progress: GroupProgress,
 }
 
 impl Group {
@@ -61,6 +78,8 @@ impl Group {
             config,
             guid: String::new(),
             resources: Vec::new(),
+            contents: Vec::new(),
+            possible_owners: NodeSet::from_bits(u64::MAX),
             follows_quorum: false,
             holds_quorum: false,
             owner: None,
@@ -71,7 +90,19 @@ impl Group {
             failback_due: false,
             given_up: false,
             declined: None,
+            reconciled: None,
+            progress: GroupProgress::default(),
         }
+    }
+
+    /// Returns `true` if `node` can run every resource of the group.
+    pub(super) fn can_run_on(&self, node: NodeId) -> bool {
+        self.possible_owners.contains(node)
+    }
+
+    /// Returns `true` unless all resources must be offline, whatever the database says.
+    pub(super) fn allows_resources(&self) -> bool {
+        self.activity == Activity::Steady && !self.given_up
     }
 
     /// Returns `true` if `node` owns the group, as of the last update applied here.

@@ -19,6 +19,7 @@
 //! ([`ResourceEvent::Health`]), and all deadlines are kept in one ordered table ([`timers`]).
 
 mod controls;
+mod dependencies;
 mod failing;
 mod group;
 mod moving;
@@ -53,6 +54,8 @@ pub(super) struct Failover {
     quorum_owner: Option<NodeId>,
     groups: SortedMap<GroupId, Group>,
     resources: SortedMap<ResourceId, Resource>,
+    /// The number of resources that are not idle on this node.
+    monitored: usize,
     timers: Timers,
     /// The groups whose resources may need to be started or stopped. The set is processed and
     /// emptied before the failover manager returns to its caller.
@@ -61,6 +64,10 @@ pub(super) struct Failover {
     /// entry maps the proposal's number to its purpose.
     proposals: SortedMap<u32, Purpose>,
     last_proposal: u32,
+    /// The groups that `proposals` has a claim for.
+    claims: SortedSet<GroupId>,
+    /// The groups for which this node may have to make or schedule a claim.
+    unchecked: SortedSet<GroupId>,
     /// The node that each forwarded request was sent to, by request ID.
     forwarded: SortedMap<u32, NodeId>,
     /// All nodes of the cluster, whether up or not.
@@ -89,6 +96,8 @@ struct Stop {
     shutting_down: bool,
     /// Whether the `AllOffline` notice has been sent.
     done: bool,
+    /// The group that was last found to delay the stop, where the next search for one begins.
+    awaited: GroupId,
 }
 
 impl Failover {
@@ -99,11 +108,12 @@ impl Failover {
     /// their next use.
     pub(crate) fn load(&mut self, database: &Database, cx: &mut Context<'_>) {
         let quorum = database.quorum_resource();
+        self.clear_dependencies();
         let mut gone: SortedSet<ResourceId> = self.resources.keys().copied().collect();
         for (id, config) in database.resources(cx.config) {
             gone.remove(&id);
             let runs_elsewhere =
-                |r: &Resource| r.config.group != config.group && r.phase != Phase::Idle;
+                |r: &Resource| r.config.group != config.group && r.phase() != Phase::Idle;
             if self.resources.get(&id).is_some_and(runs_elsewhere) {
                 // The resource moved to another group while it was running, so it restarts there.
                 self.drop_resource(id, cx);
@@ -144,54 +154,6 @@ impl Failover {
         }
     }
 
-    /// Computes the dependencies in both directions and sorts each group's resources topologically.
-    ///
-    /// A resource that is part of a cycle or depends on a missing resource is left out of the order
-    /// and never starts.
-    fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
-        let quorum_group = quorum.and_then(|id| self.resource_config(id)).map(|it| it.group);
-        let mut needs: SortedMap<ResourceId, Vec<ResourceId>> = SortedMap::new();
-        for (&id, resource) in &self.resources {
-            let mut list = resource.config.depends_on.clone();
-            // The quorum resource starts first and stops last in its group, because it stores the
-            // checkpoints of the others.
-            if quorum == Some(id) {
-                list.clear();
-            } else if quorum_group == Some(resource.config.group) {
-                list.extend(quorum);
-            }
-            list.sort_unstable();
-            list.dedup();
-            needs.insert(id, list);
-        }
-        for resource in self.resources.values_mut() {
-            resource.needed_by.clear();
-        }
-        for (id, list) in &needs {
-            for on in list {
-                if let Some(on) = self.resources.get_mut(on) {
-                    on.needed_by.push(*id);
-                }
-            }
-        }
-        for (&group_id, group) in &mut self.groups {
-            group.resources.clear();
-            let inside = self.resources.iter().filter(|(_, r)| r.config.group == group_id);
-            let mut left: Vec<ResourceId> = inside.map(|(&id, _)| id).collect();
-            while let Some(at) =
-                left.iter().position(|id| needs[id].iter().all(|on| group.resources.contains(on)))
-            {
-                group.resources.push(left.remove(at));
-            }
-            let holds = |quorum| group.resources.contains(&quorum);
-            group.holds_quorum = quorum.is_some_and(holds);
-            group.follows_quorum = group.holds_quorum || group_id == GroupId(0);
-        }
-        for (id, list) in needs {
-            self.resource_mut(id).needs = list;
-        }
-    }
-
     /// Takes ownership of every group after this node has formed the cluster, and starts the
     /// resources that it can.
     pub(crate) fn formed(&mut self, cx: &mut Context<'_>) {
@@ -212,10 +174,16 @@ impl Failover {
         self.resources.get(&resource).map(|resource| &resource.config)
     }
 
-    /// Returns the resources of a group.
-    pub(crate) fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
-        let inside = self.resources.iter().filter(move |(_, r)| r.config.group == group);
-        inside.map(|(&id, _)| id)
+    /// Returns the resources of a group, in ID order.
+    pub(crate) fn resources_of(&self, group: GroupId) -> &[ResourceId] {
+        self.groups.get(&group).map_or(&[], |group| &group.contents)
+    }
+
+    /// Returns `true` if a group has resources and the database sets all of them online.
+    pub(crate) fn is_wanted(&self, group: GroupId) -> bool {
+        self.groups.get(&group).is_some_and(|Group { contents, config, .. }| {
+            !contents.is_empty() && contents.iter().all(|id| self.resources[id].is_wanted(config))
+        })
     }
 
     /// Returns the state of a resource on this node, or `None` if it does not exist. A resource in
@@ -320,7 +288,10 @@ impl Failover {
             Update::GroupOwner { group, node, generation, reason } => {
                 self.owner_changed(group, node, generation, reason, cx);
             }
-            Update::NodePaused { node, paused: true } => self.paused.insert(node),
+            Update::NodePaused { node, paused: true } => {
+                self.paused.insert(node);
+                self.candidates_changed();
+            }
             Update::NodePaused { node, paused: false } => {
                 self.paused.remove(node);
                 self.settle_vacancies(cx);
@@ -351,7 +322,7 @@ impl Failover {
     /// Handles an event from a resource DLL.
     pub(crate) fn resource(&mut self, id: ResourceId, event: ResourceEvent, cx: &mut Context<'_>) {
         // The resource may have been deleted while its DLL was still reporting.
-        let Some(phase) = self.resources.get(&id).map(|resource| resource.phase) else { return };
+        let Some(phase) = self.resources.get(&id).map(|resource| resource.phase()) else { return };
         match event {
             ResourceEvent::Online if phase == Phase::Starting => self.went_online(id, cx),
             ResourceEvent::Offline if phase == Phase::Stopping => self.save_keys(id, true, cx),
@@ -413,7 +384,8 @@ impl Failover {
     }
 
     fn with_disk(&self, disk: DiskId, phase: Phase) -> Option<ResourceId> {
-        let found = self.resources.iter().find(|(_, r)| r.disk() == Some(disk) && r.phase == phase);
+        let found =
+            self.resources.iter().find(|(_, r)| r.disk() == Some(disk) && r.phase() == phase);
         found.map(|(&id, _)| id)
     }
 
@@ -430,7 +402,10 @@ impl Failover {
                     cx.answer(request, result);
                 }
             }
-            Ok(FailoverMessage::Stopping) => self.stopping.insert(from),
+            Ok(FailoverMessage::Stopping) => {
+                self.stopping.insert(from);
+                self.candidates_changed();
+            }
             // All members run the same version, so an undecodable message did not come from one.
             Err(_) => {}
         }
@@ -450,7 +425,10 @@ impl Failover {
                 Timer::Failback(id) | Timer::Handover(id) => {
                     self.dirty.insert(id);
                 }
-                Timer::Claim(id) => self.claim_if_vacant(id, cx),
+                Timer::Claim(id) => {
+                    self.unchecked.insert(id);
+                    self.claim_if_vacant(id, cx);
+                }
                 Timer::Budget => self.on_shutdown_timeout(cx),
             }
             self.settle(cx);

@@ -3,7 +3,6 @@
 
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
-use super::resource::Phase;
 use super::timers::Timer;
 use super::{Failover, Purpose};
 use crate::context::{Context, Notice, Proposer};
@@ -79,7 +78,8 @@ impl Failover {
         if !was_mine && node == cx.me {
             self.on_group_taken(id, reason, cx);
         }
-        self.settle_vacancies(cx);
+        self.unchecked.insert(id);
+        self.check_vacancies(cx);
     }
 
     /// Cleans up after a group has passed to another node.
@@ -90,6 +90,7 @@ impl Failover {
         group.failback_due = false;
         group.given_up = false;
         group.declined = None;
+        group.reconciled = None;
         for resource in group.resources.clone() {
             self.force_stop(resource, cx);
         }
@@ -133,7 +134,7 @@ impl Failover {
         let idle = self.is_idle(group);
         match group.activity {
             Activity::Steady if self.stop.is_some() => self.evacuate(id, cx),
-            Activity::Steady if idle && !self.can_host(group, cx.me) => {
+            Activity::Steady if idle && !group.can_run_on(cx.me) => {
                 // The group is here only because no node could host it (KB 313882). Check whether
                 // one can now.
                 if let Some(to) = self.next_owner(group, cx.me, cx.config) {
@@ -163,14 +164,6 @@ impl Failover {
         self.dirty.insert(id);
     }
 
-    /// Returns `true` if none of the group's resources is running on this node.
-    pub(super) fn is_idle(&self, group: &Group) -> bool {
-        group
-            .resources
-            .iter()
-            .all(|id| self.resources[id].phase == Phase::Idle || self.is_retained_quorum(*id))
-    }
-
     /// Proposes the global update that makes `to` the owner of a group whose resources are all
     /// offline. From this point on, this node is no longer reported as the group's owner.
     fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, cx: &mut Context<'_>) {
@@ -196,25 +189,48 @@ impl Failover {
         self.dirty.insert(id);
     }
 
-    /// Finds owners for the groups that no current member owns. This node claims a group
+    /// Finds owners for the groups that no current member owns.
+    pub(super) fn settle_vacancies(&mut self, cx: &mut Context<'_>) {
+        self.candidates_changed();
+        self.check_vacancies(cx);
+    }
+
+    /// Records that the order in which nodes claim any group may have changed.
+    pub(super) fn candidates_changed(&mut self) {
+        self.unchecked.extend(self.groups.keys());
+    }
+
+    /// Finds owners for the vacant groups among those in `unchecked`. This node claims a group
     /// immediately if it is the group's first candidate. If it is a later candidate, it schedules a
     /// claim in case the earlier candidates do not act.
-    pub(super) fn settle_vacancies(&mut self, cx: &mut Context<'_>) {
+    fn check_vacancies(&mut self, cx: &mut Context<'_>) {
         if !self.members.contains(cx.me) {
             return;
         }
-        let vacant: Vec<GroupId> =
-            self.groups.iter().filter(|(_, g)| self.is_vacant(g)).map(|(&id, _)| id).collect();
-        for id in vacant {
-            let candidates = self.claim_candidates(id, &self.groups[&id], cx.config);
-            match candidates.iter().position(|&node| node == cx.me) {
+        while let Some(id) = self.unchecked.pop_first() {
+            match self.rank_to_act_on(id, cx) {
                 Some(0) => self.claim_if_vacant(id, cx),
-                Some(rank) if !self.timers.is_set(Timer::Claim(id)) => {
+                Some(rank) => {
                     self.timers.set(Timer::Claim(id), cx.now.time + CLAIM_DELAY * rank as u64);
                 }
-                _ => {}
+                None => {}
             }
         }
+        #[cfg(test)]
+        assert!(self.groups.keys().all(|&id| self.rank_to_act_on(id, cx).is_none()));
+    }
+
+    /// Returns this node's position among the candidates for a vacant group, unless this node has
+    /// already made or scheduled the claim that the position calls for.
+    fn rank_to_act_on(&self, id: GroupId, cx: &Context<'_>) -> Option<usize> {
+        let group = self.groups.get(&id).filter(|group| self.is_vacant(group))?;
+        let candidates = self.claim_candidates(id, group, cx.config);
+        let rank = candidates.iter().position(|&node| node == cx.me)?;
+        let has_acted = match rank {
+            0 => self.claims.contains(&id),
+            _ => self.timers.is_set(Timer::Claim(id)),
+        };
+        (!has_acted).then_some(rank)
     }
 
     /// Returns `true` if no current member owns the group.
@@ -228,8 +244,7 @@ impl Failover {
             return;
         };
         let is_candidate = self.claim_candidates(id, group, cx.config).contains(&cx.me);
-        let claimed = self.proposals.values().any(|&proposal| proposal == Purpose::Claim(id));
-        if !is_candidate || claimed {
+        if !is_candidate || !self.claims.insert(id) {
             return;
         }
         let (node, generation) = (cx.me, group.generation);
@@ -241,6 +256,8 @@ impl Failover {
     /// Handles the result of this node's attempt to take ownership of a group. If the group still
     /// has no owner, schedules another attempt.
     pub(super) fn claim_answered(&mut self, id: GroupId, cx: &mut Context<'_>) {
+        self.claims.remove(&id);
+        self.unchecked.insert(id);
         let Some(group) = self.groups.get(&id) else { return };
         // Either the claim failed, or an earlier claim won and its node has since died.
         if self.is_vacant(group) {

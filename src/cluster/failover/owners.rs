@@ -27,16 +27,9 @@ pub(super) fn rotated_after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId
 }
 
 impl Failover {
-    /// Returns `true` if the node can run every resource of the group, which is required to own it
-    /// (Q224967).
-    pub(super) fn can_host(&self, group: &Group, node: NodeId) -> bool {
-        let mut resources = group.resources.iter().filter_map(|id| self.resources.get(id));
-        resources.all(|resource| resource.can_run_on(node))
-    }
-
     /// Returns `true` if the group can be given to the node now.
     pub(super) fn can_take(&self, group: &Group, node: NodeId) -> bool {
-        self.available_members().contains(node) && self.can_host(group, node)
+        self.available_members().contains(node) && group.can_run_on(node)
     }
 
     /// Returns the members that accept groups: those that are neither paused nor stopping.
@@ -97,7 +90,7 @@ impl Failover {
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
         if candidates.is_empty() {
-            candidates = choose(&|node| staying.contains(node) && self.can_host(group, node));
+            candidates = choose(&|node| staying.contains(node) && group.can_run_on(node));
         }
         if candidates.is_empty() {
             candidates = choose(&|node| self.available_members().contains(node));
@@ -106,7 +99,7 @@ impl Failover {
             candidates = choose(&|node| staying.contains(node));
         }
         if let Some(winner) = self.quorum_owner.filter(|&node| {
-            group.follows_quorum && staying.contains(node) && self.can_host(group, node)
+            group.follows_quorum && staying.contains(node) && group.can_run_on(node)
         }) {
             candidates.retain(|&node| node != winner);
             candidates.insert(0, winner);

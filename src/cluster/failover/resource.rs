@@ -1,6 +1,9 @@
 //! The state of a resource on the node that owns its group.
 
-use crate::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
+use super::dependencies::Progress;
+use crate::{
+    DiskId, GroupConfig, NodeSet, ResourceConfig, ResourceId, ResourceKind, ResourceState,
+};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, TimerPhase};
 
@@ -49,12 +52,11 @@ pub(super) struct Resource {
     pub needs: Vec<ResourceId>,
     /// The resources that depend on this one.
     pub needed_by: Vec<ResourceId>,
-    pub phase: Phase,
+    pub progress: Progress,
     /// Whether the resource has failed and has not been started since.
     pub failed: bool,
     /// Whether the resource must stop as soon as its current startup step completes.
     pub abort: bool,
-    pub hold: Hold,
     /// The state that was last reported.
     pub reported_state: ResourceState,
     /// The times of the restarts within the restart period.
@@ -79,10 +81,9 @@ impl Resource {
             is_quorum: false,
             needs: Vec::new(),
             needed_by: Vec::new(),
-            phase: Phase::Idle,
+            progress: Progress::default(),
             failed: false,
             abort: false,
-            hold: Hold::Free,
             reported_state: ResourceState::Offline,
             restarts: VecDeque::new(),
             looks_alive: true,
@@ -92,9 +93,18 @@ impl Resource {
         }
     }
 
+    pub(super) fn phase(&self) -> Phase {
+        self.progress.phase()
+    }
+
+    /// Returns `true` if the database sets the resource online. `group` is the resource's group.
+    pub(super) fn is_wanted(&self, group: &GroupConfig) -> bool {
+        self.persistent_state.unwrap_or(group.online_at_start)
+    }
+
     /// Returns the externally visible state.
     pub(super) fn state(&self) -> ResourceState {
-        match self.phase {
+        match self.phase() {
             Phase::Restoring | Phase::Starting => ResourceState::OnlinePending,
             Phase::Online => ResourceState::Online,
             _ if self.failed => ResourceState::Failed,
@@ -105,12 +115,12 @@ impl Resource {
 
     /// Returns `true` if the resource is going online or offline.
     pub(crate) fn is_pending(&self) -> bool {
-        !matches!(self.phase, Phase::Idle | Phase::Online)
+        !matches!(self.phase(), Phase::Idle | Phase::Online)
     }
 
     /// Returns `true` if the resource's DLL has been told to start it and has not stopped it yet.
     pub(super) fn runs_in_monitor(&self) -> bool {
-        matches!(self.phase, Phase::Starting | Phase::Online | Phase::Stopping)
+        matches!(self.phase(), Phase::Starting | Phase::Online | Phase::Stopping)
             && self.disk().is_none()
     }
 
@@ -122,9 +132,11 @@ impl Resource {
         }
     }
 
-    /// Returns `true` if the node is a possible owner of the resource.
-    pub(crate) fn can_run_on(&self, node: NodeId) -> bool {
-        let owners = &self.config.possible_owners;
-        owners.is_empty() || owners.contains(&node)
+    /// Returns the nodes that can run the resource.
+    pub(super) fn possible_owners(&self) -> NodeSet {
+        match &self.config.possible_owners[..] {
+            [] => NodeSet::from_bits(u64::MAX),
+            owners => owners.iter().copied().collect(),
+        }
     }
 }

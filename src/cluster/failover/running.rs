@@ -4,7 +4,7 @@
 //! concurrently (SDK: resource dependencies; Q171791). Keys are restored before Online and saved
 //! after Offline (Q174070).
 
-use super::group::Activity;
+use super::group::{Activity, Circumstances};
 use super::resource::{Hold, Phase};
 use super::timers::Timer;
 use super::{Failover, Group};
@@ -13,7 +13,7 @@ use crate::{
     ClusterEvent, ClusterObservation, GiveUpReason, GroupId, Inaction, NodeId, ResourceCall,
     ResourceId, ResourceKind,
 };
-use winstorm_base::{SimTime, SortedSet, TimerPhase};
+use winstorm_base::{SimTime, TimerPhase};
 
 impl Failover {
     /// Starts and stops the resources of a group so that they reach their desired states, as far as
@@ -23,37 +23,58 @@ impl Failover {
         let Some(group) = self.groups.get(&id).filter(|group| group.is_owned_by(cx.me)) else {
             return;
         };
-        let order = group.resources.clone();
-        let declined = self.reason_not_to_start(group, cx.me);
-        let can_host = self.can_host(group, cx.me);
-        let may_start = self.stop.is_none() && can_host;
-        let runnable = self.runnable_resources(group);
-        if std::mem::replace(&mut self.group_mut(id).declined, declined) != declined
-            && let Some(why) = declined
-        {
-            cx.observe(ClusterObservation::Declined { group: id, why });
-        }
-        for &resource in order.iter().rev() {
-            let phase = self.resources[&resource].phase;
-            let runs = matches!(phase, Phase::Restoring | Phase::Starting | Phase::Online);
-            if runs
-                && !runnable.contains(&resource)
-                && self.dependents_idle(resource)
-                && !self.is_retained_quorum(resource)
+        let may_start = self.stop.is_none() && group.can_run_on(cx.me);
+        let now = Circumstances { activity: group.activity, given_up: group.given_up, may_start };
+        let is_new = group.reconciled != Some(now);
+        if is_new {
+            let declined = self.reason_not_to_start(group, cx.me);
+            let group = self.group_mut(id);
+            group.reconciled = Some(now);
+            if std::mem::replace(&mut group.declined, declined) != declined
+                && let Some(why) = declined
             {
+                cx.observe(ClusterObservation::Declined { group: id, why });
+            }
+        }
+        let changed = self.take_changed(id, is_new);
+        #[cfg(test)]
+        self.assert_nothing_is_overlooked(id, &changed, may_start);
+        for &resource in changed.iter().rev() {
+            if self.must_stop(resource) {
                 self.stop_resource(resource, cx);
             }
         }
-        for &resource in &order {
-            let ready = may_start
-                && self.resources[&resource].phase == Phase::Idle
-                && runnable.contains(&resource)
-                && self.dependents_idle(resource);
-            if ready {
+        for &resource in &changed {
+            if may_start && self.is_ready(resource) {
                 self.start(resource, cx);
             }
         }
         self.advance_group(id, cx);
+    }
+
+    /// Returns `true` if a resource runs although it may not, and nothing keeps it from stopping.
+    fn must_stop(&self, id: ResourceId) -> bool {
+        let it = &self.resources[&id].progress;
+        matches!(it.phase(), Phase::Restoring | Phase::Starting | Phase::Online)
+            && !it.is_runnable()
+            && it.are_dependents_idle()
+            && !self.is_retained_quorum(id)
+    }
+
+    /// Returns `true` if a resource is idle and can be started.
+    fn is_ready(&self, id: ResourceId) -> bool {
+        let it = &self.resources[&id].progress;
+        it.phase() == Phase::Idle && it.is_runnable() && it.are_dependents_idle()
+    }
+
+    /// Asserts that no resource of a group has to be started or stopped, other than `changed`.
+    #[cfg(test)]
+    fn assert_nothing_is_overlooked(&self, id: GroupId, changed: &[ResourceId], may_start: bool) {
+        self.assert_counts(id);
+        for &other in self.groups[&id].resources.iter().filter(|it| !changed.contains(it)) {
+            assert!(!self.must_stop(other) || self.resources[&other].abort, "{other:?}");
+            assert!(!may_start || !self.is_ready(other), "{other:?}");
+        }
     }
 
     /// Returns the reason why `node` does not start all resources of a group, if there is one.
@@ -61,35 +82,14 @@ impl Failover {
         let mut reason = None;
         for &id in &group.resources {
             let resource = &self.resources[&id];
-            if !resource.can_run_on(node) {
+            if !resource.possible_owners().contains(node) {
                 return Some(Inaction::NotPossibleOwner(id));
             }
-            if !resource.persistent_state.unwrap_or(group.config.online_at_start) {
+            if !resource.is_wanted(&group.config) {
                 reason.get_or_insert(Inaction::SetOffline(id));
             }
         }
         reason
-    }
-
-    /// Returns the resources of a group that may run now. A resource qualifies if it is meant to be
-    /// online and is not held back after a failure. All its dependencies must also qualify and
-    /// already be online.
-    fn runnable_resources(&self, group: &Group) -> SortedSet<ResourceId> {
-        let mut runnable = SortedSet::new();
-        if group.activity != Activity::Steady || group.given_up {
-            return runnable;
-        }
-        for &id in &group.resources {
-            let resource = &self.resources[&id];
-            let wanted = resource.persistent_state.unwrap_or(group.config.online_at_start);
-            let is_online = |on: &ResourceId| {
-                runnable.contains(on) && self.resources[on].phase == Phase::Online
-            };
-            if wanted && resource.hold == Hold::Free && resource.needs.iter().all(is_online) {
-                runnable.insert(id);
-            }
-        }
-        runnable
     }
 
     /// Returns `true` if `id` is the quorum resource and must stay online until this node has
@@ -101,19 +101,9 @@ impl Failover {
         resource.is_quorum && group.is_some_and(|group| group.activity == Activity::Closing)
     }
 
-    fn dependents_idle(&self, id: ResourceId) -> bool {
-        let idle = |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == Phase::Idle);
-        self.resources[&id].needed_by.iter().all(idle)
-    }
-
-    /// Returns the number of resources that are not idle on this node.
-    fn monitored(&self) -> usize {
-        self.resources.values().filter(|resource| resource.phase != Phase::Idle).count()
-    }
-
     /// Starts to bring a resource online.
     fn start(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        let full = self.monitored() >= cx.config.profile.resources_max as usize;
+        let full = self.monitored >= cx.config.profile.resources_max as usize;
         let restore_first = !cx.config.profile.injected_bugs.restore_after_online;
         let resource = self.resource_mut(id);
         resource.failed = false;
@@ -127,7 +117,7 @@ impl Failover {
             return;
         }
         if restore_first && !resource.is_quorum {
-            resource.phase = Phase::Restoring;
+            self.set_phase(id, Phase::Restoring);
             cx.notice(Notice::RestoreKeys { resource: id });
             self.report_state(id, cx);
         } else {
@@ -141,7 +131,7 @@ impl Failover {
 
     /// Continues the startup of a resource whose keys have been restored.
     pub(crate) fn restored(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        match self.resources.get(&id).map(|resource| resource.phase) {
+        match self.resources.get(&id).map(|resource| resource.phase()) {
             Some(Phase::Restoring) if self.resources[&id].abort => {
                 self.unwatch_keys(id, cx);
                 self.set_idle(id, cx);
@@ -158,7 +148,7 @@ impl Failover {
     }
 
     fn call_online(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        self.resource_mut(id).phase = Phase::Starting;
+        self.set_phase(id, Phase::Starting);
         self.report_state(id, cx);
         match self.resources[&id].config.kind {
             ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
@@ -180,7 +170,8 @@ impl Failover {
     /// reports, not the total time.
     pub(super) fn still_pending(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let resource = &self.resources[&id];
-        if matches!(resource.phase, Phase::Starting | Phase::Stopping) && resource.disk().is_none()
+        if matches!(resource.phase(), Phase::Starting | Phase::Stopping)
+            && resource.disk().is_none()
         {
             self.await_report(id, cx);
         }
@@ -195,8 +186,8 @@ impl Failover {
     /// Records that a resource is online, and starts to watch its keys and poll it.
     pub(super) fn went_online(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.timers.clear(Timer::Pending(id));
+        self.set_phase(id, Phase::Online);
         let resource = self.resource_mut(id);
-        resource.phase = Phase::Online;
         let is_first = resource.online_at == SimTime::ZERO;
         resource.poll_phase = if is_first { cx.timer_phase } else { TimerPhase::ZERO };
         resource.online_at = cx.now.time;
@@ -218,7 +209,7 @@ impl Failover {
         let shutting_down = self.stop.as_ref().is_some_and(|stop| stop.shutting_down);
         let resource = self.resource_mut(id);
         let is_disk = resource.disk().is_some();
-        match resource.phase {
+        match resource.phase() {
             // The outstanding operation must complete first.
             Phase::Restoring => resource.abort = true,
             Phase::Starting if is_disk => resource.abort = true,
@@ -226,9 +217,9 @@ impl Failover {
             Phase::Starting => self.terminate(id, cx),
             Phase::Online if is_disk => self.save_keys(id, true, cx),
             Phase::Online => {
-                resource.phase = Phase::Stopping;
                 let is_service =
                     matches!(resource.config.kind, ResourceKind::GenericService { .. });
+                self.set_phase(id, Phase::Stopping);
                 cx.call(id, ResourceCall::Offline);
                 self.await_report(id, cx);
                 if is_service && shutting_down && !kill.is_zero() {
@@ -242,7 +233,7 @@ impl Failover {
 
     /// Kills a generic service that did not stop in time, and treats it as stopped.
     pub(super) fn kill(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        if self.resources[&id].phase == Phase::Stopping {
+        if self.resources[&id].phase() == Phase::Stopping {
             cx.call(id, ResourceCall::Terminate);
             self.save_keys(id, true, cx);
         }
@@ -261,12 +252,11 @@ impl Failover {
         self.timers.clear(Timer::Pending(id));
         self.timers.clear(Timer::Kill(id));
         self.timers.clear(Timer::Poll(id));
-        let resource = self.resource_mut(id);
-        if resource.is_quorum {
+        if self.resources[&id].is_quorum {
             self.give_disk(id, cx);
             return;
         }
-        resource.phase = Phase::Saving;
+        self.set_phase(id, Phase::Saving);
         cx.notice(Notice::SaveKeys { resource: id, save });
         self.report_state(id, cx);
     }
@@ -283,7 +273,7 @@ impl Failover {
     /// Continues the shutdown of a resource whose keys have been saved.
     pub(crate) fn saved(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         match self.resources.get(&id) {
-            Some(resource) if resource.phase != Phase::Saving => {}
+            Some(resource) if resource.phase() != Phase::Saving => {}
             Some(resource) if resource.disk().is_some() => self.give_disk(id, cx),
             Some(_) => self.set_idle(id, cx),
             // The resource was deleted during the save.
@@ -295,8 +285,8 @@ impl Failover {
     /// Releases the disk of a resource.
     pub(super) fn give_disk(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         let known = cx.config.disks.len();
-        let resource = self.resource_mut(id);
-        resource.phase = Phase::ReleasingDisk;
+        self.set_phase(id, Phase::ReleasingDisk);
+        let resource = &self.resources[&id];
         let orderly = !resource.failed;
         let disk = resource.disk().filter(|disk| usize::from(disk.0) < known);
         self.report_state(id, cx);
@@ -308,9 +298,8 @@ impl Failover {
 
     /// Records that a resource has fully stopped on this node.
     pub(super) fn set_idle(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        let resource = self.resource_mut(id);
-        resource.phase = Phase::Idle;
-        resource.abort = false;
+        self.set_phase(id, Phase::Idle);
+        self.resource_mut(id).abort = false;
         self.report_state(id, cx);
         self.mark_dirty(id);
     }
@@ -323,7 +312,7 @@ impl Failover {
         if resource.runs_in_monitor() {
             cx.call(id, ResourceCall::Terminate);
         }
-        if resource.phase != Phase::Idle {
+        if resource.phase() != Phase::Idle {
             match resource.disk().filter(|disk| usize::from(disk.0) < known) {
                 Some(disk) => {
                     cx.notice(Notice::GiveDisk { disk, orderly: false });
@@ -332,11 +321,11 @@ impl Failover {
                 None => cx.notice(Notice::SaveKeys { resource: id, save: false }),
             }
         }
+        self.set_phase(id, Phase::Idle);
+        self.set_hold(id, Hold::Free);
         let resource = self.resource_mut(id);
-        resource.phase = Phase::Idle;
         resource.failed = false;
         resource.abort = false;
-        resource.hold = Hold::Free;
         resource.restarts.clear();
         self.report_state(id, cx);
     }

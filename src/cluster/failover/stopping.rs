@@ -21,8 +21,9 @@ impl Failover {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
-                self.stop = Some(Stop { shutting_down, done: false });
+                self.stop = Some(Stop { shutting_down, done: false, awaited: GroupId(0) });
                 self.stopping.insert(cx.me);
+                self.candidates_changed();
                 self.announce_stopping(self.members, cx);
             }
         }
@@ -73,7 +74,12 @@ impl Failover {
     /// moved only after all other groups have left or gone offline. The stop completes once that
     /// group is done too.
     pub(super) fn advance_stop(&mut self, cx: &mut Context<'_>) {
-        if self.stop.as_ref().is_none_or(|stop| stop.done) {
+        let Some(Stop { done: false, awaited, .. }) = self.stop else { return };
+        let mut groups = self.groups.range(awaited..).chain(self.groups.range(..awaited));
+        if let Some((&id, _)) =
+            groups.find(|(_, it)| !it.holds_quorum && !self.is_settled(it, cx.me))
+        {
+            self.stop.as_mut().expect("a stop is in progress").awaited = id;
             return;
         }
         if self.groups.values().all(|group| self.is_settled(group, cx.me)) {
@@ -84,7 +90,6 @@ impl Failover {
             group.holds_quorum && group.is_owned_by(cx.me) && group.activity == Activity::Steady
         });
         if let Some((&id, _)) = waiting
-            && !self.others_left(id, cx.me)
             && !self.timers.is_set(Timer::Handover(id))
         {
             self.dirty.insert(id);
@@ -131,7 +136,7 @@ impl Failover {
     /// disks.
     pub(crate) fn halt(&mut self, cx: &mut Context<'_>) {
         for (&id, resource) in &self.resources {
-            if resource.phase != Phase::Idle && resource.disk().is_none() {
+            if resource.phase() != Phase::Idle && resource.disk().is_none() {
                 cx.call(id, ResourceCall::Terminate);
             }
             if resource.reported_state != ResourceState::Offline {

@@ -178,22 +178,22 @@ impl GlobalUpdates {
         if self.repairing || self.sending != Sending::No || !self.members.contains(cx.me) {
             return;
         }
-        if let Some((origin, update)) = self.forwarded.front().cloned()
+        if let Some((origin, update)) = self.forwarded.front()
             && self.quorum_owner == Some(cx.me)
         {
-            return self.request(origin, update, cx);
+            return self.request(*origin, update.clone(), cx);
         }
-        let Some(first) = self.proposals.front().cloned() else { return };
+        let Some(first) = self.proposals.front() else { return };
         let origin = UpdateOrigin { node: cx.me, start: self.start, number: first.number };
         let through = match first.update {
             Update::Database(_) => self.quorum_owner,
             _ => Some(cx.me),
         };
         match through {
-            Some(node) if node == cx.me => self.request(origin, first.update, cx),
+            Some(node) if node == cx.me => self.request(origin, first.update.clone(), cx),
             Some(node) if self.asked.is_none() => {
                 self.asked = Some(node);
-                send(node, UpdateMessage::Ask { origin, update: first.update }, cx);
+                send(node, UpdateMessage::Ask { origin, update: first.update.clone() }, cx);
             }
             // Either no node holds the quorum now, or the proposal has already been forwarded.
             _ => {}
@@ -249,7 +249,10 @@ impl GlobalUpdates {
             // The grant predates the locker's notice that members left, so it is void.
             return;
         }
-        let Sending::Requested { origin, update } = self.sending.clone() else { return };
+        let (origin, update) = match std::mem::take(&mut self.sending) {
+            Sending::Requested { origin, update } => (origin, update),
+            other => return self.sending = other,
+        };
         if self.is_seen(origin) {
             return self.finish_sending(origin, Ok(()), cx);
         }
@@ -279,10 +282,10 @@ impl GlobalUpdates {
             self.stale_logs -= 1;
             return;
         }
-        let Sending::Logging(what) = self.sending.clone() else { return };
-        if what.sequence != sequence {
-            return;
-        }
+        let what = match std::mem::take(&mut self.sending) {
+            Sending::Logging(what) if what.sequence == sequence => what,
+            other => return self.sending = other,
+        };
         match logged {
             Ok(()) => self.spread(what, cx),
             Err(error) => self.finish_sending(what.origin, Err(error), cx),
@@ -305,16 +308,19 @@ impl GlobalUpdates {
     /// Delivers the update to the next node, or finishes it if none is left.
     fn deliver_to_next(&mut self, cx: &mut Context<'_>) {
         while let Sending::Spreading { what, left, waiting_for } = &mut self.sending {
-            let what = what.clone();
             match left.pop_front() {
-                Some(next) if next == cx.me => self.apply(what, cx),
+                Some(next) if next == cx.me => {
+                    let what = what.clone();
+                    self.apply(what, cx);
+                }
                 Some(next) => {
                     *waiting_for = next;
-                    return send(next, UpdateMessage::Apply(what), cx);
+                    return send(next, UpdateMessage::Apply(what.clone()), cx);
                 }
                 None => {
-                    observe_commit(&what, cx);
-                    return self.finish_sending(what.origin, Ok(()), cx);
+                    observe_commit(what, cx);
+                    let origin = what.origin;
+                    return self.finish_sending(origin, Ok(()), cx);
                 }
             }
         }

@@ -10,7 +10,7 @@
 use crate::ClusterProfile;
 use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, earliest};
 
 /// The maximum number of segments in flight, which is the range that one selective acknowledgement
 /// covers.
@@ -79,9 +79,13 @@ impl Channel {
     }
 
     /// Returns the time of the next retransmission or acknowledgement.
+    #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        let unacked = self.unacked.iter().filter(|piece| !piece.acked).map(|piece| piece.due);
-        unacked.chain(self.ack_due).min()
+        let mut first = self.ack_due;
+        for piece in &self.unacked {
+            first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
+        }
+        first
     }
 
     /// Passes each segment or acknowledgement that is due to `send`.
@@ -182,8 +186,11 @@ impl Channel {
         while self.sent + 1 < first + WINDOW {
             let Some(message) = self.queue.front_mut() else { return };
             let end = message.body.len().min(message.offset + FRAGMENT_MAX);
-            let bytes = message.body[message.offset..end].to_vec();
             let (kind, last) = (message.kind, end == message.body.len());
+            let bytes = match message.offset {
+                0 if last => std::mem::take(&mut message.body),
+                offset => message.body[offset..end].to_vec(),
+            };
             message.offset = end;
             if last {
                 self.queue.pop_front();

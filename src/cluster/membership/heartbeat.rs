@@ -8,11 +8,12 @@
 use super::{LastReceived, Membership, Mode, address, index, interface};
 use crate::context::Context;
 use crate::wire::{ClusterBody, ClusterHeader, Packet, Wire};
-use crate::{ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet};
+use crate::{ClusterEvent, ClusterObservation, ClusterOutput, NetworkId, NodeId, NodeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 
 impl Membership {
+    #[inline]
     pub(super) fn on_heartbeat(
         &mut self,
         header: &ClusterHeader,
@@ -45,6 +46,7 @@ impl Membership {
     }
 
     /// Records that a packet from `node` arrived on `network`.
+    #[inline]
     pub(super) fn record_reception(
         &mut self,
         node: NodeId,
@@ -75,15 +77,21 @@ impl Membership {
         let profile = &config.profile;
         let interface_limit = profile.heartbeat * u64::from(profile.interface_lost_after);
         let node_limit = profile.heartbeat * u64::from(profile.node_lost_after);
-        let (epoch, members) = (self.epoch, self.members.bits());
+        let body = ClusterBody::Heartbeat { epoch: self.epoch, members: self.members.bits() };
         let mut dead = NodeSet::EMPTY;
         for node in self.members.except(cx.me).iter() {
             let mut silent = true;
+            let packet = Packet { header: self.header(node, cx), body: body.clone() };
+            // The heartbeat is the same on every network.
+            let bytes = cx.out.write(|out| packet.encode(out));
             for network in config.internal_networks() {
-                if address(cx, node, network).is_none() || address(cx, cx.me, network).is_none() {
+                let (Some(to), Some(_)) = (address(cx, node, network), address(cx, cx.me, network))
+                else {
                     continue;
+                };
+                if !self.is_down(network) {
+                    cx.out.push(ClusterOutput::Send { network, to, bytes });
                 }
-                self.send_on(network, node, ClusterBody::Heartbeat { epoch, members }, cx);
                 let received = &mut self.last_received[interface(cx, node, network)];
                 let silence = now.since(received.at);
                 if silence >= interface_limit && !received.lost {

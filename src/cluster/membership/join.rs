@@ -21,7 +21,7 @@ use crate::wire::{
     Wire, errors,
 };
 use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet, Update};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The refusals after which a joining node does not try again.
 const PERMANENT_ERRORS: [ClusterError; 5] = [
@@ -212,13 +212,14 @@ impl Membership {
         self.begin_attempt(JoinPhase::BackingOff, backoff, failed, cx);
     }
 
+    #[inline]
     pub(super) fn next_join_deadline(&self) -> Option<SimTime> {
         let joining = self.joining.as_ref().map(|joining| match joining.phase {
             JoinPhase::Seeking | JoinPhase::Asked(_) => joining.next.min(joining.until),
             _ => joining.until,
         });
         let sponsoring = self.sponsoring.as_ref().map(|join| join.until);
-        joining.into_iter().chain(sponsoring).min()
+        earliest(&[joining, sponsoring])
     }
 
     pub(super) fn on_join_deadline(&mut self, cx: &mut Context<'_>) {

@@ -22,12 +22,12 @@ mod tests;
 
 use super::context::{Context, Notice};
 use crate::wire::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
-use crate::{ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
+use crate::{ClusterObservation, HaltReason, NetworkConfig, NetworkId, NodeId, NodeSet};
 use channel::Channel;
 use join::{Joining, PendingJoin, Sponsoring};
 use regroup::{RegroupArbitration, RegroupState};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, hash_path};
+use winstorm_base::{SimTime, earliest, hash_path};
 
 /// A node's view of the cluster's membership.
 #[derive(Debug, Default)]
@@ -42,6 +42,9 @@ pub(super) struct Membership {
     /// A number that identifies this run of the service to other nodes. It increases with every
     /// start and every new join attempt, so that messages from an earlier run can be rejected.
     incarnation: u64,
+    /// The cluster's instance ID for packet headers. The ID is a hash of the cluster name and
+    /// stands in for the identity that Setup gives a real cluster.
+    instance: u32,
     /// The epoch of the last regroup that this node completed.
     epoch: u64,
     peers: Vec<Peer>,
@@ -229,7 +232,7 @@ impl Membership {
         if !known || header.to != cx.me.0 || sender == cx.me {
             return;
         }
-        if header.instance != instance(cx) {
+        if header.instance != self.instance {
             if let ClusterBody::Join(_) | ClusterBody::Probe(_) = body {
                 self.refuse(&header, errors::OTHER_CLUSTER, cx);
             }
@@ -294,10 +297,10 @@ impl Membership {
     }
 
     /// Returns the earliest timer deadline.
+    #[inline]
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
         let regroup = self.regroup.as_ref().map(|regroup| regroup.next_tick);
-        let timers = [self.heartbeat_due, self.rpc_due, regroup, self.next_join_deadline()];
-        timers.into_iter().flatten().min()
+        earliest(&[self.heartbeat_due, self.rpc_due, regroup, self.next_join_deadline()])
     }
 
     fn on_leave(&mut self, node: NodeId, cx: &mut Context<'_>) {
@@ -323,17 +326,19 @@ impl Membership {
         self.reset();
         // Time advances between two starts of the service, so no incarnation repeats.
         self.incarnation = cx.now.time.nanos().max(self.incarnation + 1);
+        self.instance = hash_path(&cx.config.name) as u32;
         let nodes = cx.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
         let never = LastReceived { at: SimTime::ZERO, lost: true };
         self.last_received = vec![never; nodes * cx.config.networks.len()];
     }
 
-    /// Discards all membership state. Only the incarnation number, the adapter states, the voter
-    /// and eviction lists and the account token are kept.
+    /// Discards all membership state. Only the incarnation number, the instance ID, the adapter
+    /// states, the voter and eviction lists and the account token are kept.
     fn reset(&mut self) {
         *self = Membership {
             incarnation: self.incarnation,
+            instance: self.instance,
             down: std::mem::take(&mut self.down),
             voters: self.voters,
             evicted: self.evicted,
@@ -367,21 +372,24 @@ impl Membership {
     /// Returns `true` if a packet belongs to the current run of the service on both nodes. The
     /// packet must carry the incarnation number known for its sender and must be addressed to this
     /// node's current incarnation.
+    #[inline]
     fn is_current(&self, header: &ClusterHeader) -> bool {
         let known = self.incarnation_of(NodeId(header.from));
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
     }
 
     /// Returns the incarnation of a member or joining node, or zero for any other node.
+    #[inline]
     fn incarnation_of(&self, node: NodeId) -> u64 {
         self.peers.get(index(node)).map_or(0, |peer| peer.incarnation)
     }
 
+    #[inline]
     fn header(&self, to: NodeId, cx: &Context<'_>) -> ClusterHeader {
         ClusterHeader {
             from: cx.me.0,
             to: to.0,
-            instance: instance(cx),
+            instance: self.instance,
             incarnation: self.incarnation,
             to_incarnation: self.incarnation_of(to),
         }
@@ -447,7 +455,10 @@ impl Membership {
     }
 
     fn schedule_messages(&mut self) {
-        self.rpc_due = self.peers.iter().filter_map(|peer| peer.channel.next_deadline()).min();
+        self.rpc_due = None;
+        for peer in &self.peers {
+            self.rpc_due = earliest(&[self.rpc_due, peer.channel.next_deadline()]);
+        }
     }
 
     fn route(&self, to: NodeId, cx: &Context<'_>) -> Option<(NetworkId, Ipv4Addr)> {
@@ -460,30 +471,33 @@ impl Membership {
         networks().filter(received).find_map(usable).or_else(|| networks().find_map(usable))
     }
 
+    #[inline]
+    fn is_down(&self, network: NetworkId) -> bool {
+        !self.down.is_empty() && self.down.contains(&network)
+    }
+
     fn works(&self, network: NetworkId, cx: &Context<'_>) -> bool {
-        !self.down.contains(&network) && address(cx, cx.me, network).is_some()
+        !self.is_down(network) && address(cx, cx.me, network).is_some()
     }
 }
 
+#[inline]
 fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)
 }
 
 /// Returns the index of a node's interface in `Membership::last_received`.
+#[inline]
 fn interface(cx: &Context<'_>, node: NodeId, network: NetworkId) -> usize {
     index(node) * cx.config.networks.len() + network.0 as usize
 }
 
+#[inline]
 fn address(cx: &Context<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
     cx.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
 }
 
+#[inline]
 fn is_internal(cx: &Context<'_>, network: NetworkId) -> bool {
-    cx.config.internal_networks().any(|internal| internal == network)
-}
-
-/// Returns the cluster's instance ID for packet headers. The ID is a hash of the cluster name and
-/// stands in for the identity that Setup gives a real cluster.
-fn instance(cx: &Context<'_>) -> u32 {
-    hash_path(&cx.config.name) as u32
+    cx.config.networks.get(usize::from(network.0)).is_some_and(NetworkConfig::is_internal)
 }

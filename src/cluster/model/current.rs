@@ -101,7 +101,8 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let is_on = site.owner_host(group).is_some_and(|id| world.host(id).state() != HostState::Off);
     let Some(node) = at_owner(group, site, world).filter(|_| is_on) else { return false };
     let Some(service) = node.service() else { return false };
-    let mut resources = service.resources_of(group).peekable();
+    // The last resource tends to be the last to go online and the first to go offline.
+    let mut resources = service.resources_of(group).rev().peekable();
     resources.peek().is_some() && resources.all(|id| node.state(id) == ResourceState::Online)
 }
 
@@ -145,13 +146,7 @@ pub(crate) fn owner_impediment(
 /// Returns `true` if the cluster database marks every resource of the group as meant to be online.
 /// Also returns `true` while no member is up, because the database cannot then be read.
 pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    let Some(service) = member_service(site, world) else { return true };
-    let database = service.database();
-    let groups = database.groups();
-    let group_is_wanted = groups.iter().any(|(id, config)| *id == group && config.online_at_start);
-    let mut resources = service.resources_of(group).peekable();
-    resources.peek().is_some()
-        && resources.all(|id| database.persistent_state(id).unwrap_or(group_is_wanted))
+    member_service(site, world).is_none_or(|service| service.is_wanted(group))
 }
 
 /// Returns the address of the first IP Address resource that a resource depends on. This is the

@@ -17,15 +17,22 @@ use winstorm_sim::{HostContext, HostEventKind, LogEntry};
 const ANSWERS_MAX: u32 = 1_000_000;
 
 impl ClusterHost {
+    #[inline]
     pub(super) fn input(&mut self, input: ClusterInput<'_>, cx: &mut HostContext<'_>) {
         // Packets and replies may arrive after the service has ended.
         let Some(machine) = &mut self.machine else { return };
-        let mut out = std::mem::take(&mut self.out);
+        let mut out = self.out.take();
         machine.handle(input, cx.now(), &mut out);
         self.outputs(out, cx);
     }
 
-    pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, cx: &mut HostContext<'_>) {
+    /// Carries out the outputs in `out`, and keeps the outbox for the next input.
+    #[inline]
+    pub(super) fn outputs(&mut self, out: Box<Outbox<ClusterOutput>>, cx: &mut HostContext<'_>) {
+        if out.items.is_empty() { self.out.put_back(out) } else { self.carry_out(out, cx) }
+    }
+
+    fn carry_out(&mut self, mut out: Box<Outbox<ClusterOutput>>, cx: &mut HostContext<'_>) {
         let (mut has_ended, mut halt_reason) = (false, None);
         let mut items = std::mem::take(&mut out.items);
         for item in items.drain(..) {
@@ -69,8 +76,7 @@ impl ClusterHost {
             }
         }
         out.items = items;
-        out.clear();
-        self.out = out;
+        self.out.put_back(out);
         if has_ended {
             self.on_stopped(halt_reason, cx);
         }
@@ -82,12 +88,14 @@ impl ClusterHost {
             ClusterObservation::GroupTaken(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = true;
+                    self.site(cx).changes.record(group);
                     self.site(cx).owners[usize::from(group.0)] = Some(me);
                 }
             }
             ClusterObservation::GroupGiven(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = false;
+                    self.site(cx).changes.record(group);
                     let owner = &mut self.site(cx).owners[usize::from(group.0)];
                     *owner = owner.filter(|owner| *owner != me);
                 }
@@ -98,17 +106,34 @@ impl ClusterHost {
                     self.states.resize(place + 1, ResourceState::Offline);
                 }
                 self.states[place] = state;
+                self.record_change(resource, cx);
             }
+            ClusterObservation::Reloaded => self.site(cx).record_change_of_all_groups(),
             ClusterObservation::Applied { digest, .. } => cx.fold(digest),
             _ => {}
         }
         cx.emit_event(ClusterProtocolEvent::Observed(observation));
     }
 
+    /// Records that the group of `resource` may have started or stopped serving.
+    pub(super) fn record_change(&self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        let current = self.service().and_then(|service| service.resource(resource));
+        for config in [current, self.config_at_start(resource)].into_iter().flatten() {
+            self.site(cx).changes.record(config.group);
+        }
+    }
+
     /// Delivers the queued replies (from the disks, files and registry) to the cluster service
     /// until the queue is empty. While the service is hung, only the replies for its disk driver
     /// are delivered.
+    #[inline]
     pub(super) fn drain(&mut self, cx: &mut HostContext<'_>) {
+        if !self.answers.is_empty() {
+            self.deliver_answers(cx);
+        }
+    }
+
+    fn deliver_answers(&mut self, cx: &mut HostContext<'_>) {
         let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
             ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
             _ => false,
@@ -143,7 +168,7 @@ impl ClusterHost {
 
     pub(super) fn end_all_resources(&mut self, cx: &mut HostContext<'_>) {
         // Terminate addresses first, because a node that is no longer a member releases no names.
-        let addresses: Vec<ResourceId> = self.attached().map(|(r, _, _)| r).collect();
+        let addresses: Vec<ResourceId> = self.addresses.keys().copied().collect();
         let all = (0..self.dlls.len() as u16).rev().map(ResourceId);
         for resource in addresses.into_iter().chain(all) {
             self.call(resource, ResourceCall::Terminate, cx);

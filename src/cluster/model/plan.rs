@@ -10,7 +10,7 @@ use crate::{
     ResourceKind, StartSwitches,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, index_type};
+use winstorm_base::{SimDuration, SortedSet, index_type};
 use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::{Assumption, DurationRange, HostRef, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::disk::DiskParams;
@@ -200,10 +200,10 @@ pub(super) fn dependency_closure<T>(
     all: &[T],
     config: fn(&T) -> &ResourceConfig,
 ) -> Vec<ResourceId> {
-    let (mut seen, mut found, mut next) = (vec![false; all.len()], Vec::new(), vec![resource]);
+    let (mut seen, mut found, mut next) = (SortedSet::new(), Vec::new(), vec![resource]);
     while let Some(id) = next.pop() {
         let index = usize::from(id.0);
-        if index < all.len() && !std::mem::replace(&mut seen[index], true) {
+        if index < all.len() && seen.insert(id) {
             found.push(id);
             next.extend(&config(&all[index]).depends_on);
         }

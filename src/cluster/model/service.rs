@@ -5,7 +5,7 @@
 //! drivers and of the service control manager outlives it.
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
-use super::resources::Dll;
+use super::resources::{Dll, HeldAddress, Topic};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
 use crate::{
@@ -18,7 +18,8 @@ use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{
-    Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream, TimerPhase,
+    Machine, SimDuration, SimTime, SortedMap, SortedSet, SpareOutbox, SuspendedRngStream,
+    TimerPhase, earliest,
 };
 use winstorm_registry::{KeyPath, WatchId, names_equal};
 use winstorm_scenario::serving::Hung;
@@ -70,7 +71,7 @@ pub struct ClusterHost {
     /// This node's failed adapters. They stay failed across power cycles.
     dead_cards: Vec<InterfaceId>,
     pub(super) machine: Option<Box<ClusterNode>>,
-    pub(super) out: Outbox<ClusterOutput>,
+    pub(super) out: SpareOutbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
     pub(super) hung: bool,
     /// Whether a fault has crashed the service, and nothing has started the service since.
@@ -92,6 +93,13 @@ pub struct ClusterHost {
     next_due_id: u32,
     pub(super) watches: SortedMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
+    /// The resources whose code is running, under each of their topics.
+    pub(super) running: SortedSet<(Topic, ResourceId)>,
+    /// The resources whose service has exited since it was last started. The cluster service
+    /// notices this only at its next poll.
+    pub(super) exited: SortedSet<ResourceId>,
+    /// The cluster addresses that this node holds, keyed by their IP Address resources.
+    pub(super) addresses: SortedMap<ResourceId, HeldAddress>,
     /// The status of each NetBIOS name on the cluster's virtual addresses, keyed by the ID of the
     /// IP Address resource and the name.
     pub(super) names: SortedMap<(u16, NetbiosName), VirtualNameStatus>,
@@ -117,7 +125,7 @@ impl ClusterHost {
             cards,
             dead_cards: Vec::new(),
             machine: None,
-            out: Outbox::default(),
+            out: SpareOutbox::default(),
             hung: false,
             has_crashed: false,
             resumed_at: None,
@@ -131,6 +139,9 @@ impl ClusterHost {
             next_due_id: 0,
             watches: SortedMap::new(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
+            running: SortedSet::new(),
+            exited: SortedSet::new(),
+            addresses: SortedMap::new(),
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
             owns: vec![false; config.groups.len()],
@@ -174,11 +185,14 @@ impl ClusterHost {
 
     /// Returns a resource of `group` that is reported as online although its service has exited.
     pub(crate) fn crashed_in(&self, group: GroupId) -> Option<ResourceId> {
-        let mut all = self.dlls.iter().zip(&self.states);
-        let index = all.position(|(dll, state)| {
-            dll.has_exited && dll.config.group == group && *state == ResourceState::Online
-        });
-        index.map(|index| ResourceId(index as u16))
+        self.crashed().find(|&(_, of)| of == group).map(|(resource, _)| resource)
+    }
+
+    /// Returns the resources that are reported as online although their services have exited, each
+    /// with its group.
+    pub(crate) fn crashed(&self) -> impl Iterator<Item = (ResourceId, GroupId)> {
+        let crashed = self.exited.iter().filter(|&&id| self.state(id) == ResourceState::Online);
+        crashed.map(|&id| (id, self.dlls[usize::from(id.0)].config.group))
     }
 
     /// Returns a resource's configuration as of its last start on this node. Property changes take
@@ -189,8 +203,7 @@ impl ClusterHost {
 
     /// Returns the first resource of `group` whose code is running on this node.
     pub(crate) fn running_resource_of(&self, group: GroupId) -> Option<ResourceId> {
-        let runs = |dll: &Dll| dll.config.group == group && dll.runs();
-        self.dlls.iter().position(runs).map(|place| ResourceId(place as u16))
+        self.running_with(Topic::Group(group)).next()
     }
 
     /// Returns `true` if a resource's code is running on this node.
@@ -207,12 +220,14 @@ impl ClusterHost {
     }
 
     /// Returns the adapters of `node`, indexed by network.
+    #[inline]
     pub(super) fn cards_of(&self, node: NodeId) -> &[Card] {
         let cards = usize::from(node.0).checked_sub(1).and_then(|place| self.cards.get(place));
         cards.map_or(&[], Vec::as_slice)
     }
 
     /// Returns this node's adapter on `network`.
+    #[inline]
     pub(super) fn card(&self, network: NetworkId) -> Card {
         self.cards_of(self.node).get(usize::from(network.0)).copied().flatten()
     }
@@ -375,6 +390,7 @@ impl ClusterHost {
         let site = self.site(cx);
         site.locks.retain(|_, locker| *locker != me);
         site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
+        site.record_change_of_all_groups();
         cx.emit_event(ClusterProtocolEvent::Down(why));
     }
 }
@@ -421,14 +437,15 @@ impl Service for ClusterHost {
     fn next_deadline(&self) -> Option<SimTime> {
         let machine = self.machine.as_ref().and_then(|machine| machine.next_deadline());
         let due = self.due.first_key_value().map(|((at, _), _)| *at);
-        machine.into_iter().chain(due).chain(self.start_at).chain(self.stop_by).min()
+        earliest(&[machine, due, self.start_at, self.stop_by])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        while let Some(first) = self.due.first_entry().filter(|first| first.key().0 <= now.time) {
-            let what = first.remove();
+        while is_due(self.due.first_key_value().map(|((at, _), _)| *at))
+            && let Some((_, what)) = self.due.pop_first()
+        {
             self.on_due(what, cx);
             self.drain(cx);
         }
@@ -438,7 +455,7 @@ impl Service for ClusterHost {
         if let Some(machine) = &mut self.machine
             && is_due(machine.next_deadline())
         {
-            let mut out = std::mem::take(&mut self.out);
+            let mut out = self.out.take();
             machine.on_deadline(now, &mut out);
             self.outputs(out, cx);
             self.drain(cx);

@@ -3,7 +3,7 @@
 use super::events::KeyEvent;
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
-use super::site::{ClusterSite, ClusterSpec, Clusters};
+use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
 use crate::{CLUSDB, Database, NodeId};
 use std::sync::Arc;
@@ -52,6 +52,7 @@ pub(super) fn set_up(
         locks: SortedMap::new(),
         account: 0,
         owners: vec![None; spec.config.groups.len()],
+        changes: GroupChanges::default(),
         spec: spec.clone(),
     });
     first_checkpoints(world, &spec, bus, sched);

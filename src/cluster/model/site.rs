@@ -2,7 +2,7 @@
 
 use crate::{ClusterConfig, DiskId, GroupId, NodeId, StartSwitches};
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::shared::{BusParams, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
@@ -47,6 +47,43 @@ pub struct ClusterSite {
     pub(super) account: u32,
     /// The node that most recently took ownership of each group, indexed by group.
     pub(super) owners: Vec<Option<NodeId>>,
+    pub(super) changes: GroupChanges,
+}
+
+/// The order in which the groups last changed their owner or the state of a resource. It lets an
+/// observer find the groups that have changed without examining all of them.
+#[derive(Debug, Default)]
+pub(super) struct GroupChanges {
+    /// The number of changes so far.
+    count: u64,
+    /// The number of each group's latest change, indexed by group.
+    latest: Vec<Option<u64>>,
+    /// The inverse of `latest`.
+    groups: SortedMap<u64, GroupId>,
+}
+
+impl GroupChanges {
+    pub(super) fn record(&mut self, group: GroupId) {
+        let index = usize::from(group.0);
+        if index >= self.latest.len() {
+            self.latest.resize(index + 1, None);
+        }
+        if let Some(earlier) = self.latest[index].replace(self.count) {
+            self.groups.remove(&earlier);
+        }
+        self.groups.insert(self.count, group);
+        self.count += 1;
+    }
+
+    /// Returns the number of changes so far.
+    pub(super) fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Returns the groups that have changed since there were `count` changes, in ID order.
+    pub(super) fn since(&self, count: u64) -> SortedSet<GroupId> {
+        self.groups.range(count..).map(|(_, &group)| group).collect()
+    }
 }
 
 /// The clusters of a world, in index order.
@@ -65,23 +102,31 @@ impl ClusterSite {
     }
 
     /// Returns the node that last took `group`, unless it has since released the group.
+    #[inline]
     pub fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.owners.get(usize::from(group.0)).copied().flatten()
     }
 
     /// Returns the host of `node`.
+    #[inline]
     pub fn host(&self, node: NodeId) -> Option<HostId> {
         self.spec.hosts.get(usize::from(node.0).checked_sub(1)?).copied()
     }
 
     /// Returns the host of the node that owns `group`.
+    #[inline]
     pub fn owner_host(&self, group: GroupId) -> Option<HostId> {
         self.host(self.owner(group)?)
+    }
+
+    pub(super) fn record_change_of_all_groups(&mut self) {
+        (0..self.owners.len() as u16).for_each(|group| self.changes.record(GroupId(group)));
     }
 }
 
 impl ClusterSpec {
     /// Returns a disk's configured signature.
+    #[inline]
     pub(super) fn signature(&self, disk: DiskId) -> Option<Signature> {
         self.disks.get(usize::from(disk.0)).map(|disk| disk.signature)
     }
@@ -89,5 +134,19 @@ impl ClusterSpec {
     /// Returns the configured signature of the quorum disk, or `None` if the quorum is not a disk.
     pub(super) fn quorum_signature(&self) -> Option<Signature> {
         self.signature(self.config.quorum_disk()?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_is_listed_once_and_only_if_it_changed_later() {
+        let mut changes = GroupChanges::default();
+        [5, 2, 7, 5, 5, 1].into_iter().for_each(|group| changes.record(GroupId(group)));
+        let since = |count| Vec::from_iter(changes.since(count).iter().map(|group| group.0));
+        assert_eq!((since(0), since(3), since(6)), (vec![1, 2, 5, 7], vec![1, 5], vec![]));
+        assert_eq!((changes.count(), changes.groups.len()), (6, 4));
     }
 }

@@ -30,7 +30,7 @@ use crate::{
 };
 use std::collections::VecDeque;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime, TimerPhase};
+use winstorm_base::{Machine, Now, Outbox, SimTime, TimerPhase, earliest};
 
 /// The UDP port that the cluster network driver uses between nodes.
 pub const PORT: u16 = 3343;
@@ -81,6 +81,11 @@ struct Service {
     starts: u32,
     /// The time at which the local copy of the database is next written to disk.
     flush: Option<SimTime>,
+    /// The result of [`Service::find_threads_deadline`] when notices were last dispatched.
+    ///
+    /// Most events are heartbeats and reservation renewals, which concern only the drivers. All
+    /// other events end with a dispatch.
+    threads_deadline: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
 
@@ -138,6 +143,7 @@ impl ClusterNode {
     }
 
     /// Returns `true` if the service is running, even if it is not yet a member.
+    #[inline]
     pub fn is_running(&self) -> bool {
         self.service.phase != Phase::Stopped
     }
@@ -169,8 +175,16 @@ impl ClusterNode {
     }
 
     /// Returns the resources of `group` according to this node's database, in ID order.
-    pub(crate) fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
-        self.service.failover.resources_of(group)
+    pub(crate) fn resources_of(
+        &self,
+        group: GroupId,
+    ) -> impl DoubleEndedIterator<Item = ResourceId> + '_ {
+        self.service.failover.resources_of(group).iter().copied()
+    }
+
+    /// Returns `true` if `group` has resources and this node's database sets all of them online.
+    pub(crate) fn is_wanted(&self, group: GroupId) -> bool {
+        self.service.failover.is_wanted(group)
     }
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
@@ -190,14 +204,22 @@ impl Machine for ClusterNode {
         let ClusterNode { config, me, hung, started, timer_phase, notices, service } = self;
         let (me, started, timer_phase) = (*me, *started, *timer_phase);
         let cx = &mut Context { now, config, me, started, timer_phase, out, notices };
-        if let ClusterInput::Start { hive, switches } = input {
-            service.start(hive, switches, cx);
-        } else if *hung {
-            return service.driver_input(input, cx);
-        } else if service.phase != Phase::Stopped {
-            service.input(input, cx);
-        } else if let ClusterInput::Control { request, .. } = input {
-            cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
+        match input {
+            ClusterInput::Start { hive, switches } => service.start(hive, switches, cx),
+            _ if *hung => return service.driver_input(input, cx),
+            ClusterInput::Control { request, .. } if service.phase == Phase::Stopped => {
+                cx.answer(request, Err(errors::SERVICE_NOT_ACTIVE));
+            }
+            _ if service.phase == Phase::Stopped => {}
+            ClusterInput::Datagram { network, from, bytes } => {
+                service.membership.datagram(network, from, bytes, cx);
+                return service.dispatch_driver_notices(cx);
+            }
+            ClusterInput::Scsi { ticket, result } if ticket.part == Part::Disks => {
+                service.disks.scsi(ticket, result, cx);
+                return service.dispatch_driver_notices(cx);
+            }
+            _ => service.input(input, cx),
         }
         service.dispatch_notices(cx);
     }
@@ -213,24 +235,18 @@ impl Machine for ClusterNode {
         }
     }
 
+    #[inline]
     fn next_deadline(&self) -> Option<SimTime> {
         if !self.is_running() {
             return None;
         }
         let parts = &self.service;
         if self.hung {
-            let drivers = [parts.membership.driver_deadline(), parts.disks.next_deadline()];
-            return drivers.into_iter().flatten().min();
+            return earliest(&[parts.membership.driver_deadline(), parts.disks.next_deadline()]);
         }
-        let all = [
-            parts.membership.next_deadline(),
-            parts.disks.next_deadline(),
-            parts.quorum.next_deadline(),
-            parts.failover.next_deadline(),
-            parts.checkpoints.next_deadline(),
-            parts.flush,
-        ];
-        all.into_iter().flatten().min()
+        debug_assert_eq!(parts.threads_deadline, parts.find_threads_deadline());
+        let (membership, disks) = (parts.membership.next_deadline(), parts.disks.next_deadline());
+        earliest(&[membership, disks, parts.threads_deadline])
     }
 }
 
@@ -238,6 +254,12 @@ impl Machine for ClusterNode {
 impl Service {
     fn is_member(&self) -> bool {
         matches!(self.phase, Phase::Member | Phase::Leaving)
+    }
+
+    /// Returns the earliest deadline of the components other than membership and the disk driver.
+    fn find_threads_deadline(&self) -> Option<SimTime> {
+        let (quorum, failover) = (self.quorum.next_deadline(), self.failover.next_deadline());
+        earliest(&[quorum, failover, self.checkpoints.next_deadline(), self.flush])
     }
 
     fn on_deadline(&mut self, cx: &mut Context<'_>) {
@@ -248,6 +270,9 @@ impl Service {
         }
         if due(self.disks.next_deadline()) {
             self.disks.on_deadline(cx);
+        }
+        if !due(self.threads_deadline) && !self.has_notices(cx) {
+            return;
         }
         if due(self.quorum.next_deadline()) {
             self.quorum.on_deadline(&self.database, &mut self.disks, cx);
@@ -292,20 +317,18 @@ impl Service {
 
     fn input(&mut self, input: ClusterInput<'_>, cx: &mut Context<'_>) {
         match input {
-            ClusterInput::Start { .. } => unreachable!("`handle` takes this input itself"),
-            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, cx),
-            ClusterInput::Datagram { network, from, bytes } => {
-                self.membership.datagram(network, from, bytes, cx);
+            ClusterInput::Start { .. } | ClusterInput::Datagram { .. } => {
+                unreachable!("`handle` takes this input itself")
             }
+            ClusterInput::Stop { shutting_down } => self.stop(shutting_down, cx),
             ClusterInput::Interface { network, works } => {
                 self.quorum.interface(network, works);
                 self.membership.interface(network, works, cx);
             }
-            ClusterInput::Scsi { ticket, result } => match ticket.part {
-                Part::Disks => self.disks.scsi(ticket, result, cx),
-                Part::Quorum => self.quorum.scsi(ticket, result, &mut self.disks, cx),
-                _ => {}
-            },
+            ClusterInput::Scsi { ticket, result } if ticket.part == Part::Quorum => {
+                self.quorum.scsi(ticket, result, &mut self.disks, cx);
+            }
+            ClusterInput::Scsi { .. } => {}
             ClusterInput::File { ticket, result } if ticket.part == Part::Quorum => {
                 self.quorum.file(ticket, result, &self.database, cx);
             }
@@ -390,13 +413,30 @@ impl Service {
 
 /// Notice dispatch.
 impl Service {
+    /// Returns `true` if [`Service::dispatch_notices`] may have something to do.
+    #[inline]
+    fn has_notices(&self, cx: &Context<'_>) -> bool {
+        !cx.notices.is_empty() || self.deferred_quorum_release.is_some()
+    }
+
+    /// Dispatches the notices, if any, after an input to membership or the disk driver.
+    #[inline]
+    fn dispatch_driver_notices(&mut self, cx: &mut Context<'_>) {
+        if self.has_notices(cx) {
+            self.dispatch_notices(cx);
+        }
+    }
+
     /// Dispatches queued notices, including those raised along the way, until the queue is empty.
     fn dispatch_notices(&mut self, cx: &mut Context<'_>) {
         for _ in 0..NOTICES_MAX {
             if cx.notices.is_empty() && self.deferred_quorum_release.is_some() {
                 self.release_deferred_quorum(cx);
             }
-            let Some(notice) = cx.notices.pop_front() else { return };
+            let Some(notice) = cx.notices.pop_front() else {
+                self.threads_deadline = self.find_threads_deadline();
+                return;
+            };
             if self.phase == Phase::Stopped {
                 cx.notices.clear();
                 return;

@@ -62,11 +62,13 @@ impl NodeSet {
     }
 
     /// Creates a set that contains only `node`.
+    #[inline]
     pub fn only(node: NodeId) -> NodeSet {
         NodeSet(mask(node))
     }
 
     /// Adds `node`. Numbers outside 1 to 64 are ignored.
+    #[inline]
     pub fn insert(&mut self, node: NodeId) {
         self.0 |= mask(node);
     }
@@ -75,6 +77,7 @@ impl NodeSet {
         self.0 &= !mask(node);
     }
 
+    #[inline]
     pub fn contains(self, node: NodeId) -> bool {
         self.0 & mask(node) != 0
     }
@@ -108,6 +111,7 @@ impl NodeSet {
     }
 
     /// Returns the set without `node`.
+    #[inline]
     pub fn except(self, node: NodeId) -> NodeSet {
         NodeSet(self.0 & !mask(node))
     }
@@ -118,6 +122,7 @@ impl NodeSet {
     }
 
     /// Returns the nodes in ascending order.
+    #[inline]
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         let mut left = self.0;
         std::iter::from_fn(move || {
@@ -142,6 +147,7 @@ impl fmt::Debug for NodeSet {
     }
 }
 
+#[inline]
 fn mask(node: NodeId) -> u64 {
     match node.0 {
         1..=64 => 1 << (node.0 - 1),

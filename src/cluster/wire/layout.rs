@@ -79,7 +79,8 @@ pub trait Wire<'a>: Sized {
 
     /// Returns the encoded value in a new vector.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        // Most messages fit, so that the vector does not have to grow.
+        let mut out = Vec::with_capacity(128);
         self.encode(&mut out);
         out
     }
@@ -90,6 +91,7 @@ pub trait Wire<'a>: Sized {
     ///
     /// Returns a [`ClusterWireError`] if the input is truncated, invalid or followed by extra
     /// bytes.
+    #[inline]
     fn decode(bytes: &'a [u8]) -> DecodeResult<Self> {
         let mut reader = ClusterReader::new(bytes);
         let value = Self::read(&mut reader)?;
@@ -125,6 +127,7 @@ macro_rules! layout {
             pub const CODES: &'static [u8] = &[$($code),*];
 
             /// Returns the code that identifies this variant on the wire.
+            #[inline]
             pub fn code(&self) -> u8 {
                 match self {
                     $(Self::$kind { .. } => $code,)*
@@ -142,6 +145,7 @@ macro_rules! layout {
                 }
             }
 
+            #[inline]
             fn read_fields(code: u8, _reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
                 match code {
                     $($code => Ok(Self::$kind
@@ -269,7 +273,11 @@ pub(super) struct Enclosed;
 
 impl Enclosed {
     pub(super) fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
-        Counted::encode(&value.to_bytes(), out);
+        let start = out.len() + size_of::<u32>();
+        out.resize(start, 0);
+        value.encode(out);
+        let length = (out.len() - start) as u32;
+        out[start - size_of::<u32>()..start].copy_from_slice(&length.to_le_bytes());
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         T::decode(Counted::read(reader)?)

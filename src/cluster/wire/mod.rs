@@ -176,7 +176,6 @@ pub enum ClusterBody<'a> {
     },
 }
 
-layout!(struct ClusterHeader { from, to, instance, incarnation, to_incarnation });
 layout!(struct Applicant { version_highest, version_lowest, account });
 layout!(enum ClusterBody<'a> {
     1 => Heartbeat { epoch, members },
@@ -197,15 +196,22 @@ const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16];
 
 impl<'a> Wire<'a> for Packet<'a> {
     fn encode(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&MAGIC);
-        out.extend_from_slice(&[VERSION, self.body.code()]);
-        self.header.encode(out);
+        // Appending the header in one piece saves a capacity check for each field.
+        let ClusterHeader { from, to, instance, incarnation, to_incarnation } = self.header;
+        let mut header = [0; HEADER_LEN];
+        header[..4].copy_from_slice(&MAGIC);
+        header[4..8].copy_from_slice(&[VERSION, self.body.code(), from, to]);
+        header[8..12].copy_from_slice(&instance.to_le_bytes());
+        header[12..20].copy_from_slice(&incarnation.to_le_bytes());
+        header[20..].copy_from_slice(&to_incarnation.to_le_bytes());
+        out.extend_from_slice(&header);
         self.body.encode_fields(out);
         if let ClusterBody::Heartbeat { .. } = self.body {
             out.extend_from_slice(PADDING);
         }
     }
 
+    #[inline]
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         if reader.array::<4>()? != MAGIC {
             return Err(ClusterWireError::Magic);
@@ -215,7 +221,13 @@ impl<'a> Wire<'a> for Packet<'a> {
             return Err(ClusterWireError::Version(version));
         }
         let code = reader.u8()?;
-        let header = ClusterHeader::read(reader)?;
+        let header = ClusterHeader {
+            from: reader.u8()?,
+            to: reader.u8()?,
+            instance: reader.u32()?,
+            incarnation: reader.u64()?,
+            to_incarnation: reader.u64()?,
+        };
         let body = ClusterBody::read_fields(code, reader)?;
         if matches!(body, ClusterBody::Heartbeat { .. }) && reader.take(PADDING.len())? != PADDING {
             return Err(ClusterWireError::Padding);

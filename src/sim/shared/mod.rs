@@ -213,6 +213,7 @@ impl SharedBus {
     }
 
     /// Removes and returns the events recorded since the last call, in order.
+    #[inline]
     pub fn take_events(&mut self) -> Vec<BusEvent> {
         std::mem::take(&mut self.events)
     }
@@ -227,15 +228,24 @@ impl SharedBus {
     /// Background work is writing a node's cached data to disk, or renewing a reservation that
     /// something has disturbed. Renewals of an undisturbed reservation change nothing and need no
     /// deadline.
+    #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
+        if self.next_due == SimTime::MAX {
+            debug_assert_eq!(self.first_due(), None);
+            return None;
+        }
         self.first_due().map(|(at, ..)| at)
     }
 
     /// Performs all background work that is due by `now`.
+    #[inline]
     pub fn on_deadline(&mut self, now: SimTime) {
-        if now < self.next_due {
-            return;
+        if now >= self.next_due {
+            self.catch_up(now);
         }
+    }
+
+    fn catch_up(&mut self, now: SimTime) {
         while let Some((at, n, i)) = self.first_due().filter(|&(at, ..)| at <= now) {
             let node = Initiator(n as u8);
             if self.disks[i].slots[n].due == Some(at) {
@@ -245,7 +255,7 @@ impl SharedBus {
                 let _ = self.write_cache(i, node, at);
             }
         }
-        self.next_due = self.next_deadline().unwrap_or(SimTime::MAX);
+        self.next_due = self.first_due().map_or(SimTime::MAX, |(at, ..)| at);
     }
 
     /// Finds the earliest pending reservation renewal or cache write-back. Returns its time, the
@@ -265,6 +275,7 @@ impl SharedBus {
         first
     }
 
+    #[inline]
     fn index(&self, signature: Signature) -> Option<usize> {
         self.disks.iter().position(|disk| disk.signature == signature)
     }
@@ -283,6 +294,7 @@ impl SharedBus {
         self.slot(i, node).mount.as_mut().expect("a node keeps its mount while it has access")
     }
 
+    #[inline]
     fn slot(&mut self, i: usize, node: Initiator) -> &mut NodeDiskState {
         &mut self.disks[i].slots[usize::from(node.0)]
     }

@@ -21,7 +21,9 @@ impl SharedBus {
             self.counters_mut(node).reserves += 1;
         }
         let result = result.and_then(|i| self.claim(i, node, now));
-        if let (Err(why), Some(i)) = (result, self.index(disk)) {
+        if let Err(why) = result
+            && let Some(i) = self.index(disk)
+        {
             self.refused(i, node, why, now);
         }
         self.answer(result, now)
@@ -139,6 +141,7 @@ impl SharedBus {
     }
 
     /// Returns the disk's index if `node` can reach it.
+    #[inline]
     pub(super) fn reach(&self, node: Initiator, disk: Signature) -> Result<usize, ScsiError> {
         self.on_bus(node)?;
         let i = self.index(disk).ok_or(ScsiError::NoSuchDisk)?;
@@ -151,6 +154,7 @@ impl SharedBus {
     }
 
     /// Checks that `node` is up and connected to a working bus.
+    #[inline]
     pub(super) fn on_bus(&self, node: Initiator) -> Result<(), ScsiError> {
         let is_terminated =
             |node: &super::BusNode| !node.terminates || (node.powered && node.cable);
@@ -164,6 +168,7 @@ impl SharedBus {
 
     /// Checks that no other node has reserved the disk at index `i`. If another node has, adds a
     /// conflict to the counters of `node` and fails.
+    #[inline]
     pub(super) fn check_reservation(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         if self.disks[i].reserved_by.is_none_or(|holder| holder == node) {
             return Ok(());
@@ -173,6 +178,7 @@ impl SharedBus {
     }
 
     /// Returns `true` if `node` has the volume mounted but another node has mounted it since.
+    #[inline]
     pub(super) fn is_stale(&self, i: usize, node: Initiator) -> bool {
         let disk = &self.disks[i];
         disk.slots[usize::from(node.0)].mount.is_some() && disk.last_mounter != Some(node)
@@ -189,6 +195,7 @@ impl SharedBus {
         self.check_not_stale(i, node)
     }
 
+    #[inline]
     fn check_not_stale(&self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let quirks = &self.params.quirks;
         let blind = quirks.stale_mounts_go_on || quirks.loser_breaks_reservation;
@@ -257,12 +264,14 @@ impl SharedBus {
         }
     }
 
+    #[inline]
     pub(super) fn counters_mut(&mut self, node: Initiator) -> &mut super::NodeCounters {
         &mut self.nodes[usize::from(node.0)].counters
     }
 
     /// Returns the time at which the response to a command issued at `now` arrives. `failed` is the
     /// command's error, if any, which affects how long the response takes.
+    #[inline]
     pub(super) fn answer_at(&self, failed: Option<ScsiError>, now: SimTime) -> SimTime {
         match failed {
             Some(ScsiError::NodeDown) => now,
@@ -271,6 +280,7 @@ impl SharedBus {
         }
     }
 
+    #[inline]
     fn answer(&self, result: Result<(), ScsiError>, now: SimTime) -> BusAnswer<()> {
         BusAnswer { at: self.answer_at(result.err(), now), result }
     }

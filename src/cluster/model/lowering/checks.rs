@@ -105,19 +105,22 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// Reports each dependency cycle once, as a path.
 fn check_cycles(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
-    let mut seen = SortedSet::new();
+    let (mut seen, mut finished) = (SortedSet::new(), SortedSet::new());
     for (start, own) in draft.numbered() {
         // Depth-first search: each stack entry is a resource and its dependencies that remain to be
         // visited.
         let mut path = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
         while let Some((at, next)) = path.last_mut().map(|(at, rest)| (*at, rest.next())) {
             let Some(&to) = next else {
+                finished.insert(at);
                 path.pop();
                 continue;
             };
             if seen.insert(to) {
                 path.push((to, of(to).depends_on.iter()));
-            } else if let Some(from) = path.iter().position(|(on, _)| *on == to) {
+            } else if !finished.contains(&to)
+                && let Some(from) = path.iter().position(|(on, _)| *on == to)
+            {
                 let cycle = path[from..].iter().map(|(on, _)| *on).chain([to]);
                 let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
                 let message = format!("these resources form a dependency cycle: {names}");
@@ -288,13 +291,15 @@ fn warn_unused_checkpoints(
 ) {
     let checkpoints = &draft.config().resources[usize::from(id.0)].checkpoints;
     let checkpoints = Vec::from_iter(checkpoints.iter().filter_map(|key| KeyPath::parse(key).ok()));
+    if checkpoints.is_empty() {
+        return;
+    }
     let programs = hosts.iter().flat_map(|&host| &builder.plan.group_of(host).programs);
     // A cluster-aware service writes to the cluster registry, which needs no checkpoint.
     let own = programs.filter(|it| it.name.eq_ignore_ascii_case(service) && it.hive.is_none());
     let written = Vec::from_iter(own.flat_map(|it| &it.writes).map(|write| &write.key));
     let is_covered = |key: &&KeyPath| checkpoints.iter().any(|above| key.is_within(above));
     if let Some(key) = written.first()
-        && !checkpoints.is_empty()
         && !written.iter().any(is_covered)
     {
         let message = format!("no checkpoint covers `{key}`, which service `{service}` writes");
@@ -336,9 +341,12 @@ fn check_singletons(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
 /// checks that every preferred owner of the group is such a node.
 fn check_groups(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let config = draft.config();
+    let mut contents = vec![Vec::new(); config.groups.len()];
+    draft.numbered().for_each(|(id, it)| contents[usize::from(it.group.0)].push(id));
     for (place, group) in config.groups.iter().enumerate() {
         let mut can: NodeSet = config.node_ids().collect();
-        for (id, resource) in draft.numbered().filter(|(_, r)| usize::from(r.group.0) == place) {
+        for &id in &contents[place] {
+            let resource = draft.plan.resource(id);
             let before = can;
             can = can.intersection(owners(draft, resource));
             if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {

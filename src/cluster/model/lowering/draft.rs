@@ -2,6 +2,7 @@
 
 use crate::model::plan::ClusterPlan;
 use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId};
+use winstorm_base::SortedMap;
 use winstorm_netbios::wins::model::plan::WinsPlan;
 use winstorm_scenario::document::{Span, Table};
 
@@ -18,6 +19,8 @@ pub(super) struct Draft<'a> {
     pub(super) plan: ClusterPlan,
     pub(super) groups: Vec<DraftGroup<'a>>,
     pub(super) resources: Vec<DraftResource<'a>>,
+    /// The resources by key and group.
+    pub(super) by_key: SortedMap<(String, GroupId), ResourceId>,
 }
 
 /// A group's key and table in the scenario file.
@@ -38,7 +41,18 @@ pub(super) struct DraftResource<'a> {
     pub(super) known: bool,
 }
 
-impl Draft<'_> {
+impl<'a> Draft<'a> {
+    pub(super) fn add_resource(&mut self, resource: DraftResource<'a>) {
+        let id = ResourceId(self.resources.len() as u16);
+        self.by_key.entry((resource.key.clone(), resource.group)).or_insert(id);
+        self.resources.push(resource);
+    }
+
+    /// Returns the resource of `group` that has this key.
+    pub(super) fn resource_in(&self, group: GroupId, key: &str) -> Option<ResourceId> {
+        self.by_key.get(&(key.to_string(), group)).copied()
+    }
+
     pub(super) fn config(&self) -> &ClusterConfig {
         &self.plan.config
     }

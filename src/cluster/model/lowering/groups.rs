@@ -69,7 +69,7 @@ fn add_resource<'d>(
         let note =
             "to create many shares at once, use a step with create_shares = { group, count, path }";
         builder.out.add(Diagnostic::new(entry.key_span, message).hint(hint).note(note));
-    } else if draft.resources.iter().any(|r| r.group == group && r.key == entry.key) {
+    } else if draft.resource_in(group, &entry.key).is_some() {
         let message = format!(
             "the name `{}` is reserved for a resource that cluster setup creates",
             entry.key
@@ -77,7 +77,7 @@ fn add_resource<'d>(
         builder.out.refuse(entry.key_span, message, "choose another name");
     } else {
         let (key, span, table) = (entry.key.clone(), entry.key_span, Some(table));
-        draft.resources.push(DraftResource { key, group, span, table, known: true });
+        draft.add_resource(DraftResource { key, group, span, table, known: true });
     }
 }
 
@@ -156,7 +156,7 @@ fn add_setup_resources(draft: &mut Draft<'_>) {
     }
     for key in keys {
         let (key, group, span) = (key.to_string(), GroupId(0), draft.span);
-        draft.resources.push(DraftResource { key, group, span, table: None, known: true });
+        draft.add_resource(DraftResource { key, group, span, table: None, known: true });
     }
 }
 
@@ -165,8 +165,8 @@ impl Draft<'_> {
     /// resources in several groups have the same key.
     pub(super) fn full_name(&self, id: ResourceId) -> String {
         let own = &self.resources[usize::from(id.0)];
-        let shared = self.resources.iter().filter(|r| r.key == own.key).count() > 1;
-        match shared {
+        let range = (own.key.clone(), GroupId(0))..=(own.key.clone(), GroupId(u16::MAX));
+        match self.by_key.range(range).any(|(_, other)| *other != id) {
             true => format!("{}/{}", self.groups[usize::from(own.group.0)].key, own.key),
             false => own.key.clone(),
         }

@@ -30,7 +30,7 @@ use draft::Draft;
 use groups::cluster_groups;
 use profile::cluster_profile;
 use resources::cluster_resources;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
 use winstorm_scenario::language::DISK_PARAMETERS;
@@ -136,7 +136,8 @@ fn read_draft<'a>(builder: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table
         changed: Vec::new(),
     };
     let span = entry.key_span;
-    Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new() }
+    let by_key = SortedMap::new();
+    Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new(), by_key }
 }
 
 /// Reads the hosts that are the cluster's nodes, in file order.

@@ -9,6 +9,7 @@ use crate::{
     ClusterVersion, DiskId, NetworkId, NetworkRole, NodeId, ResourceConfig, ResourceId,
     ResourceKind, RestartAction,
 };
+use winstorm_base::SortedSet;
 use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
@@ -340,21 +341,23 @@ fn read_dependencies(
 ) -> Vec<ResourceId> {
     let own = &draft.resources[usize::from(id.0)];
     let group = |r: &DraftResource<'_>| draft.groups[usize::from(r.group.0)].key.as_str();
-    let (here, mut found) = (group(own), Vec::new());
+    let (here, mut found, mut seen) = (group(own), Vec::new(), SortedSet::new());
     for node in table.items("depends_on") {
         let Some(text) = node.text() else { continue };
         let is = |r: &DraftResource<'_>| {
             r.key == text || text.split_once('/') == Some((group(r), &r.key))
         };
-        let in_group = draft.resources.iter().position(|r| r.group == own.group && is(r));
+        let qualified = text.split_once('/').filter(|(of, _)| *of == here).map(|(_, key)| key);
+        let keys = [text].into_iter().chain(qualified);
+        let in_group = keys.filter_map(|key| draft.resource_in(own.group, key)).min();
         match in_group.ok_or_else(|| draft.resources.iter().find(|r| is(r)).map(group)) {
-            Ok(place) if place == usize::from(id.0) => {
+            Ok(on) if on == id => {
                 builder.report_error(node.span, format!("`{text}` cannot depend on itself"));
             }
-            Ok(place) if found.contains(&ResourceId(place as u16)) => {
+            Ok(on) if !seen.insert(on) => {
                 builder.report_error(node.span, "this resource is listed twice");
             }
-            Ok(place) => found.push(ResourceId(place as u16)),
+            Ok(on) => found.push(on),
             Err(Some(other)) => {
                 let message = format!("`{text}` is in group `{other}`, not in `{here}`");
                 builder.out.refuse(

@@ -83,6 +83,8 @@ pub struct ObservedCluster {
     /// The nodes that have stopped or been paused, and have not resumed or rejoined since.
     stopped: SortedSet<NodeId>,
     groups: Vec<ObservedGroup>,
+    /// The number of changes to groups that `groups` was last brought up to date with.
+    changes_seen: u64,
     keys: KeyTracker,
     /// Timeline lines that have not been emitted yet.
     notes: Vec<String>,
@@ -313,8 +315,12 @@ impl ObservedCluster {
                 self.stopped.insert(node);
                 self.update_groups(event, node, now);
             }
-            _ if is_silent_change(&event) || is_service_exit(&event) => {
-                self.update_groups(event, node, now)
+            _ if is_silent_change(&event) => self.update_groups(event, node, now),
+            _ if is_service_exit(&event) => {
+                let seen = std::mem::replace(&mut self.changes_seen, now.site.changes.count());
+                for group in now.site.changes.since(seen) {
+                    self.update_group(event, node, group, now);
+                }
             }
             _ => {}
         }

@@ -8,7 +8,7 @@ use crate::model::current::{
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::lowering::refs::group_key;
 use crate::model::plan::ClusterPlanExt;
-use crate::model::{ClusterSite, ClusterWorld};
+use crate::model::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{ClusterObservation, GroupId, NodeId};
 use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
@@ -57,7 +57,7 @@ pub(in crate::model) fn state(view: &HostView<'_>, out: &mut StateTables) {
 
 pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &mut dyn LaneMarker) {
     use ClusterObservation::{
-        Formed, GroupGiven, GroupTaken, Joined, Members, RegroupBegan, Resource,
+        Formed, GroupGiven, GroupTaken, Joined, Members, RegroupBegan, Reloaded, Resource,
     };
     use ClusterProtocolEvent::{Down, Observed, Up};
     let mut set = |tone, label: &str| out.set_host_state("cluster", Some((tone, label.into())));
@@ -66,14 +66,28 @@ pub(in crate::model) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &m
         Some(Down(_)) => set(LaneTone::Troubled, "cluster service stopped"),
         Some(Observed(RegroupBegan)) => set(LaneTone::Troubled, "regrouping"),
         Some(Observed(Formed | Joined | Members(_))) => set(LaneTone::Serving, "cluster member"),
-        Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_))) => {}
+        Some(Observed(Resource { .. } | GroupTaken(_) | GroupGiven(_) | Reloaded)) => {}
         _ if is_silent_change(event) || is_service_exit(event) => {}
         _ => return,
     }
     let Some((site, plan)) = site_of(view).zip(view.plan.cluster_of(view.me)) else { return };
     let of =
         if view.plan.clusters().len() > 1 { format!(" of {}", plan.name) } else { String::new() };
-    for (id, group) in (0..).map(GroupId).zip(&plan.config.groups) {
+    let groups: Vec<GroupId> = match event.protocol_event() {
+        Some(&Observed(GroupTaken(id) | GroupGiven(id))) => vec![id],
+        Some(&Observed(Resource { resource: id, .. })) => {
+            let config = service(view.me.id(), view.world).and_then(|node| node.resource(id));
+            Vec::from_iter(config.map(|config| config.group))
+        }
+        _ if is_service_exit(event) => {
+            let node = view.host().cluster().into_iter();
+            node.flat_map(ClusterHost::crashed).map(|(_, id)| id).collect()
+        }
+        _ => (0..plan.config.groups.len() as u16).map(GroupId).collect(),
+    };
+    for id in groups {
+        // A group that was created during the run has no lane.
+        let Some(group) = plan.config.groups.get(usize::from(id.0)) else { continue };
         let owner = site.owner_host(id).map(|host| view.plan.name_of(HostRef(host.0)));
         let (tone, label) = match owner {
             None => (LaneTone::Off, "no owner".into()),

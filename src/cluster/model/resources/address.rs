@@ -4,10 +4,9 @@
 //! An answer to the probe is a conflict (error 5057). As on Windows, each address with NetBIOS gets
 //! its own NetBT instance.
 
-use super::{AddressState, DllBehavior, DllPhase, ResourceFailure};
+use super::{DllBehavior, DllPhase, HeldAddress, ResourceFailure};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, NetworkId, ResourceId, ResourceKind};
-use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice};
 
 /// `ERROR_CLUSTER_IPADDR_IN_USE`: another host has the address.
@@ -24,23 +23,9 @@ const NETBIOS_MAX: usize = 64;
 const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
 
 impl ClusterHost {
-    /// Returns the cluster addresses that this node holds. Each item consists of the IP Address
-    /// resource, its network interface, and a flag that is `true` if NetBIOS is enabled on the
-    /// address.
-    pub(in crate::model) fn attached(
-        &self,
-    ) -> impl Iterator<Item = (ResourceId, InterfaceId, bool)> {
-        self.dlls.iter().zip(0..).filter_map(|(dll, r)| match dll.code {
-            DllBehavior::Address(code) if code.attached => {
-                Some((ResourceId(r), code.interface?, code.has_names))
-            }
-            _ => None,
-        })
-    }
-
     /// Returns `true` if this node currently holds the address of `resource`.
     pub fn has_address(&self, resource: ResourceId) -> bool {
-        self.attached().any(|(r, _, _)| r == resource)
+        self.addresses.contains_key(&resource)
     }
 
     /// Assigns the address of an IP Address resource to this node once the ARP probes have
@@ -58,7 +43,7 @@ impl ClusterHost {
         cx: &mut HostContext<'_>,
     ) -> Result<(), ResourceFailure> {
         let dll = self.dll(resource).ok_or(NO_NETWORK)?;
-        let (&ResourceKind::IpAddress { address, network, netbios }, &DllBehavior::Address(code)) =
+        let (&ResourceKind::IpAddress { address, network, netbios }, &DllBehavior::Address(before)) =
             (&dll.config.kind, &dll.code)
         else {
             return Err(NO_NETWORK);
@@ -73,26 +58,20 @@ impl ClusterHost {
             // Versions that detect link failures add no address to a dead adapter (Q257925).
             return Err(NO_LINK);
         }
-        if netbios && self.attached().filter(|(.., has_names)| *has_names).count() >= NETBIOS_MAX {
+        if netbios && self.addresses.values().filter(|it| it.has_names).count() >= NETBIOS_MAX {
             return Err(NETBIOS_LIMIT);
         }
-        let taken = cx.take_address(card, address, code.interface);
+        let taken = cx.take_address(card, address, before);
         let interface = taken.ok_or(ADDRESS_IN_USE)?;
-        self.dlls[usize::from(resource.0)].code = DllBehavior::Address(AddressState {
-            interface: Some(interface),
-            attached: true,
-            has_names: netbios,
-        });
+        self.dlls[usize::from(resource.0)].code = DllBehavior::Address(Some(interface));
+        self.addresses.insert(resource, HeldAddress { interface, has_names: netbios });
         cx.notify(HostNotice::AddressUp { number: resource.0, interface, has_names: netbios });
         Ok(())
     }
 
     /// Releases the address immediately, without releasing the names still registered on it.
     pub(super) fn drop_address(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let dll = self.dlls.get_mut(usize::from(resource.0));
-        let Some(DllBehavior::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
-        let attached = std::mem::take(&mut code.attached);
-        if let Some(interface) = code.interface.filter(|_| attached) {
+        if let Some(HeldAddress { interface, .. }) = self.addresses.remove(&resource) {
             self.names.retain(|(number, _), _| *number != resource.0);
             cx.notify(HostNotice::AddressDown { number: resource.0, interface });
         }
@@ -109,7 +88,7 @@ impl ClusterHost {
         cx: &mut HostContext<'_>,
     ) {
         let detects_failure = self.spec.config.profile.detects_link_failure;
-        for (resource, interface, _) in self.attached().collect::<Vec<_>>() {
+        for (resource, HeldAddress { interface, .. }) in self.addresses.clone() {
             let kind = self.dll(resource).map(|dll| &dll.config.kind);
             let is_there =
                 matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network);

@@ -21,7 +21,7 @@ use super::events::ClusterProtocolEvent;
 use super::plan::dependency_closure;
 use super::service::{ClusterHost, ScheduledWork};
 use crate::{
-    ClusterInput, FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
+    ClusterInput, FailureCause, GroupId, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
     ResourceKind,
 };
 use std::sync::Arc;
@@ -30,6 +30,7 @@ use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice, StopKind};
+use winstorm_wire::NetbiosName;
 
 /// The time that a resource takes to go online or offline if it does not run a program. The real
 /// value is undocumented ("a moment").
@@ -67,9 +68,6 @@ pub(super) struct Dll {
     /// scheduled by earlier calls.
     call: u32,
     code: DllBehavior,
-    /// Whether the resource's service has exited since it was last started. The cluster service
-    /// notices this only at its next poll.
-    pub(super) has_exited: bool,
     /// The configuration that the resource had when it was last brought online. Later changes to
     /// its private properties take effect only at the next start, as the SDK documents.
     pub(super) config: ResourceConfig,
@@ -80,7 +78,9 @@ pub(super) struct Dll {
 enum DllBehavior {
     /// The resource goes online or offline after a short delay and does nothing else.
     Delay,
-    Address(AddressState),
+    /// Holds an IP address. The field is the network interface created for the address, or `None`
+    /// if this node has never held the address.
+    Address(Option<InterfaceId>),
     Name,
     Share,
     /// Runs the host's service or program of this name, if there is one.
@@ -93,16 +93,33 @@ enum DllBehavior {
     },
 }
 
-/// The state of an IP Address resource.
-#[derive(Copy, Clone, Debug, Default)]
-struct AddressState {
-    /// The network interface created for the address, or `None` if this node has never held the
-    /// address.
-    interface: Option<InterfaceId>,
-    /// Whether the node currently holds the address.
-    attached: bool,
+/// The address of an IP Address resource, while this node holds it.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct HeldAddress {
+    interface: InterfaceId,
     /// Whether NetBIOS names can be registered on the address.
     has_names: bool,
+}
+
+/// Something by which the running resources are looked up.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Topic {
+    /// The group that a resource belongs to.
+    Group(GroupId),
+    /// A name that a resource registers.
+    Name(NetbiosName),
+    /// The service or program that a resource runs; see [`Topic::program`].
+    Program(String),
+}
+
+impl Topic {
+    /// Returns the topic of a service or program. Two names have the same topic if they refer to
+    /// the [same program](winstorm_sim::same_program).
+    fn program(name: &str) -> Topic {
+        let mut name = name.to_ascii_lowercase();
+        name.truncate(name.strip_suffix(".exe").unwrap_or(&name).len());
+        Topic::Program(name)
+    }
 }
 
 /// The reason why a resource failed.
@@ -128,15 +145,12 @@ impl ResourceFailure {
 impl Dll {
     pub(super) fn new(config: ResourceConfig) -> Dll {
         let code = DllBehavior::of(&config.kind);
-        Dll { phase: DllPhase::Stopped, call: 0, code, has_exited: false, config }
+        Dll { phase: DllPhase::Stopped, call: 0, code, config }
     }
 
     /// Replaces the resource's configuration with `config`, its current configuration in the
     /// cluster database. An IP Address resource keeps its network interface.
     fn reread(&mut self, config: ResourceConfig) {
-        if config == self.config {
-            return;
-        }
         let code = DllBehavior::of(&config.kind);
         if !matches!((&self.code, &code), (DllBehavior::Address(_), DllBehavior::Address(_))) {
             self.code = code;
@@ -154,7 +168,7 @@ impl DllBehavior {
     fn of(kind: &ResourceKind) -> DllBehavior {
         let service = |name: &str| DllBehavior::Program { name: name.into(), watched: false };
         match kind {
-            ResourceKind::IpAddress { .. } => DllBehavior::Address(AddressState::default()),
+            ResourceKind::IpAddress { .. } => DllBehavior::Address(None),
             ResourceKind::NetworkName { .. } => DllBehavior::Name,
             ResourceKind::GenericApplication { command_line, .. } => DllBehavior::Program {
                 name: program::file_name(command_line).into(),
@@ -181,9 +195,10 @@ impl ClusterHost {
     /// Rereads a resource's configuration from the database. A resource created during the run gets
     /// its DLL state here.
     fn reread_resource(&mut self, resource: ResourceId) {
-        let service = self.machine.as_ref();
-        let config =
-            service.and_then(|s| s.database().resource_config(resource, &self.spec.config));
+        let Some(service) = &self.machine else { return };
+        // A service that has just halted has only its database left.
+        let stored = || service.database().resource_config(resource, &self.spec.config);
+        let config = service.resource(resource).cloned().or_else(stored);
         // The resource may have been deleted.
         let Some(config) = config else { return };
         let place = usize::from(resource.0);
@@ -193,7 +208,39 @@ impl ClusterHost {
             let nothing = ResourceConfig::new("", ResourceKind::TimeService, group, Vec::new());
             self.dlls.push(Dll::new(nothing));
         }
-        self.dlls[place].reread(config);
+        if config != self.dlls[place].config {
+            // The resource's topics depend on its configuration.
+            let phase = self.set_phase(resource, DllPhase::Stopped);
+            self.dlls[place].reread(config);
+            self.set_phase(resource, phase);
+        }
+    }
+
+    /// Sets the phase of a resource's DLL and returns the previous one.
+    fn set_phase(&mut self, resource: ResourceId, phase: DllPhase) -> DllPhase {
+        let index = usize::from(resource.0);
+        let previous = std::mem::replace(&mut self.dlls[index].phase, phase);
+        let dll = &self.dlls[index];
+        if dll.runs() == (previous == DllPhase::Stopped) {
+            let names = self.names_of(resource).into_iter().map(Topic::Name);
+            let program = match &dll.code {
+                DllBehavior::Program { name, .. } => Some(Topic::program(name)),
+                _ => None,
+            };
+            for topic in names.chain(program).chain([Topic::Group(dll.config.group)]) {
+                match dll.runs() {
+                    true => self.running.insert((topic, resource)),
+                    false => self.running.remove(&(topic, resource)),
+                };
+            }
+        }
+        previous
+    }
+
+    /// Returns the resources of a topic whose code is running, in ID order.
+    pub(super) fn running_with(&self, topic: Topic) -> impl Iterator<Item = ResourceId> {
+        let range = (topic.clone(), ResourceId(0))..=(topic, ResourceId(u16::MAX));
+        self.running.range(range).map(|(_, resource)| *resource)
     }
 
     /// Returns `true` if the resource monitor can find the DLL for a resource's type.
@@ -253,11 +300,12 @@ impl ClusterHost {
             };
         };
         dll.call += 1;
+        let code = dll.code.clone();
         match call {
             ResourceCall::Online => {
-                dll.phase = DllPhase::Starting;
+                self.set_phase(resource, DllPhase::Starting);
                 cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
-                match dll.code.clone() {
+                match code {
                     DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, cx),
                     DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, cx),
                     DllBehavior::Name => self.name_online(resource, cx),
@@ -266,8 +314,8 @@ impl ClusterHost {
                 }
             }
             ResourceCall::Offline => {
-                dll.phase = DllPhase::Stopping;
-                match dll.code.clone() {
+                self.set_phase(resource, DllPhase::Stopping);
+                match code {
                     DllBehavior::Delay | DllBehavior::Address(_) | DllBehavior::Share => {
                         self.done_after(resource, TRANSITION_DELAY, cx);
                     }
@@ -317,7 +365,7 @@ impl ClusterHost {
     }
 
     fn finish_online(&mut self, resource: ResourceId) {
-        self.dlls[usize::from(resource.0)].phase = DllPhase::Running;
+        self.set_phase(resource, DllPhase::Running);
         self.report_to_service(resource, ResourceEvent::Online);
     }
 
@@ -336,12 +384,12 @@ impl ClusterHost {
 
     /// Stops a resource immediately, and removes its address, name or program from this node.
     fn end_resource(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let dll = &mut self.dlls[usize::from(resource.0)];
-        dll.call += 1;
-        if std::mem::take(&mut dll.phase) == DllPhase::Stopped {
+        let index = usize::from(resource.0);
+        self.dlls[index].call += 1;
+        if self.set_phase(resource, DllPhase::Stopped) == DllPhase::Stopped {
             return;
         }
-        match &dll.code {
+        match &self.dlls[index].code {
             DllBehavior::Delay | DllBehavior::Share => {}
             DllBehavior::Address(_) => self.drop_address(resource, cx),
             DllBehavior::Name => self.drop_name(resource, cx),

@@ -2,7 +2,7 @@
 //! on, using the name servers of the current node (Q195462). A rejected registration fails the
 //! resource (Q217199).
 
-use super::{DllPhase, ResourceFailure};
+use super::{DllPhase, ResourceFailure, Topic};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, ResourceId, ResourceKind};
 use winstorm_sim::HostContext;
@@ -32,7 +32,7 @@ impl ClusterHost {
     /// addresses that have NetBIOS enabled and that this node currently holds are included.
     fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let mut below = self.dependency_closure(resource);
-        below.retain(|r| self.attached().any(|(a, _, has_names)| a == *r && has_names));
+        below.retain(|r| self.addresses.get(r).is_some_and(|address| address.has_names));
         below
     }
 
@@ -82,9 +82,7 @@ impl ClusterHost {
             VirtualNameStatus::Released => self.names.remove(&(number, name)),
             state => self.names.insert((number, name), state),
         };
-        let all = (0..self.dlls.len() as u16).map(ResourceId);
-        let concerned: Vec<ResourceId> =
-            all.filter(|&r| self.runs(r) && self.names_of(r).contains(&name)).collect();
+        let concerned: Vec<ResourceId> = self.running_with(Topic::Name(name)).collect();
         concerned.into_iter().for_each(|r| self.check_name(r, cx));
     }
 
@@ -92,10 +90,10 @@ impl ClusterHost {
     /// been lost.
     fn check_name(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
-        let held = self.names.iter().filter(|((address, name), _)| {
-            addresses.contains(&ResourceId(*address)) && names.contains(name)
-        });
-        let states: Vec<VirtualNameStatus> = held.map(|(_, state)| *state).collect();
+        let mut states: Vec<VirtualNameStatus> = Vec::new();
+        for address in &addresses {
+            states.extend(names.iter().filter_map(|&name| self.names.get(&(address.0, name))));
+        }
         let conflict = states.contains(&VirtualNameStatus::Refused);
         let registered = states.iter().filter(|state| **state == VirtualNameStatus::Held).count();
         match self.phase(resource) {

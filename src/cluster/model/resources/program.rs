@@ -8,11 +8,11 @@
 //! A service is alive if the service control manager reports it as running, and a process is alive
 //! if it exists. A process's exit is noticed immediately, and a service's at the next poll.
 
-use super::{Dll, DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY};
+use super::{DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY, Topic};
 use crate::model::service::ClusterHost;
 use crate::{ResourceId, ResourceKind};
 use std::sync::Arc;
-use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind, same_program};
+use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: the disk, address or name that the server needs is missing.
 const MISSING_DEPENDENCY: ResourceFailure = ResourceFailure::number(5007);
@@ -37,7 +37,7 @@ impl ClusterHost {
         name: Arc<str>,
         cx: &mut HostContext<'_>,
     ) {
-        self.dlls[usize::from(resource.0)].has_exited = false;
+        self.exited.remove(&resource);
         match self.service_place(resource, cx) {
             Err(why) => self.failed(resource, why, cx),
             Ok(place) if cx.has_program(&name) => cx.notify(HostNotice::Run(name, place)),
@@ -64,12 +64,7 @@ impl ClusterHost {
         runs: bool,
         cx: &mut HostContext<'_>,
     ) {
-        let runs_program = |dll: &Dll| match &dll.code {
-            DllBehavior::Program { name: own, .. } => dll.runs() && same_program(own, name),
-            _ => false,
-        };
-        let all = self.dlls.iter().zip(0..).filter(|(dll, _)| runs_program(dll));
-        for resource in all.map(|(_, r)| ResourceId(r)).collect::<Vec<_>>() {
+        for resource in self.running_with(Topic::program(name)).collect::<Vec<_>>() {
             let code = self.dll(resource).map(|dll| &dll.code);
             let watched = matches!(code, Some(DllBehavior::Program { watched: true, .. }));
             match (self.phase(resource), runs) {
@@ -77,7 +72,8 @@ impl ClusterHost {
                 (DllPhase::Starting, false) => self.failed(resource, ENDED, cx),
                 (DllPhase::Running, false) if watched => self.failed(resource, ENDED, cx),
                 (DllPhase::Running, false) => {
-                    self.dlls[usize::from(resource.0)].has_exited = true;
+                    self.exited.insert(resource);
+                    self.record_change(resource, cx);
                     self.report_health(resource, false);
                 }
                 (DllPhase::Stopping, false) => self.finish_offline(resource, cx),
@@ -107,18 +103,23 @@ impl ClusterHost {
             let dll = &self.dlls[usize::from(r.0)];
             matches!(dll.code, DllBehavior::Name) && dll.phase == DllPhase::Running
         };
-        let address =
-            self.attached().find(|(r, _, _)| below.contains(r)).ok_or(MISSING_DEPENDENCY)?;
+        let held = self.addresses.iter().find(|(r, _)| below.contains(r));
+        let (_, address) = held.ok_or(MISSING_DEPENDENCY)?;
         if needs_name && !below.iter().any(is_name) {
             return Err(MISSING_DEPENDENCY);
         }
-        Ok(Some(ServicePlacement { interface: address.1, lease, file: format!("{file}{named}") }))
+        Ok(Some(ServicePlacement {
+            interface: address.interface,
+            lease,
+            file: format!("{file}{named}"),
+        }))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use winstorm_sim::same_program;
 
     #[test]
     fn a_command_line_names_its_program() {
@@ -126,5 +127,13 @@ mod tests {
         assert_eq!(file_name("\"d:\\my app\\notes.exe\" /quiet"), "notes.exe");
         assert_eq!(file_name("notes"), "notes");
         assert!(same_program("Notes", "notes.EXE") && !same_program("notes", "note.exe"));
+    }
+
+    #[test]
+    fn names_of_the_same_program_have_the_same_topic() {
+        let names = ["notes", "Notes.EXE", "notes.exe.exe", "note.exe", ".exe", "", "é.Exe", "É"];
+        for (a, b) in names.iter().flat_map(|a| names.iter().map(move |b| (a, b))) {
+            assert_eq!(Topic::program(a) == Topic::program(b), same_program(a, b), "{a}, {b}");
+        }
     }
 }
