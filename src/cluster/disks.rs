@@ -30,7 +30,7 @@ const DISK_BITS: u32 = 16;
 #[derive(Debug, Default)]
 pub(super) struct DiskDriver {
     /// The disks that have been requested since the service started.
-    disks: SortedMap<DiskId, ManagedDisk>,
+    disks: ManagedDisks,
     /// The disks that this node waits before reserving, after it broke another node's reservation,
     /// each with the end of its wait. The wait lets a live owner restore its reservation.
     waits: SortedMap<DiskId, SimTime>,
@@ -40,6 +40,33 @@ pub(super) struct DiskDriver {
     commands: u32,
     /// The time at which this driver last sent a bus reset of its own.
     reset_sent: Option<SimTime>,
+}
+
+/// This node's state for each disk that it has one for, indexed by disk ID.
+#[derive(Debug, Default)]
+struct ManagedDisks(Vec<Option<ManagedDisk>>);
+
+impl ManagedDisks {
+    fn get(&self, disk: DiskId) -> Option<&ManagedDisk> {
+        self.0.get(usize::from(disk.0))?.as_ref()
+    }
+
+    #[inline]
+    fn get_mut(&mut self, disk: DiskId) -> Option<&mut ManagedDisk> {
+        self.0.get_mut(usize::from(disk.0))?.as_mut()
+    }
+
+    fn get_or_insert(&mut self, disk: DiskId) -> &mut ManagedDisk {
+        let index = usize::from(disk.0);
+        self.0.resize_with(self.0.len().max(index + 1), || None);
+        self.0[index].get_or_insert_default()
+    }
+
+    /// Returns the disks whose reservations this node believes that it holds.
+    fn held(&self) -> impl Iterator<Item = DiskId> {
+        let all = (0..self.0.len()).map(|index| DiskId(index as u16));
+        all.filter(|&disk| self.get(disk).is_some_and(|it| it.held))
+    }
 }
 
 /// This node's state for one disk.
@@ -88,12 +115,12 @@ struct SentCommand {
 impl DiskDriver {
     /// Returns `true` if this node holds the disk and has mounted it.
     pub(crate) fn is_mounted(&self, disk: DiskId) -> bool {
-        self.disks.get(&disk).is_some_and(|d| d.mounted)
+        self.disks.get(disk).is_some_and(|d| d.mounted)
     }
 
     /// Returns `true` if this node believes that it holds the disk's reservation.
     pub(crate) fn is_held(&self, disk: DiskId) -> bool {
-        self.disks.get(&disk).is_some_and(|d| d.held)
+        self.disks.get(disk).is_some_and(|d| d.held)
     }
 
     /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
@@ -105,7 +132,7 @@ impl DiskDriver {
         conditional: bool,
         cx: &mut Context<'_>,
     ) {
-        let it = self.disks.entry(disk).or_default();
+        let it = self.disks.get_or_insert(disk);
         it.goal = Goal::Take { skip_chkdsk: skip, conditional_mount: conditional };
         it.breaks = 0;
         self.advance(disk, cx);
@@ -125,7 +152,7 @@ impl DiskDriver {
     ///
     /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
     pub(crate) fn give(&mut self, disk: DiskId, orderly: bool, cx: &mut Context<'_>) {
-        let it = self.disks.entry(disk).or_default();
+        let it = self.disks.get_or_insert(disk);
         it.goal = Goal::Give { orderly };
         self.waits.remove(&disk);
         self.advance(disk, cx);
@@ -134,7 +161,7 @@ impl DiskDriver {
     /// Marks a disk as held and starts renewing its reservation. Called after quorum arbitration
     /// has reserved the disk; `sent` is the time at which that reserve command was sent.
     pub(crate) fn adopt(&mut self, disk: DiskId, sent: SimTime, cx: &mut Context<'_>) {
-        let it = self.disks.entry(disk).or_default();
+        let it = self.disks.get_or_insert(disk);
         if std::mem::take(&mut it.yielded) {
             cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
@@ -145,7 +172,7 @@ impl DiskDriver {
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
     pub(crate) fn yield_to_others(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        if let Some(it) = self.disks.get_mut(&disk)
+        if let Some(it) = self.disks.get_mut(disk)
             && !std::mem::replace(&mut it.yielded, true)
         {
             cx.observe(ClusterObservation::DiskHeld { disk, held: false });
@@ -155,7 +182,7 @@ impl DiskDriver {
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
     pub(crate) fn lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
+        let Some(it) = self.disks.get_mut(disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
         cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         match it.goal {
@@ -177,7 +204,7 @@ impl DiskDriver {
     pub(crate) fn scsi(&mut self, ticket: Ticket, result: ScsiResult, cx: &mut Context<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         // A completion can arrive after `halt` or `lost` has dropped its command.
-        let Some(it) = self.disks.get_mut(&disk) else { return };
+        let Some(it) = self.disks.get_mut(disk) else { return };
         if let Some(renewal) = it.renewing.take_if(|renewal| renewal.ticket == ticket) {
             self.renewal_ended(disk, renewal.sent, result, cx);
         } else if let Some(command) = it.busy.take_if(|command| command.ticket == ticket) {
@@ -189,8 +216,8 @@ impl DiskDriver {
     ///
     /// Unwritten data is lost, and the reservations remain until another node breaks them.
     pub(crate) fn halt(&mut self, cx: &mut Context<'_>) {
-        for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
-            cx.observe(ClusterObservation::DiskHeld { disk: *disk, held: false });
+        for disk in self.disks.held() {
+            cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
         *self = DiskDriver { commands: self.commands, ..DiskDriver::default() };
     }
@@ -229,20 +256,22 @@ impl DiskDriver {
         let now = cx.now.time;
         let profile = &cx.config.profile;
         let mut late = Vec::new();
-        for (disk, it) in &mut self.disks {
-            if !it.held || it.renewing.is_some() {
+        for index in 0..self.disks.0.len() {
+            let disk = DiskId(index as u16);
+            let Some(it) = self.disks.get_mut(disk).filter(|it| it.held && it.renewing.is_none())
+            else {
                 continue;
-            }
+            };
 
             // A node that stalled for longer than a challenger waits may have lost the disk, even
             // if it is free again.
             let slept = now.since(it.renewed) >= profile.challenge_wait;
             if profile.late_renewal_is_loss && slept && !it.yielded {
-                late.push(*disk);
+                late.push(disk);
                 continue;
             }
             let command = if it.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
-            it.renewing = Some(send(&mut self.commands, *disk, command, cx));
+            it.renewing = Some(send(&mut self.commands, disk, command, cx));
         }
         for disk in late {
             cx.log(ClusterEvent::ReservationLost { disk });
@@ -257,7 +286,7 @@ impl DiskDriver {
         result: ScsiResult,
         cx: &mut Context<'_>,
     ) {
-        let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
+        let Some(it) = self.disks.get_mut(disk).filter(|it| it.held) else { return };
         match result {
             ScsiResult::Done if it.yielded => {}
             ScsiResult::Done => it.renewed = it.renewed.max(sent),
@@ -414,11 +443,11 @@ impl DiskDriver {
     }
 
     fn disk_mut(&mut self, disk: DiskId) -> &mut ManagedDisk {
-        self.disks.get_mut(&disk).expect("a disk with a goal or a command has an entry")
+        self.disks.get_mut(disk).expect("a disk with a goal or a command has an entry")
     }
 
     fn stop_renewal_if_idle(&mut self) {
-        if self.disks.values().all(|it| !it.held) {
+        if self.disks.held().next().is_none() {
             self.renewal = None;
         }
     }

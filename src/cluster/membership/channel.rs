@@ -81,6 +81,9 @@ impl Channel {
     /// Returns the time of the next retransmission or acknowledgement.
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
+        if self.unacked.is_empty() {
+            return self.ack_due;
+        }
         let mut first = self.ack_due;
         for piece in &self.unacked {
             first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
@@ -98,7 +101,10 @@ impl Channel {
         self.fill(now);
         let (ack, selective_ack) = (self.received, self.selective_acks());
         let mut has_sent = false;
-        for piece in self.unacked.iter_mut().filter(|piece| !piece.acked && piece.due <= now) {
+        for piece in &mut self.unacked {
+            if piece.acked || piece.due > now {
+                continue;
+            }
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
@@ -209,6 +215,9 @@ impl Channel {
     }
 
     fn selective_acks(&self) -> u64 {
+        if self.early.is_empty() {
+            return 0;
+        }
         let bit = |sequence: &u64| 1u64 << (sequence - self.received - 2);
         self.early.keys().map(bit).fold(0, |sum, bit| sum | bit)
     }

@@ -466,9 +466,15 @@ impl Membership {
             let to = address(cx, to, network).filter(|_| self.works(network, cx))?;
             Some((network, to))
         };
-        let received = |network: &NetworkId| !self.last_received[interface(cx, to, *network)].lost;
-        let networks = || cx.config.internal_networks();
-        networks().filter(received).find_map(usable).or_else(|| networks().find_map(usable))
+        let mut fallback = None;
+        for network in cx.config.internal_networks() {
+            let Some(route) = usable(network) else { continue };
+            if !self.last_received[interface(cx, to, network)].lost {
+                return Some(route);
+            }
+            fallback.get_or_insert(route);
+        }
+        fallback
     }
 
     #[inline]

@@ -18,7 +18,7 @@ use super::steps::checkpointed_key;
 use super::{ClusterHost, ClusterProtocolEvent, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
@@ -29,7 +29,7 @@ use winstorm_scenario::{
     Condition, ConditionEvaluation, CountRange, HostRef, IntervalCondition, Keyword, PlanBuilder,
     View, amounts, hosts_by_name, keyword, table_keyword, values,
 };
-use winstorm_sim::{HostEventKind, HostId, HostState, World};
+use winstorm_sim::{HostEventKind, HostState, World};
 
 /// The maximum number of lost registry changes that are described individually in the result of a
 /// `lost_changes` condition. Further losses are only counted.
@@ -528,9 +528,13 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let there = move |group: GroupId, site: &ClusterSite, world: &World| {
         group_serves(group, site, world) && on.is_none_or(|node| site.owner(group) == Some(node))
     };
-    let (all, subject) = (groups.clone(), Subject::Online(groups.clone(), on));
-    let now =
-        move |site: &ClusterSite, world: &World| all.iter().all(|group| there(*group, site, world));
+    let subject = Subject::Online(groups.clone(), on);
+    let all = SortedSet::from_iter(groups.iter().copied());
+    let now = move |site: &ClusterSite, world: &World| {
+        // The group that is changing and the group that starts last are the likeliest to be offline.
+        let latest = site.changes.last().filter(|group| all.len() > 1 && all.contains(group));
+        latest.iter().chain(all.iter().rev()).all(|group| there(*group, site, world))
+    };
     Some(on_state(builder, cluster, subject, description, now, move |site, view| {
         let offender = groups.iter().find(|group| !there(**group, site, view.world));
         let group = *offender.or(groups.first())?;
@@ -560,16 +564,16 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
 
 /// Returns a group that more than one live node owns, together with those nodes.
 fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
-    let owns = |host: &HostId, group| {
-        let host = world.host(*host);
-        let node = host.cluster().filter(|node| node.is_awake());
-        host.state() == HostState::On && node.is_some_and(|node| node.owns(group))
-    };
-    let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId).map(|group| {
-        let owners = site.spec().hosts.iter().filter(|host| owns(host, group));
-        (group, owners.map(|host| HostRef(host.0)).collect::<Vec<_>>())
+    let live = site.spec().hosts.iter().filter_map(|&id| {
+        let host = world.host(id);
+        let node = host.cluster().filter(|node| node.is_awake() && host.state() == HostState::On);
+        Some((HostRef(id.0), node?))
     });
-    groups.find(|(_, owners)| owners.len() > 1)
+    let live: Vec<(HostRef, &ClusterHost)> = live.collect();
+    let owners = |group| live.iter().filter(move |(_, node)| node.owns(group)).map(|it| it.0);
+    let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId);
+    let group = groups.find(|&group| owners(group).nth(1).is_some())?;
+    Some((group, owners(group).collect()))
 }
 
 /// Returns the nodes that are running, are not hung, and consider themselves members.

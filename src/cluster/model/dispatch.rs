@@ -153,6 +153,7 @@ impl ClusterHost {
     }
 
     /// Handles a scheduled item that has come due.
+    #[inline]
     pub(super) fn on_due(&mut self, what: ScheduledWork, cx: &mut HostContext<'_>) {
         match what {
             ScheduledWork::Answer(answer) => self.answers.push_back(answer),

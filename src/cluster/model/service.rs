@@ -88,9 +88,8 @@ pub struct ClusterHost {
 
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
-    /// Scheduled work, keyed by time and insertion order.
-    due: SortedMap<(SimTime, u32), ScheduledWork>,
-    next_due_id: u32,
+    /// Scheduled work, ordered by time and then by insertion.
+    due: VecDeque<(SimTime, ScheduledWork)>,
     pub(super) watches: SortedMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
     /// The resources whose code is running, under each of their topics.
@@ -135,8 +134,7 @@ impl ClusterHost {
             stop_by: None,
 
             answers: VecDeque::new(),
-            due: SortedMap::new(),
-            next_due_id: 0,
+            due: VecDeque::new(),
             watches: SortedMap::new(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             running: SortedSet::new(),
@@ -233,9 +231,13 @@ impl ClusterHost {
     }
 
     /// Schedules work for time `at`. The work is dropped if the service ends first.
+    #[inline]
     pub(super) fn later(&mut self, at: SimTime, what: ScheduledWork) {
-        self.due.insert((at, self.next_due_id), what);
-        self.next_due_id = self.next_due_id.wrapping_add(1);
+        if self.due.back().is_none_or(|(last, _)| *last <= at) {
+            self.due.push_back((at, what));
+        } else {
+            self.due.insert(self.due.partition_point(|(other, _)| *other <= at), (at, what));
+        }
     }
 
     /// Fails or repairs this node's adapter on `network`.
@@ -436,16 +438,14 @@ impl Service for ClusterHost {
 
     fn next_deadline(&self) -> Option<SimTime> {
         let machine = self.machine.as_ref().and_then(|machine| machine.next_deadline());
-        let due = self.due.first_key_value().map(|((at, _), _)| *at);
+        let due = self.due.front().map(|(at, _)| *at);
         earliest(&[machine, due, self.start_at, self.stop_by])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
-        while is_due(self.due.first_key_value().map(|((at, _), _)| *at))
-            && let Some((_, what)) = self.due.pop_first()
-        {
+        while let Some((_, what)) = self.due.pop_front_if(|(at, _)| *at <= now.time) {
             self.on_due(what, cx);
             self.drain(cx);
         }

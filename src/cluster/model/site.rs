@@ -80,6 +80,11 @@ impl GroupChanges {
         self.count
     }
 
+    /// Returns the group that changed most recently.
+    pub(super) fn last(&self) -> Option<GroupId> {
+        self.groups.last_key_value().map(|(_, &group)| group)
+    }
+
     /// Returns the groups that have changed since there were `count` changes, in ID order.
     pub(super) fn since(&self, count: u64) -> SortedSet<GroupId> {
         self.groups.range(count..).map(|(_, &group)| group).collect()
@@ -148,5 +153,6 @@ mod tests {
         let since = |count| Vec::from_iter(changes.since(count).iter().map(|group| group.0));
         assert_eq!((since(0), since(3), since(6)), (vec![1, 2, 5, 7], vec![1, 5], vec![]));
         assert_eq!((changes.count(), changes.groups.len()), (6, 4));
+        assert_eq!(changes.last(), Some(GroupId(1)));
     }
 }

@@ -32,10 +32,12 @@ pub(super) fn own_path(path: &str) -> String {
 
 /// SCSI commands.
 impl ClusterHost {
+    #[inline]
     fn signature(&self, disk: DiskId) -> Signature {
         self.spec.signature(disk).unwrap_or(Signature(0))
     }
 
+    #[inline]
     pub(super) fn scsi(
         &mut self,
         ticket: Ticket,
@@ -263,6 +265,7 @@ fn on_shared_disk(
     }
 }
 
+#[inline]
 fn scsi_result(result: Result<(), ScsiError>) -> ScsiResult {
     match result {
         Ok(()) => ScsiResult::Done,

@@ -197,6 +197,7 @@ impl Machine for ClusterNode {
     type Input<'a> = ClusterInput<'a>;
     type Output = ClusterOutput;
 
+    #[inline]
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
         if matches!(input, ClusterInput::Start { .. }) && !self.is_running() {
             self.started = now.time;

@@ -135,6 +135,7 @@ macro_rules! layout {
                 }
             }
 
+            #[inline]
             fn encode_fields(&self, _out: &mut Vec<u8>) {
                 match self {
                     $(Self::$kind $(($only))? $({ $($field),* })? => {
@@ -229,13 +230,25 @@ pub(crate) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     list.iter().for_each(|entry| entry.encode(out));
 }
 
+fn read_list<'a, T: Wire<'a>>(
+    count: usize,
+    reader: &mut ClusterReader<'a>,
+) -> DecodeResult<Vec<T>> {
+    // A corrupt count must not reserve more entries than the input has bytes.
+    let mut list = Vec::with_capacity(count.min(reader.remaining()));
+    for _ in 0..count {
+        list.push(T::read(reader)?);
+    }
+    Ok(list)
+}
+
 impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
     fn encode(&self, out: &mut Vec<u8>) {
         encode_list(self, out);
     }
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         match reader.u32()? {
-            count @ ..=COUNT_MAX => (0..count).map(|_| T::read(reader)).collect(),
+            count @ ..=COUNT_MAX => read_list(count as usize, reader),
             count => Err(ClusterWireError::TooMany(count)),
         }
     }
@@ -250,7 +263,7 @@ impl ShortList {
         list.iter().for_each(|entry| entry.encode(out));
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
-        (0..reader.u8()?).map(|_| T::read(reader)).collect()
+        read_list(usize::from(reader.u8()?), reader)
     }
 }
 

@@ -20,8 +20,12 @@ use winstorm_scenario::{
 /// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
 
-/// A function that lists a cluster's objects of one kind, each with the names that refer to it.
-type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
+/// A function that returns the name of a cluster's object of one kind, given the object's index.
+/// Returns `None` after the last object.
+type NameOf = fn(&ClusterPlan, usize) -> Option<&str>;
+
+/// A function that tests whether a text is a second name of the object with the given index.
+type IsAlias = fn(&ClusterPlan, usize, &str) -> bool;
 
 /// The result of looking up a named object, such as a group or a disk: the object with the cluster
 /// that contains it, or `None` if the lookup failed and an error has been reported.
@@ -49,30 +53,33 @@ pub(crate) fn cluster_named(
     None
 }
 
-/// Resolves a name to exactly one object of a kind, searching all clusters.
-fn resolve_object<T>(
+/// Resolves a name to the index of exactly one object of a kind, searching all clusters.
+fn resolve_object(
     builder: &mut PlanBuilder<'_>,
     what: &str,
     node: &Item,
-    list: Listing<T>,
-) -> InCluster<T> {
+    name_of: NameOf,
+    is_alias: IsAlias,
+) -> InCluster<usize> {
     let (text, span) = (node.text()?.trim(), node.span);
     let mut found = Vec::new();
     let mut known = Vec::new();
     for (place, cluster) in builder.plan.clusters().iter().enumerate() {
         let inside = text.strip_prefix(cluster.name.as_str());
         let inside = inside.and_then(|rest| rest.strip_prefix('/'));
-        for (id, names) in list(cluster) {
-            if names.iter().any(|n| n == text || Some(n.as_str()) == inside) {
-                found.push((ClusterRef(place as u32), id));
+        for index in 0.. {
+            let Some(name) = name_of(cluster, index) else { break };
+            let refers = |text: &str| name == text || is_alias(cluster, index, text);
+            if refers(text) || inside.is_some_and(refers) {
+                found.push((ClusterRef(place as u32), index));
             }
-            known.extend(names.into_iter().next());
+            known.push(name);
         }
     }
     if found.len() == 1 {
         return found.pop();
     }
-    let near = nearest(text, known.iter().map(String::as_str));
+    let near = nearest(text, known.iter().copied());
     let diagnostic = match found.is_empty() {
         true => Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near),
         false => Diagnostic::new(
@@ -87,43 +94,41 @@ fn resolve_object<T>(
         true => diagnostic.based_on(Basis::Scenario),
         false => diagnostic,
     };
-    let shown = listed(near, known.iter().map(String::as_str), LISTED);
+    let shown = listed(near, known.iter().copied(), LISTED);
     let none = format!("no cluster in the scenario has a {what}");
     builder.out.add(diagnostic.note(format!("{what}s: {shown}")).if_none(&none));
     None
 }
 
 pub(crate) fn group_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<GroupId> {
-    resolve_object(builder, "group", node, |cluster| {
-        let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
-        groups.map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()])).collect()
-    })
+    let name_of: NameOf = |cluster, index| Some(group_key(&cluster.config.groups.get(index)?.name));
+    let is_alias: IsAlias = |cluster, index, text| cluster.config.groups[index].name == text;
+    let (cluster, index) = resolve_object(builder, "group", node, name_of, is_alias)?;
+    Some((cluster, GroupId(index as u16)))
 }
 
 pub(crate) fn resource_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<ResourceId> {
-    resolve_object(builder, "resource", node, |cluster| {
-        let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
-        let names = resources.map(|(id, r)| {
-            let group = &cluster.config.groups[usize::from(r.group.0)].name;
-            let key = r.name.rsplit('/').next().unwrap_or_default();
-            (id, vec![r.name.clone(), format!("{}/{key}", group_key(group))])
-        });
-        names.collect()
-    })
+    let name_of: NameOf = |cluster, index| Some(&cluster.config.resources.get(index)?.name);
+    let is_alias: IsAlias = |cluster, index, text| {
+        let resource = &cluster.config.resources[index];
+        let group = group_key(&cluster.config.groups[usize::from(resource.group.0)].name);
+        let key = text.strip_prefix(group).and_then(|rest| rest.strip_prefix('/'));
+        key.is_some() && key == resource.name.rsplit('/').next()
+    };
+    let (cluster, index) = resolve_object(builder, "resource", node, name_of, is_alias)?;
+    Some((cluster, ResourceId(index as u16)))
 }
 
 pub(crate) fn disk_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<DiskId> {
-    resolve_object(builder, "disk", node, |cluster| {
-        let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
-        disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
-    })
+    let name_of: NameOf = |cluster, index| Some(&cluster.config.disks.get(index)?.name);
+    let (cluster, index) = resolve_object(builder, "disk", node, name_of, |_, _, _| false)?;
+    Some((cluster, DiskId(index as u16)))
 }
 
 pub(crate) fn network_named(builder: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NetworkId> {
-    resolve_object(builder, "network", node, |cluster| {
-        let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
-        networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
-    })
+    let name_of: NameOf = |cluster, index| Some(&cluster.config.networks.get(index)?.name);
+    let (cluster, index) = resolve_object(builder, "network", node, name_of, |_, _, _| false)?;
+    Some((cluster, NetworkId(index as u8)))
 }
 
 /// Looks up each name in `list` with the function `one`, and checks that all the objects belong to

@@ -149,8 +149,10 @@ impl Invariants {
         if !self.reused.is_empty() {
             self.check_reused_sequences(cx);
         }
-        self.violations.append(&mut cx.found);
-        self.violations.truncate(VIOLATIONS_MAX);
+        if !cx.found.is_empty() {
+            self.violations.append(&mut cx.found);
+            self.violations.truncate(VIOLATIONS_MAX);
+        }
     }
 
     /// Returns `"Q289863"` if an arbitration has taken place and this Windows version arbitrates

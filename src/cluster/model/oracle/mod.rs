@@ -126,8 +126,10 @@ impl Oracle for ClusterOracle {
         observed.invariants.on_event(now.at, event.kind, node, now.plan, &now);
         observed.on_event(event.kind, node, &now);
         observed.keys.on_event(node, event.kind, &now);
-        for text in observed.notes.drain(..).chain(observed.keys.notes.drain(..)) {
-            out.note(host, text);
+        for notes in [&mut observed.notes, &mut observed.keys.notes] {
+            if !notes.is_empty() {
+                notes.drain(..).for_each(|text| out.note(host, text));
+            }
         }
         observed.emit_findings(host, out);
     }
@@ -327,8 +329,11 @@ impl ObservedCluster {
     }
 
     fn emit_findings(&mut self, host: HostRef, out: &mut dyn OracleSink) {
-        for found in self.pending_findings.drain(..).chain(self.keys.pending_findings.drain(..)) {
-            out.emit(host, HostEventKind::from_protocol_event(&found));
+        for findings in [&mut self.pending_findings, &mut self.keys.pending_findings] {
+            for found in findings.iter() {
+                out.emit(host, HostEventKind::from_protocol_event(found));
+            }
+            findings.clear();
         }
     }
 
