@@ -42,7 +42,7 @@ pub(super) struct DiskDriver {
     reset_sent: Option<SimTime>,
 }
 
-/// This node's state for each disk that it has one for, indexed by disk ID.
+/// This node's state for the disks, indexed by disk ID.
 #[derive(Debug, Default)]
 struct ManagedDisks(Vec<Option<ManagedDisk>>);
 

@@ -1,6 +1,6 @@
 //! The state of a group: the part that every member shares, and the part that only its owner uses.
 
-use super::dependencies::GroupProgress;
+use super::progress::GroupProgress;
 use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;

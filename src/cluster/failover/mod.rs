@@ -19,11 +19,11 @@
 //! ([`ResourceEvent::Health`]), and all deadlines are kept in one ordered table ([`timers`]).
 
 mod controls;
-mod dependencies;
 mod failing;
 mod group;
 mod moving;
 mod owners;
+mod progress;
 mod resource;
 mod running;
 mod stopping;

@@ -1,6 +1,6 @@
 //! The state of a resource on the node that owns its group.
 
-use super::dependencies::Progress;
+use super::progress::Progress;
 use crate::{
     DiskId, GroupConfig, NodeSet, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };

@@ -531,7 +531,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let subject = Subject::Online(groups.clone(), on);
     let all = SortedSet::from_iter(groups.iter().copied());
     let now = move |site: &ClusterSite, world: &World| {
-        // The group that is changing and the group that starts last are the likeliest to be offline.
+        // The group that last changed and the one that starts last are most likely offline.
         let latest = site.changes.last().filter(|group| all.len() > 1 && all.contains(group));
         latest.iter().chain(all.iter().rev()).all(|group| there(*group, site, world))
     };

@@ -1,62 +1,15 @@
-//! The dependency graph of the resources, and the counts that are derived from it.
-//!
-//! A group can have thousands of resources, so an event on one of them must not cost a pass over
-//! the others. Every change of a resource's phase or hold goes through this module, which records
-//! the resources that the change may concern. Only those are examined when the group is next
-//! reconciled.
+//! Builds the dependency graph of the resources, and propagates changes of phase through it.
 
-use super::Failover;
-use super::group::{Activity, Group};
-use super::resource::{Hold, Phase};
+use super::{GroupProgress, Progress};
+use crate::failover::Failover;
+use crate::failover::group::{Activity, Group};
+use crate::failover::resource::{Hold, Phase};
 use crate::{GroupId, NodeSet, ResourceId};
 use winstorm_base::SortedSet;
 
-/// A resource's place in the dependency graph, and the state that this module keeps consistent
-/// with that of its neighbors.
-#[derive(Debug, Default)]
-pub(super) struct Progress {
-    phase: Phase,
-    hold: Hold,
-    /// The index in [`Group::resources`], or `None` if the resource was left out of that order.
-    rank: Option<usize>,
-    /// Whether the resource may run, as of the last call of [`Failover::take_changed`].
-    is_runnable: bool,
-    /// Whether the resource was runnable and online at that call, so that its dependents may run.
-    is_available: bool,
-    /// The number of dependencies that are not available.
-    unavailable_needs: usize,
-    /// The number of dependents that are not idle.
-    busy_dependents: usize,
-}
-
-impl Progress {
-    pub(super) fn phase(&self) -> Phase {
-        self.phase
-    }
-
-    /// Returns `true` if the resource is meant to be online and is not held back after a failure,
-    /// and all its dependencies are both runnable and online.
-    pub(super) fn is_runnable(&self) -> bool {
-        self.is_runnable
-    }
-
-    pub(super) fn are_dependents_idle(&self) -> bool {
-        self.busy_dependents == 0
-    }
-}
-
-/// The summary of the [`Progress`] of the resources in [`Group::resources`].
-#[derive(Debug, Default)]
-pub(super) struct GroupProgress {
-    /// The number of resources that are not idle.
-    busy: usize,
-    /// The ranks of the resources that may have to be started or stopped.
-    changed: SortedSet<usize>,
-}
-
 impl Failover {
     /// Removes all dependencies, so that resources can be dropped and replaced.
-    pub(super) fn clear_dependencies(&mut self) {
+    pub(in crate::failover) fn clear_dependencies(&mut self) {
         for resource in self.resources.values_mut() {
             let Progress { phase, hold, .. } = resource.progress;
             resource.progress = Progress { phase, hold, ..Progress::default() };
@@ -77,7 +30,7 @@ impl Failover {
     ///
     /// A resource that is part of a cycle or depends on a missing resource is left out of the order
     /// and never starts.
-    pub(super) fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
+    pub(in crate::failover) fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
         let quorum_group = quorum.and_then(|id| self.resource_config(id)).map(|it| it.group);
         let ids: Vec<ResourceId> = self.resources.keys().copied().collect();
         for &id in &ids {
@@ -142,7 +95,7 @@ impl Failover {
         }
     }
 
-    pub(super) fn set_phase(&mut self, id: ResourceId, phase: Phase) {
+    pub(in crate::failover) fn set_phase(&mut self, id: ResourceId, phase: Phase) {
         let resource = self.resource_mut(id);
         let was_busy = std::mem::replace(&mut resource.progress.phase, phase) != Phase::Idle;
         let is_busy = phase != Phase::Idle;
@@ -165,7 +118,7 @@ impl Failover {
         self.mark_changed(id);
     }
 
-    pub(super) fn set_hold(&mut self, id: ResourceId, hold: Hold) {
+    pub(in crate::failover) fn set_hold(&mut self, id: ResourceId, hold: Hold) {
         self.resource_mut(id).progress.hold = hold;
         self.mark_changed(id);
     }
@@ -174,7 +127,11 @@ impl Failover {
     /// that may have to be started or stopped since the previous call.
     ///
     /// Set `is_all` if something has changed that concerns every resource of the group.
-    pub(super) fn take_changed(&mut self, id: GroupId, is_all: bool) -> Vec<ResourceId> {
+    pub(in crate::failover) fn take_changed(
+        &mut self,
+        id: GroupId,
+        is_all: bool,
+    ) -> Vec<ResourceId> {
         let group = self.groups.get_mut(&id).expect("the group exists");
         if is_all {
             group.progress.changed.extend(0..group.resources.len());
@@ -203,7 +160,7 @@ impl Failover {
 
     /// Returns `true` if none of the group's resources is running on this node, other than a
     /// [retained quorum resource](Failover::is_retained_quorum).
-    pub(super) fn is_idle(&self, group: &Group) -> bool {
+    pub(in crate::failover) fn is_idle(&self, group: &Group) -> bool {
         let is_retaining = group.holds_quorum
             && group.activity == Activity::Closing
             && self.resources[&group.resources[0]].phase() != Phase::Idle;
@@ -220,7 +177,7 @@ impl Failover {
     /// Asserts that the counts of a group that has just been passed to [`Failover::take_changed`]
     /// agree with a computation from scratch.
     #[cfg(test)]
-    pub(super) fn assert_counts(&self, id: GroupId) {
+    pub(in crate::failover) fn assert_counts(&self, id: GroupId) {
         let group = &self.groups[&id];
         let is_busy = |id: &&ResourceId| self.resources[*id].phase() != Phase::Idle;
         assert_eq!(self.monitored, self.resources.keys().filter(is_busy).count());
