@@ -10,7 +10,7 @@
 use crate::ClusterProfile;
 use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, earliest};
 
 /// The maximum number of segments in flight, which is the range that one selective acknowledgement
 /// covers.
@@ -79,9 +79,16 @@ impl Channel {
     }
 
     /// Returns the time of the next retransmission or acknowledgement.
+    #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
-        let unacked = self.unacked.iter().filter(|piece| !piece.acked).map(|piece| piece.due);
-        unacked.chain(self.ack_due).min()
+        if self.unacked.is_empty() {
+            return self.ack_due;
+        }
+        let mut first = self.ack_due;
+        for piece in &self.unacked {
+            first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
+        }
+        first
     }
 
     /// Passes each segment or acknowledgement that is due to `send`.
@@ -94,7 +101,10 @@ impl Channel {
         self.fill(now);
         let (ack, selective_ack) = (self.received, self.selective_acks());
         let mut has_sent = false;
-        for piece in self.unacked.iter_mut().filter(|piece| !piece.acked && piece.due <= now) {
+        for piece in &mut self.unacked {
+            if piece.acked || piece.due > now {
+                continue;
+            }
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
@@ -182,8 +192,11 @@ impl Channel {
         while self.sent + 1 < first + WINDOW {
             let Some(message) = self.queue.front_mut() else { return };
             let end = message.body.len().min(message.offset + FRAGMENT_MAX);
-            let bytes = message.body[message.offset..end].to_vec();
             let (kind, last) = (message.kind, end == message.body.len());
+            let bytes = match message.offset {
+                0 if last => std::mem::take(&mut message.body),
+                offset => message.body[offset..end].to_vec(),
+            };
             message.offset = end;
             if last {
                 self.queue.pop_front();
@@ -202,6 +215,9 @@ impl Channel {
     }
 
     fn selective_acks(&self) -> u64 {
+        if self.early.is_empty() {
+            return 0;
+        }
         let bit = |sequence: &u64| 1u64 << (sequence - self.received - 2);
         self.early.keys().map(bit).fold(0, |sum, bit| sum | bit)
     }

@@ -79,7 +79,8 @@ pub trait Wire<'a>: Sized {
 
     /// Returns the encoded value in a new vector.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        // Most messages fit, so that the vector does not have to grow.
+        let mut out = Vec::with_capacity(128);
         self.encode(&mut out);
         out
     }
@@ -90,6 +91,7 @@ pub trait Wire<'a>: Sized {
     ///
     /// Returns a [`ClusterWireError`] if the input is truncated, invalid or followed by extra
     /// bytes.
+    #[inline]
     fn decode(bytes: &'a [u8]) -> DecodeResult<Self> {
         let mut reader = ClusterReader::new(bytes);
         let value = Self::read(&mut reader)?;
@@ -125,6 +127,7 @@ macro_rules! layout {
             pub const CODES: &'static [u8] = &[$($code),*];
 
             /// Returns the code that identifies this variant on the wire.
+            #[inline]
             pub fn code(&self) -> u8 {
                 match self {
                     $(Self::$kind { .. } => $code,)*
@@ -132,6 +135,7 @@ macro_rules! layout {
                 }
             }
 
+            #[inline]
             fn encode_fields(&self, _out: &mut Vec<u8>) {
                 match self {
                     $(Self::$kind $(($only))? $({ $($field),* })? => {
@@ -142,6 +146,7 @@ macro_rules! layout {
                 }
             }
 
+            #[inline]
             fn read_fields(code: u8, _reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
                 match code {
                     $($code => Ok(Self::$kind
@@ -225,13 +230,25 @@ pub(crate) fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     list.iter().for_each(|entry| entry.encode(out));
 }
 
+fn read_list<'a, T: Wire<'a>>(
+    count: usize,
+    reader: &mut ClusterReader<'a>,
+) -> DecodeResult<Vec<T>> {
+    // A corrupt count must not reserve more entries than the input has bytes.
+    let mut list = Vec::with_capacity(count.min(reader.remaining()));
+    for _ in 0..count {
+        list.push(T::read(reader)?);
+    }
+    Ok(list)
+}
+
 impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
     fn encode(&self, out: &mut Vec<u8>) {
         encode_list(self, out);
     }
     fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         match reader.u32()? {
-            count @ ..=COUNT_MAX => (0..count).map(|_| T::read(reader)).collect(),
+            count @ ..=COUNT_MAX => read_list(count as usize, reader),
             count => Err(ClusterWireError::TooMany(count)),
         }
     }
@@ -246,7 +263,7 @@ impl ShortList {
         list.iter().for_each(|entry| entry.encode(out));
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
-        (0..reader.u8()?).map(|_| T::read(reader)).collect()
+        read_list(usize::from(reader.u8()?), reader)
     }
 }
 
@@ -269,7 +286,11 @@ pub(super) struct Enclosed;
 
 impl Enclosed {
     pub(super) fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
-        Counted::encode(&value.to_bytes(), out);
+        let start = out.len() + size_of::<u32>();
+        out.resize(start, 0);
+        value.encode(out);
+        let length = (out.len() - start) as u32;
+        out[start - size_of::<u32>()..start].copy_from_slice(&length.to_le_bytes());
     }
     pub(super) fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         T::decode(Counted::read(reader)?)

@@ -83,6 +83,8 @@ pub struct ObservedCluster {
     /// The nodes that have stopped or been paused, and have not resumed or rejoined since.
     stopped: SortedSet<NodeId>,
     groups: Vec<ObservedGroup>,
+    /// The number of changes to groups that `groups` was last brought up to date with.
+    changes_seen: u64,
     keys: KeyTracker,
     /// Timeline lines that have not been emitted yet.
     notes: Vec<String>,
@@ -124,8 +126,10 @@ impl Oracle for ClusterOracle {
         observed.invariants.on_event(now.at, event.kind, node, now.plan, &now);
         observed.on_event(event.kind, node, &now);
         observed.keys.on_event(node, event.kind, &now);
-        for text in observed.notes.drain(..).chain(observed.keys.notes.drain(..)) {
-            out.note(host, text);
+        for notes in [&mut observed.notes, &mut observed.keys.notes] {
+            if !notes.is_empty() {
+                notes.drain(..).for_each(|text| out.note(host, text));
+            }
         }
         observed.emit_findings(host, out);
     }
@@ -313,16 +317,23 @@ impl ObservedCluster {
                 self.stopped.insert(node);
                 self.update_groups(event, node, now);
             }
-            _ if is_silent_change(&event) || is_service_exit(&event) => {
-                self.update_groups(event, node, now)
+            _ if is_silent_change(&event) => self.update_groups(event, node, now),
+            _ if is_service_exit(&event) => {
+                let seen = std::mem::replace(&mut self.changes_seen, now.site.changes.count());
+                for group in now.site.changes.since(seen) {
+                    self.update_group(event, node, group, now);
+                }
             }
             _ => {}
         }
     }
 
     fn emit_findings(&mut self, host: HostRef, out: &mut dyn OracleSink) {
-        for found in self.pending_findings.drain(..).chain(self.keys.pending_findings.drain(..)) {
-            out.emit(host, HostEventKind::from_protocol_event(&found));
+        for findings in [&mut self.pending_findings, &mut self.keys.pending_findings] {
+            for found in findings.iter() {
+                out.emit(host, HostEventKind::from_protocol_event(found));
+            }
+            findings.clear();
         }
     }
 
