@@ -18,6 +18,7 @@
 //! ```
 
 mod bytes;
+pub mod columnar;
 mod csv;
 mod digest;
 mod enum_names;
@@ -30,6 +31,7 @@ mod large_pages;
 mod machine;
 mod order;
 pub mod parse;
+pub mod pixels;
 mod prefetch;
 mod prefix;
 mod profile;
@@ -51,7 +53,7 @@ pub use fork::{Fork, ForkGuard};
 pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
-pub use order::{sort_by_key, sorted_by_key, unique_in_order};
+pub use order::{sort_by_key, sort_floats, sorted_by_key, unique_in_order};
 pub use prefetch::{prefetch, prefetch_at};
 pub use prefix::Prefix;
 pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};

@@ -37,9 +37,9 @@ pub(super) fn mark_assumed_metrics(
     assumptions: &[Assumption],
     plan: &Plan,
 ) {
-    for Assumption { reason, metrics: patterns, .. } in assumptions {
-        for Metric { name, .. } in metrics {
-            let definition = plan.plugins().catalogue().find(name).map(|it| it.name);
+    for Metric { name, .. } in metrics.iter().filter(|_| !assumptions.is_empty()) {
+        let definition = plan.plugins().catalogue().find(name).map(|it| it.name);
+        for Assumption { reason, metrics: patterns, .. } in assumptions {
             if patterns.iter().any(|it| name.starts_with(it) || definition == Some(it.as_str())) {
                 let caveat = caveats.entry(name.clone()).or_default();
                 caveat.extend([if caveat.is_empty() { "" } else { ", " }, reason]);

@@ -58,6 +58,9 @@ pub struct RunOptions<'a> {
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
     /// An investigation that observes the run and receives the findings.
     pub investigation: Option<&'a mut Investigation>,
+    /// Whether to leave the metrics, verdicts and timeline out of the result, because the run is
+    /// repeated only for an investigation.
+    pub skips_evaluation: bool,
 }
 
 /// The complete state of a run, to which the kernel dispatches events.
@@ -240,6 +243,10 @@ fn run_observed<O: Observer>(
         *wanted = drawn;
     }
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
+    let evaluated = match options.skips_evaluation {
+        true => RunResult::default(),
+        false => evaluate(plan, at, &world, driver, observers),
+    };
     let mut result = RunResult {
         scenario: name.to_string(),
         seed,
@@ -249,7 +256,7 @@ fn run_observed<O: Observer>(
         missing: end.since(at),
         ends_early: at < planned,
         host_digests: actor_names.into_iter().zip(digests).collect(),
-        ..evaluate(plan, at, &world, driver, observers)
+        ..evaluated
     };
     result.decode_names(plan.code_page);
     Ok((result, world))

@@ -28,7 +28,7 @@ pub(super) struct RunMetrics {
     losses: Losses,
     impact: Option<ImpactCollector>,
     pub(super) damage: Damages,
-    /// The indices of the fault occurrences that may have disturbed replication.
+    /// The indices of the fault occurrences that may have disturbed replication, in ascending order.
     disturbing: Vec<usize>,
     /// The faults in `disturbing` that hit a server or the path between two servers.
     obstructing: Vec<usize>,
@@ -249,7 +249,7 @@ impl RunMetrics {
             mark_lookup_metrics(metric_caveats, &out[first..], &self.plan);
             let fault = &self.plan.faults[occurrence.fault.index()];
             let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
-            if self.disturbing.contains(&index) {
+            if self.disturbing.binary_search(&index).is_ok() {
                 let period = (occurrence.from, occurrence.until.filter(|&until| until <= end));
                 for metric in collectors.iter().filter_map(|it| it.after_fault(of[0], period, end))
                 {

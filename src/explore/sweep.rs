@@ -11,7 +11,7 @@ use std::fmt::Write;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use winstorm_base::{Digest, SortedMap, SortedSet};
+use winstorm_base::{Digest, SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
@@ -183,11 +183,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
-        for name in distinct(titles.iter().map(String::as_str)) {
-            if !expectations.contains(&name) {
-                expectations.push(name);
-            }
-        }
+        expectations.extend(distinct(titles.iter().map(String::as_str)));
         expected_metrics.extend(combined.expects.iter().filter_map(|it| it.metric_name()));
         let plugins = combined.plugins().iter();
         let all = plugins.filter_map(|plugin| plugin.instrumentation.builtin_invariants);
@@ -206,6 +202,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
             faults: CommonFaults::Unknown,
         });
     }
+    let mut expectations = unique_in_order(expectations.into_iter());
     expectations.extend(rules.into_iter().map(String::from));
     let axes = plan.plan.vary.iter().map(|axis| axis.name.clone()).collect();
     let (catalogue, title) = (plan.plan.plugins().catalogue().clone(), plan.plan.title.clone());

@@ -5,10 +5,12 @@
 //! coordinates, and the PNG is downsampled, which smooths its edges. The font is bundled, so no
 //! system font library is needed. SVG text remains text, in the viewer's sans-serif font.
 
+use super::glyphs::Glyphs;
 use plotters::prelude::*;
 use plotters::style::register_font;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use std::sync::Once;
+use winstorm_base::pixels::halve;
 
 /// The supersampling factor: drawn pixels per image pixel, in each direction.
 const SUPERSAMPLING: u32 = 2;
@@ -71,41 +73,65 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
     )
 }
 
-/// Renders `shapes` as a PNG file.
-pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
-    let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
-    let mut pixels = vec![0xFF; fine.0 as usize * fine.1 as usize * 3];
-    draw(BitMapBackend::with_buffer(&mut pixels, fine), shapes, false);
-    let small = downsample(&pixels, width as usize, height as usize);
-    let mut bytes = Vec::new();
-    let mut encoder = png::Encoder::new(&mut bytes, width, height);
-    encoder.set_color(png::ColorType::Rgb);
-    encoder.set_depth(png::BitDepth::Eight);
-    encoder.set_compression(png::Compression::Fast);
-    let mut writer = encoder.write_header().expect("writing into memory cannot fail");
-    writer.write_image_data(&small).expect("as many bytes as the header says");
-    writer.finish().expect("writing into memory cannot fail");
-    bytes
+/// Renders PNG files. The glyphs and the buffers, which have several megabytes, are reused.
+#[derive(Default)]
+pub(super) struct PngRenderer {
+    glyphs: Glyphs,
+    supersampled: Vec<u8>,
+    image: Vec<u8>,
 }
 
-/// Downsamples an RGB image by averaging blocks of `SUPERSAMPLING` by `SUPERSAMPLING` pixels.
-fn downsample(fine: &[u8], width: usize, height: usize) -> Vec<u8> {
-    const { assert!(SUPERSAMPLING == 2) };
-    let row = width * 2 * 3;
-    let mut out = vec![0xFF; width * height * 3];
-    let white = vec![0xFF; row * 2];
-    for (means, rows) in out.chunks_exact_mut(width * 3).zip(fine.chunks_exact(row * 2)) {
-        if rows == white {
-            continue;
-        }
-        let (above, below) = rows.split_at(row);
-        let blocks = above.as_chunks::<6>().0.iter().zip(below.as_chunks::<6>().0);
-        for (mean, (a, b)) in means.as_chunks_mut::<3>().0.iter_mut().zip(blocks) {
-            let sum = |at: usize| a[at] as u32 + a[at + 3] as u32 + b[at] as u32 + b[at + 3] as u32;
-            *mean = [(sum(0) / 4) as u8, (sum(1) / 4) as u8, (sum(2) / 4) as u8];
+impl PngRenderer {
+    /// Renders `shapes` as a PNG file. The first shape must be an opaque background.
+    pub(super) fn render(&mut self, shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
+        const { assert!(SUPERSAMPLING == 2) };
+        let size = (width * SUPERSAMPLING, height * SUPERSAMPLING);
+        let is_covered = matches!(shapes, [Shape::Rect { from, to, alpha: 1.0, .. }, ..]
+            if [fine(*from), fine(*to)] == [(0, 0), (size.0 as i32, size.1 as i32)]);
+        assert!(is_covered, "the background hides the previous image");
+        self.supersampled.resize(size.0 as usize * size.1 as usize * 3, 0xFF);
+        self.paint(shapes, size);
+        halve(&self.supersampled, size.0 as usize, &mut self.image);
+        let mut bytes = Vec::new();
+        let mut encoder = png::Encoder::new(&mut bytes, width, height);
+        encoder.set_color(png::ColorType::Rgb);
+        encoder.set_depth(png::BitDepth::Eight);
+        encoder.set_compression(png::Compression::Fast);
+        let mut writer = encoder.write_header().expect("writing into memory cannot fail");
+        writer.write_image_data(&self.image).expect("as many bytes as the header says");
+        writer.finish().expect("writing into memory cannot fail");
+        bytes
+    }
+
+    /// Draws `shapes` into the supersampled image, which has `(width, height)` pixels.
+    fn paint(&mut self, shapes: &[Shape], (width, height): (u32, u32)) {
+        register();
+        let pixels = &mut self.supersampled[..];
+        let is_text = |shape: &Shape| matches!(shape, Shape::Text { .. });
+        for batch in shapes.chunk_by(|a, b| !is_text(a) && !is_text(b)) {
+            let [Shape::Text { at, text, size, anchor, colour }] = batch else {
+                draw(BitMapBackend::with_buffer(pixels, (width, height)), batch, false);
+                continue;
+            };
+            let font = font(*size);
+            let (_, extent) = font.layout_box(text).expect("the bundled font");
+            // Bitmap text sits slightly high, because its box includes the descenders.
+            let (x, y) = fine((at.0, at.1 + size * 0.1));
+            let (x, y) = (x.clamp(0, width as i32), y.clamp(0, height as i32));
+            let left = match anchor {
+                Anchor::Start => x,
+                Anchor::Middle => x - extent.0 / 2,
+                Anchor::End => x - extent.0,
+            };
+            let (corner, colour) = ((left, y - extent.1 / 2), [colour.0, colour.1, colour.2]);
+            self.glyphs.draw((pixels, width as usize), text, &font, corner, colour);
         }
     }
-    out
+}
+
+/// Returns the font in which text of the given size is drawn into a supersampled image.
+fn font(size: f64) -> FontDesc<'static> {
+    (FAMILY, size * LINE_HEIGHT * f64::from(SUPERSAMPLING)).into_font()
 }
 
 fn register() {
@@ -155,11 +181,12 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
                     Anchor::Middle => HPos::Center,
                     Anchor::End => HPos::Right,
                 };
-                let font = (FAMILY, size * LINE_HEIGHT * f64::from(SUPERSAMPLING)).into_font();
-                let style = TextStyle::from(font).color(colour).pos(Pos::new(h, VPos::Center));
-                // Bitmap text sits slightly high, because its box includes the descenders.
-                let lower = if is_svg { 0.0 } else { size * 0.1 };
-                area.draw(&Text::new(text.as_str(), fine((at.0, at.1 + lower)), style))
+                let style = TextStyle::from(font(*size)).color(colour);
+                area.draw(&Text::new(
+                    text.as_str(),
+                    fine(*at),
+                    style.pos(Pos::new(h, VPos::Center)),
+                ))
             }
         };
         outcome.expect("drawing in memory cannot fail");
@@ -173,4 +200,24 @@ fn segment_rect(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
     let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));
     let to = fine((a.0.max(b.0) + half, a.1.max(b.1) + half));
     [from, (to.0 - 1, to.1 - 1)] // `plotters` includes the far corner.
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cached_glyphs_give_the_pixels_that_plotters_draws() {
+        let (image, mut renderer) = ((900, 60), PngRenderer::default());
+        let text = "AVATAR To fly · 1 h 30 min ▶ Yä, \u{4e16} “Wide” W. jT (clipped at the edge)";
+        for (size, anchor) in [(15.0, Anchor::Start), (17.3, Anchor::Middle), (22.0, Anchor::End)] {
+            let colour = RGBColor(0xC0, 0x39, 0x2B);
+            let at = |y| [Shape::Text { at: (200.5, y), text: text.into(), size, anchor, colour }];
+            let mut expected = vec![0x80; 900 * 60 * 3];
+            renderer.supersampled.clone_from(&expected);
+            renderer.paint(&at(5.0), image);
+            draw(BitMapBackend::with_buffer(&mut expected, image), &at(5.0 + size * 0.1), false);
+            assert!(renderer.supersampled == expected, "size {size}");
+        }
+    }
 }

@@ -4,7 +4,7 @@
 //! a small part of a long run, the charts that show its effect are repeated as close-ups. The
 //! appearance of a chart is defined in `draw`.
 
-use super::canvas::{Shape, png, svg};
+use super::canvas::{PngRenderer, Shape, svg};
 use super::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use super::{draw, strips};
 use winstorm_base::SortedSet;
@@ -150,6 +150,24 @@ impl ChartLine {
     }
 }
 
+/// A chart that has been laid out, for use in both a page and the chart's own files.
+pub(super) struct RenderedChart<'a> {
+    pub chart: &'a Chart,
+    shapes: Vec<Shape>,
+    pub svg: String,
+}
+
+/// Returns the SVG and PNG files of `charts` for an output folder, as (path, contents).
+pub(super) fn chart_files(charts: Vec<RenderedChart<'_>>) -> Vec<(String, Vec<u8>)> {
+    let (mut renderer, mut files) = (PngRenderer::default(), Vec::new());
+    for RenderedChart { chart, shapes, svg } in charts {
+        let name = |ending| format!("charts/{}.{ending}", chart.name);
+        files.push((name("svg"), svg.into_bytes()));
+        files.push((name("png"), renderer.render(&shapes, chart.size())));
+    }
+    files
+}
+
 impl Chart {
     /// Creates an empty chart of values over time. `chart` is the name of the single-run chart on
     /// which the new chart is based.
@@ -226,19 +244,19 @@ impl Chart {
 
     /// Renders the chart as an SVG document, 1200 pixels wide unless it shows a large network.
     pub fn svg(&self) -> String {
-        let title = format!("{}: {}", self.title, self.subtitle);
-        svg(&draw::shapes(self), self.size(), &title)
+        self.render().svg
     }
 
     /// Renders the chart as a PNG file of the same size as the SVG document.
     pub fn png(&self) -> Vec<u8> {
-        png(&draw::shapes(self), self.size())
+        PngRenderer::default().render(&draw::shapes(self), self.size())
     }
 
-    /// Returns the SVG and PNG files for an output folder, as (path, contents).
-    pub(super) fn files(&self) -> [(String, Vec<u8>); 2] {
-        let name = |ending| format!("charts/{}.{ending}", self.name);
-        [(name("svg"), self.svg().into_bytes()), (name("png"), self.png())]
+    /// Lays out the chart and renders its SVG document.
+    pub(super) fn render(&self) -> RenderedChart<'_> {
+        let shapes = draw::shapes(self);
+        let svg = svg(&shapes, self.size(), &format!("{}: {}", self.title, self.subtitle));
+        RenderedChart { chart: self, shapes, svg }
     }
 
     /// Adds a strip to a strip chart.

@@ -1,7 +1,7 @@
 //! The output of the `why`, `diff` and `when` commands.
 
 use super::causes;
-use super::chart::{Chart, ChartLine};
+use super::chart::{Chart, ChartLine, chart_files};
 use super::command::failure_command;
 use super::format::title_of;
 use super::json::reason_json;
@@ -244,5 +244,5 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
     let numbers =
         ("when.json".to_string(), super::json::indented(&when_json(result, curve)).into_bytes());
-    chart.files().into_iter().chain([numbers]).collect()
+    chart_files(vec![chart.render()]).into_iter().chain([numbers]).collect()
 }

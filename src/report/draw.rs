@@ -174,14 +174,13 @@ pub(super) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: 
 /// Returns `text` without control characters, truncated with an ellipsis if it is wider than
 /// `room`.
 pub(super) fn shorten(text: &str, size: f64, room: f64) -> String {
-    let mut text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     if text_width(&text, size) <= room {
         return text;
     }
-    while !text.is_empty() && text_width(&text, size) > room - size {
-        text.pop();
-    }
-    format!("{}…", text.trim_end())
+    let ends = Vec::from_iter(text.char_indices().map(|(at, _)| at));
+    let fitting = ends.partition_point(|&end| text_width(&text[..end], size) <= room - size);
+    format!("{}…", text[..ends[..fitting].last().copied().unwrap_or(0)].trim_end())
 }
 
 /// Shortens each of `names` to `room` pixels, keeping the parts in which the names differ: if any

@@ -100,7 +100,7 @@ pub(super) fn title_of(result: &RunResult) -> &str {
 /// Returns `values` in ascending order.
 pub(super) fn ascending(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
     let mut values = Vec::from_iter(values);
-    values.sort_by(f64::total_cmp);
+    winstorm_base::sort_floats(&mut values);
     values
 }
 

@@ -1,6 +1,6 @@
 //! The building blocks of the HTML pages of runs and sweeps. All text is escaped here.
 
-use super::chart::{Chart, Placement};
+use super::chart::{Placement, RenderedChart};
 use super::format::{escape, grouped};
 use super::summary::{DONE, verdict_key, verdict_word};
 use std::fmt::Display;
@@ -116,13 +116,19 @@ impl Html {
     }
 
     /// Appends the charts that have the given placement, under `heading` if there are any.
-    pub(crate) fn charts(&mut self, heading: &str, charts: &[Chart], placement: Placement) {
-        for (n, chart) in charts.iter().filter(|chart| chart.placement == placement).enumerate() {
+    pub(crate) fn charts(
+        &mut self,
+        heading: &str,
+        charts: &[RenderedChart<'_>],
+        placement: Placement,
+    ) {
+        let placed = charts.iter().filter(|it| it.chart.placement == placement);
+        for (n, RenderedChart { chart, svg, .. }) in placed.enumerate() {
             if n == 0 {
                 self.heading(heading);
             }
             // A large diagram is scrolled rather than shrunk until it is unreadable.
-            let (svg, width) = (chart.svg(), chart.size().0 * 2 / 3);
+            let width = chart.size().0 * 2 / 3;
             self.markup(&format!(
                 "<figure class=\"chart\" tabindex=\"0\" style=\"--width:{width}px\">\n{svg}</figure>"
             ));

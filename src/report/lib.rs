@@ -16,6 +16,7 @@ mod diagnosis;
 mod draw;
 mod folder;
 mod format;
+mod glyphs;
 mod html;
 mod impact;
 mod json;

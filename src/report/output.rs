@@ -10,10 +10,12 @@
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "writes output files")]
 
+use super::chart::chart_files;
 use super::folder::{Folder, MANIFEST, list, part_name};
 use super::json::json_pretty;
+use super::page::page_with;
 use super::sweep::run_files;
-use super::{Chart, page, timeline};
+use super::{Chart, timeline};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -74,20 +76,22 @@ pub fn write_all(
     Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s), Vec::new())
 }
 
-/// Renders the files of [`write_all`] as (relative name, contents). `plan` is passed to [`page()`].
+/// Renders the files of [`write_all`] as (relative name, contents). `plan` is passed to
+/// [`page()`](crate::page()).
 pub fn render_all(
     result: &RunResult,
     plan: Option<&Plan>,
     wall_s: Option<f64>,
 ) -> Vec<(String, Vec<u8>)> {
     let charts = super::overview::charts_and_diagrams(result, plan);
+    let charts = Vec::from_iter(charts.iter().map(Chart::render));
     let mut files = vec![
-        ("report.html".to_string(), page(result, plan, &charts).into_bytes()),
+        ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),
         ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),
         ("timeline.txt".to_string(), timeline(result).into_bytes()),
     ];
     files.extend(run_files(result));
-    files.extend(charts.iter().flat_map(Chart::files));
+    files.extend(chart_files(charts));
     files
 }
 

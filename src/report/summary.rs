@@ -301,7 +301,7 @@ fn faults(out: &mut String, result: &RunResult, limits: Limits, style: Style) {
                 || result.expected_metrics.contains(&metric.name)
         };
         let figures = match limits.verbose {
-            true => fault_figures(result, index),
+            true => fault_figures(result, fault, metrics),
             false => describe_cost(result, fault, metrics, is_shown),
         };
         (fault_time(fault, result), fault.title(), figures)

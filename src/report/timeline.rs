@@ -29,12 +29,15 @@ pub(super) struct TimelineEntry {
     pub(super) step: bool,
 }
 
-/// Formats the cost of the fault `result.faults[place]`, with all its metrics.
-pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
-    let metrics = result.fault_metrics().swap_remove(place);
+/// Formats the cost of `fault`, with all its `metrics`.
+pub(super) fn fault_figures(
+    result: &RunResult,
+    fault: &FaultSpan,
+    metrics: &[&Metric],
+) -> Vec<String> {
     let is_shown =
         |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
-    describe_cost(result, &result.faults[place], &metrics, is_shown)
+    describe_cost(result, fault, metrics, is_shown)
 }
 
 /// Formats the cost of `fault`: the interruptions that it caused, those of its `metrics` that

@@ -120,6 +120,7 @@ impl<'a> Diagnosis<'a> {
             skipped: if self.skipped.is_empty() { options.skipped } else { self.skipped.clone() },
             fork: options.fork,
             investigation: options.investigation,
+            skips_evaluation: options.skips_evaluation,
             ..RunOptions::default()
         };
         let result = run(&self.result.scenario, plan, options)?;

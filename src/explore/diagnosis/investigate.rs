@@ -36,7 +36,9 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
     pub fn causes(&self) -> Result<Findings, DiagnosisError> {
-        let ((), findings) = self.investigating(|options| self.rerun(options).map(drop))?;
+        let ((), findings) = self.investigating(|options| {
+            self.rerun(RunOptions { skips_evaluation: true, ..options }).map(drop)
+        })?;
         Ok(findings)
     }
 
@@ -110,6 +112,7 @@ pub fn explain_impact(
         until: Some(SimTime::ZERO + result.sim_time),
         progress: Some(&mut |_| !stopped()),
         investigation: Some(&mut investigation),
+        skips_evaluation: true,
         ..RunOptions::default()
     };
     run(&result.scenario, plan, options)?;

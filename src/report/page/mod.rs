@@ -5,7 +5,7 @@ mod lanes;
 mod messages;
 
 use super::causes;
-use super::chart::Placement;
+use super::chart::{Placement, RenderedChart};
 use super::command::{failure_command, replay_command};
 use super::format::{
     clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
@@ -27,6 +27,15 @@ const TEXT_MAX: usize = 200_000;
 /// Renders the report page with `charts` embedded. If `plan` is given, the page also shows the
 /// lanes, messages and scenario text.
 pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String {
+    page_with(result, plan, &Vec::from_iter(charts.iter().map(Chart::render)))
+}
+
+/// Like [`page`], for charts that are already rendered.
+pub(super) fn page_with(
+    result: &RunResult,
+    plan: Option<&Plan>,
+    charts: &[RenderedChart<'_>],
+) -> String {
     let RunResult { scenario, seed, digest, .. } = result;
     let begins = match result.epoch_unix_s {
         0 => String::new(),
@@ -174,12 +183,15 @@ fn faults(page: &mut Html, result: &RunResult) {
              after it, whatever their cause. Two faults can therefore show the same damage.",
         );
     }
-    let rows = result.faults.iter().take(ENTRIES_MAX).enumerate().map(|(i, fault)| {
-        let figures = fault_figures(result, i).join(" · ");
-        let data = format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit));
-        let time = time_cell(fault.from, &data, &fault_time(fault, result));
-        time + td("", fault.title()) + td("", figures)
-    });
+    let rows = result.faults.iter().zip(result.fault_metrics()).take(ENTRIES_MAX).map(
+        |(fault, metrics)| {
+            let figures = fault_figures(result, fault, &metrics).join(" · ");
+            let data =
+                format!(" data-until=\"{}\" data-hit=\"{}\"", fault.until, escape(&fault.hit));
+            let time = time_cell(fault.from, &data, &fault_time(fault, result));
+            time + td("", fault.title()) + td("", figures)
+        },
+    );
     page.long_list(rows);
     page.more(result.faults.len(), ENTRIES_MAX, "faults are listed in timeline.txt");
 }

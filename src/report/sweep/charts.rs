@@ -28,10 +28,10 @@ const OVERLAID_MAX: usize = 4;
 const OVERLAID_SHARES_MAX: usize = 2;
 
 /// Returns all charts of a sweep.
-pub(super) fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
-    let mut all = Vec::from_iter(losses::chart(sweep, subtitle(sweep)));
-    all.extend(strips(sweep, chosen));
-    all.extend(difference_charts(sweep));
+pub(super) fn charts(sweep: &Sweep, metrics: &[ComparedMetric], chosen: &[String]) -> Vec<Chart> {
+    let mut all = Vec::from_iter(losses::chart(sweep, metrics, subtitle(sweep)));
+    all.extend(strips(sweep, metrics, chosen));
+    all.extend(difference_charts(sweep, metrics));
     all.extend(over_time(sweep));
     with_unique_names(all)
 }
@@ -48,19 +48,18 @@ fn subtitle(sweep: &Sweep) -> String {
 
 /// Returns one strip chart per metric in `chosen`, or for a default selection if `chosen` is empty.
 /// Each chart shows the value from every run, grouped by combination of settings.
-fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
+fn strips(sweep: &Sweep, metrics: &[ComparedMetric], chosen: &[String]) -> Vec<Chart> {
     let wanted = |s: &&ComparedMetric| {
         if chosen.is_empty() {
             // Losses that differ between settings have a chart of their own.
-            let beside = losses::is_loss(&s.key) && s.depends_on_setting(sweep);
-            return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant(sweep) && !beside;
+            let beside = losses::is_loss(&s.key) && s.depends_on_setting();
+            return !is_detail(&sweep.catalogue, &s.key) && !s.is_constant() && !beside;
         }
         chosen.iter().any(|wanted| is_selected(sweep, s, wanted))
     };
-    let all = compared_metrics(sweep);
     let most = if chosen.is_empty() { METRICS_MAX } else { usize::MAX };
     // Metrics that differ only in whether they were measured make the least informative charts.
-    let all = sorted_by_key(all.iter().filter(wanted), |s| !s.has_different_values(sweep));
+    let all = sorted_by_key(metrics.iter().filter(wanted), |s| !s.has_different_values());
     all.into_iter().take(most).map(|s| strip(sweep, s)).collect()
 }
 
@@ -72,8 +71,7 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
 fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
     let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
     // A name that is copied from a table may end with a caveat.
-    let mark = super::stats::caveat_mark(sweep, &metric.metrics);
-    let wanted = wanted.strip_suffix(&mark).unwrap_or(wanted);
+    let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
     names.chain([&metric.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 
@@ -98,14 +96,14 @@ pub fn printed_name(text: &str) -> &str {
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     let (title, what) = (capitalize(&metric.name), metric.name.clone());
     // The name of the file does not depend on a caveat.
-    let name = metric.name.strip_suffix(&super::stats::caveat_mark(sweep, &metric.metrics));
+    let name = metric.name.strip_suffix(&metric.mark);
     let mut chart = Chart::strips(name.unwrap_or(&metric.name), title, what, &metric.unit);
     let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
     chart.subtitle = subtitle(sweep) + dots;
     for (c, label) in metric.distinct_settings(sweep) {
         let runs = pluralize(sweep.rows_of(c).len() as u64, "run");
         let name = if sweep.axes.is_empty() { runs } else { label };
-        let spread = metric.spread(sweep, c);
+        let spread = metric.spread(c);
         let note = spread.map_or("not measured".to_string(), |s| {
             let end = if metric.better == Better::More { "lowest" } else { "highest" };
             // A median that is a bound is long, and already tells the worst.
@@ -120,7 +118,7 @@ fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
             Vec::from_iter(lines.into_iter().flatten()).join("\n")
         });
         let estimate = spread.map(|s| (s.median, s.interval));
-        chart.add_strip(marks::series(name, &metric.values(sweep, c), estimate, note));
+        chart.add_strip(marks::series(name, metric.values(c), estimate, note));
     }
     chart
 }
@@ -289,10 +287,16 @@ fn median_line(
     let runs: Vec<&SampledSeries> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
     let first = runs.first()?;
     let mut line = ChartLine::new(String::new(), true, Vec::new());
-    for cell in 0..CELLS {
-        let at = first.at(cell);
-        let values = runs.iter().map(|run| f64::from(run.values[cell]));
-        let values = ascending(values.filter(|v| v.is_finite()));
+    let mut values = Vec::new();
+    for (cell, &at) in first.times()[..CELLS].iter().enumerate() {
+        // Most series are steps, and keep their value for many cells.
+        if cell == 0
+            || runs.iter().any(|it| it.values[cell].to_bits() != it.values[cell - 1].to_bits())
+        {
+            values = ascending(
+                runs.iter().map(|run| f64::from(run.values[cell])).filter(|v| v.is_finite()),
+            );
+        }
         // A median is not representative if fewer than half of the runs have a value.
         let [low, middle, high] = match values.len() * 2 >= runs.len() && !values.is_empty() {
             true => [100, 500, 900].map(|q| quantile(&values, q)),

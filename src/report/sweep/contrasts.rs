@@ -7,6 +7,7 @@ use super::stats::{ComparedMetric, informative_metrics, tally};
 use crate::Chart;
 use crate::format::{capitalize, escape, sorted_by_key, unique_in_order, value};
 use crate::html::{Html, Markup, td};
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::axis_label;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -21,13 +22,12 @@ const PAIRS_MAX: usize = 3;
 
 /// Returns the important metrics whose values depend on the setting. Each metric appears once, even
 /// if it has several statistics. Metrics whose medians differ most between settings come first.
-fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
-    let mut all = informative_metrics(sweep);
-    all.retain(|metric| metric.depends_on_setting(sweep));
+fn most_sensitive(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetric> {
+    let mut all = informative_metrics(sweep, metrics);
+    all.retain(|metric| metric.depends_on_setting());
     all.dedup_by(|a, b| a.key == b.key);
     sorted_by_key(all, |metric| {
-        let medians =
-            (0..sweep.combinations.len()).filter_map(|c| Some(metric.spread(sweep, c)?.median));
+        let medians = (0..sweep.combinations.len()).filter_map(|c| Some(metric.spread(c)?.median));
         let (low, high) =
             medians.fold((f64::MAX, 0.0), |(low, high), it| (it.low.min(low), it.high.max(high)));
         let tenths = if high > 0.0 { (low / high * 10.0) as u8 } else { 10 };
@@ -37,7 +37,7 @@ fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
 
 /// Returns charts that compare each setting with the first setting, for the metrics that depend
 /// most on the setting. Each dot is the difference between the two runs with the same seed.
-pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
+pub(crate) fn difference_charts(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Chart> {
     let chart = |metric: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
         let (name, what) =
@@ -50,19 +50,19 @@ pub(crate) fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
             sweep.title
         );
         for (c, combination) in sweep.combinations.iter().enumerate().skip(1) {
-            let difference = metric.difference(sweep, c);
+            let difference = metric.difference(c);
             let note = match difference.map(|it| metric.describe_difference(&it)) {
                 None => "no seed has a value under both settings".into(),
                 Some([median, interval]) => format!("median {median}\n95 % CI: {interval}"),
             };
-            let (name, values) = (combination.label(&sweep.axes), metric.differences(sweep, c));
+            let (name, values) = (combination.label(&sweep.axes), metric.differences(c));
             let estimate = difference.map(|it| (it.median, it.interval));
             chart.add_strip(marks::series(name, &values, estimate, note));
         }
         let differs = chart.lines.iter().flat_map(|line| &line.points).any(|&it| it != (0.0, 0.0));
         differs.then_some(chart)
     };
-    most_sensitive(sweep).iter().filter_map(chart).take(METRICS_MAX).collect()
+    most_sensitive(sweep, metrics).iter().filter_map(chart).take(METRICS_MAX).collect()
 }
 
 /// A run whose value is far from those of the other runs with the same setting.
@@ -76,22 +76,22 @@ pub(crate) struct Outlier {
 
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
-pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
+pub(crate) fn outliers(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Outlier> {
     let farthest = |metric: &ComparedMetric, combination| {
-        let sample =
-            Sample::new(metric.values(sweep, combination)).filter(|it| it.len() >= RUNS_MIN)?;
+        let sample = Sample::new(metric.values(combination).iter().copied())
+            .filter(|it| it.len() >= RUNS_MIN)?;
         let [low, median, high] = [250, 500, 750].map(|q| sample.quantile(q));
         let (low, high) = (low.low, high.high);
         // Enforce a minimum distance: if most runs are identical, not every other run is an
         // outlier.
         let reach = (3.0 * (high - low)).max(median.low.abs() / 100.0);
         let beyond = |figure: Bounds| (low - figure.high).max(figure.low - high) - reach;
-        let runs = metric.by_seed(sweep, combination).into_iter().rev();
-        let (seed, figure) = runs.max_by(|a, b| beyond(a.1).total_cmp(&beyond(b.1)))?;
+        let runs = metric.seeds(combination).iter().zip(metric.values(combination)).rev();
+        let (&seed, &figure) = runs.max_by(|a, b| beyond(*a.1).total_cmp(&beyond(*b.1)))?;
         let metric = (beyond(figure) > 0.0).then(|| metric.clone())?;
         Some(Outlier { metric, combination, seed, figure, median })
     };
-    let metrics = informative_metrics(sweep);
+    let metrics = informative_metrics(sweep, metrics);
     let all = metrics
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
@@ -102,7 +102,7 @@ pub(crate) fn outliers(sweep: &Sweep) -> Vec<Outlier> {
 
 /// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of
 /// the most sensitive metrics.
-pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
+pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetric]) {
     let axes: Vec<usize> =
         (0..sweep.axes.len()).filter(|&axis| values_on(sweep, axis).len() > 1).collect();
     let pairs = (0..axes.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
@@ -120,11 +120,11 @@ pub(crate) fn heat_maps(page: &mut Html, sweep: &Sweep) {
             let share = (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)?;
             Some((share, value(share, "%")))
         });
-        for metric in most_sensitive(sweep).iter().take(METRICS_MAX) {
+        for metric in most_sensitive(sweep, metrics).iter().take(METRICS_MAX) {
             let title = format!("{}: median over the runs", capitalize(&metric.name));
             heat_map(page, sweep, pair, &title, |cell| {
-                let values = cell.iter().flat_map(|&c| metric.values(sweep, c));
-                let median = Sample::new(values)?.quantile(500);
+                let values = cell.iter().flat_map(|&c| metric.values(c));
+                let median = Sample::new(values.copied())?.quantile(500);
                 Some((median.low, metric.describe(median)))
             });
         }
@@ -145,12 +145,11 @@ fn heat_map(
     figure: impl Fn(&[usize]) -> Option<(f64, String)>,
 ) {
     let (rows, columns) = (values_on(sweep, down), values_on(sweep, across));
-    let at = |row: &str, column: &str| {
-        let is_here = |&c: &usize| {
-            [down, across].map(|axis| &*sweep.combinations[c].values[axis]) == [row, column]
-        };
-        figure(&Vec::from_iter((0..sweep.combinations.len()).filter(is_here)))
-    };
+    let mut cells: SortedMap<[&str; 2], Vec<usize>> = SortedMap::new();
+    for (c, combination) in sweep.combinations.iter().enumerate() {
+        cells.entry([down, across].map(|axis| &*combination.values[axis])).or_default().push(c);
+    }
+    let at = |row, column| figure(cells.get(&[row, column]).map_or(&[], Vec::as_slice));
     let figures: Vec<Vec<_>> =
         rows.iter().map(|row| columns.iter().map(|column| at(row, column)).collect()).collect();
     let all = || figures.iter().flatten().flatten().map(|it| it.0);

@@ -9,7 +9,7 @@ use super::key_metrics::key_metrics;
 use super::notes::notes;
 use super::reach::{CoverageItem, reached};
 use super::stats::{
-    ComparedMetric, Difference, Spread, Statistic, caveat_of, compared_metrics, failure_rate,
+    ComparedMetric, Difference, Spread, Statistic, compared_metrics, failure_rate,
     failure_rate_difference, has_identical_runs, rate, tally,
 };
 use crate::impact::{self, ImpactLine, ImpactSummary};
@@ -208,19 +208,18 @@ impl RateJson {
     }
 }
 
-fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
+fn figures(sweep: &Sweep, metric: &ComparedMetric) -> (String, MetricJson) {
     let which = match metric.statistic {
         Statistic::Value => "",
         Statistic::Median => ".median",
         Statistic::Worst => ".worst",
     };
     let spread = |c| {
-        let Spread { n, unfinished, median, interval, p10, p90, worst } =
-            metric.spread(sweep, c)?;
+        let Spread { n, unfinished, median, interval, p10, p90, worst } = metric.spread(c)?;
         let named =
             [("median", Some(median)), ("p10", Some(p10)), ("p90", Some(p90)), ("worst", worst)];
         let inexact = named.iter().filter(|it| it.1.is_some_and(|figure| !figure.is_exact()));
-        let difference = metric.difference(sweep, c).map(|Difference { n, median, interval }| {
+        let difference = metric.difference(c).map(|Difference { n, median, interval }| {
             DifferenceJson { n, median, interval: IntervalJson::of(interval) }
         });
         Some(SpreadJson {
@@ -231,27 +230,34 @@ fn figures(sweep: &Sweep, metric: ComparedMetric) -> (String, MetricJson) {
             p90: p90.low,
             worst: worst.map(|it| it.low),
             lower_bounds: inexact.map(|it| it.0).collect(),
-            caveat: caveat_of(sweep.rows_of(c), &metric.metrics).map(String::from),
+            caveat: metric.caveat(c).map(String::from),
             text: metric.describe(median),
             interval: IntervalJson::of(interval),
             difference,
         })
     };
     let combinations = (0..sweep.combinations.len()).map(spread).collect();
-    (metric.key + which, MetricJson { unit: metric.unit, better: metric.better, combinations })
+    (
+        metric.key.clone() + which,
+        MetricJson { unit: metric.unit.clone(), better: metric.better, combinations },
+    )
 }
 
 /// Returns the summary as one line of JSON. `wall_s` is the wall time of the sweep in seconds.
 pub fn sweep_json(sweep: &Sweep, wall_s: Option<f64>) -> String {
-    compact(&summary(sweep, wall_s))
+    compact(&summary(sweep, &compared_metrics(sweep), wall_s))
 }
 
 /// Returns the contents of `summary.json`, which do not depend on the computer that ran the sweep.
-pub(crate) fn pretty(sweep: &Sweep) -> String {
-    indented(&summary(sweep, None))
+pub(crate) fn pretty(sweep: &Sweep, metrics: &[ComparedMetric]) -> String {
+    indented(&summary(sweep, metrics, None))
 }
 
-fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
+fn summary<'a>(
+    sweep: &'a Sweep,
+    metrics: &[ComparedMetric],
+    wall_s: Option<f64>,
+) -> SweepSummary<'a> {
     let label = |c: usize| super::stats::label(sweep, c);
     let outcome = |c: usize| {
         let [passed, failed, inconclusive] = tally(sweep, c);
@@ -287,21 +293,21 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         setting,
         why,
     });
-    let metrics = compared_metrics(sweep).into_iter().map(|metric| figures(sweep, metric));
+    let impacts = sweep.impacts();
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),
-        notes: notes(sweep, &key_metrics(sweep)),
+        notes: notes(sweep, metrics, &key_metrics(sweep, metrics)),
         results: (0..sweep.combinations.len()).map(outcome).collect(),
         failures: failures.collect(),
         always_inconclusive: open.collect(),
         coverage: reached(sweep),
-        metrics: OrderedObject(metrics.collect()),
-        impact_summary: impact::summaries(&sweep.impacts()),
-        impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
+        metrics: OrderedObject(metrics.iter().map(|metric| figures(sweep, metric)).collect()),
+        impact_summary: impact::summaries(&impacts),
+        impact: (!impacts.is_empty()).then(|| impact::lines(&impacts)),
         wall_s,
     }
 }

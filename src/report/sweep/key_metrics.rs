@@ -1,14 +1,14 @@
 //! Selects the few metrics by which the short summary of a sweep describes and compares settings.
 
 use super::intervals::Bounds;
-use super::stats::{ComparedMetric, Statistic, compared_metrics, without_occurrence};
+use super::stats::{ComparedMetric, Statistic, without_occurrence};
 use crate::format::sorted_by_key;
 use winstorm_scenario::metrics::definition::Prominence;
 use winstorm_scenario::metrics::sweep::Sweep;
 
 /// Returns the metrics of the short summary, most important first. A distribution is represented by
 /// its worst value in each run.
-pub(super) fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+pub(super) fn key_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetric> {
     if sweep.rows.iter().any(|row| row.impact.is_some()) {
         return Vec::new();
     }
@@ -17,9 +17,9 @@ pub(super) fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
     };
     let is_nonzero = |metric: &ComparedMetric| {
-        settings().flat_map(|c| metric.values(sweep, c)).any(|v| v != Bounds::exact(0.0))
+        settings().flat_map(|c| metric.values(c)).any(|&v| v != Bounds::exact(0.0))
     };
-    let mut all = compared_metrics(sweep);
+    let mut all = metrics.to_vec();
     all.retain(|metric| {
         metric.statistic != Statistic::Median
             && match sweep.catalogue.prominence(&metric.key) {
@@ -29,7 +29,7 @@ pub(super) fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
             }
     });
     let mut all = sorted_by_key(all, |metric| {
-        let spreads = Vec::from_iter(settings().filter_map(|c| metric.spread(sweep, c)));
+        let spreads = Vec::from_iter(settings().filter_map(|c| metric.spread(c)));
         // An event that some run never reached is the most important finding.
         let is_unreached =
             metric.is_time_until_event() && spreads.iter().any(|it| it.unfinished > 0);
@@ -45,7 +45,7 @@ pub(super) fn key_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         // Omit a column that would repeat an earlier one. Two zeros are separate findings.
         let mut seen = Vec::new();
         all.retain(|metric| {
-            let values = Vec::from_iter(settings().map(|c| metric.values(sweep, c)));
+            let values = Vec::from_iter(settings().map(|c| metric.values(c).to_vec()));
             let column = (metric.unit.clone(), values);
             let is_new = !seen.contains(&column) || !is_nonzero(metric);
             seen.push(column);

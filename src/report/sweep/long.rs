@@ -5,9 +5,12 @@
 //! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
 use super::tables::{describe_failures, verdict_of};
-use crate::parquet::Cell::{Bins, Boolean, Double, Float, Integer, Null, Text};
-use crate::parquet::{Cell, ParquetTable};
+use crate::parquet::ParquetTable;
 use crate::summary::verdict_name;
+use winstorm_base::SortedMap;
+use winstorm_base::columnar::Cell::{
+    self, Bins, Boolean, Double, Doubles, Floats, Integer, Null, Text,
+};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
@@ -21,9 +24,19 @@ const RUN: &str = "
     optional binary plan (STRING);
     required int64 seed (INTEGER(64, false));";
 
-/// A callback that appends a row to a table. The argument holds the row's cells, excluding the
-/// leading columns that all tables share.
-type AddRow<'a> = &'a mut dyn FnMut(&[Cell<'_>]);
+/// A table to which the rows of one run are being appended.
+struct RunRows<'a> {
+    table: &'a mut ParquetTable,
+    /// The cells of the columns in [`RUN`].
+    run: [Cell<'a>; 5],
+}
+
+impl RunRows<'_> {
+    /// Appends `count` rows. `cells` excludes the leading columns that all tables share.
+    fn add(&mut self, count: usize, cells: &[Cell<'_>]) {
+        self.table.rows(count, &[&self.run, cells].concat());
+    }
+}
 
 /// The definition of one long-format table.
 struct LongTable {
@@ -31,7 +44,7 @@ struct LongTable {
     /// The schema of the columns specific to this table. They follow the common columns in [`RUN`].
     columns: &'static str,
     /// Adds the rows of a run.
-    rows: fn(&Sweep, &Row, AddRow<'_>),
+    rows: fn(&Sweep, &Row, &mut RunRows<'_>),
 }
 
 const TABLES: [LongTable; 5] = [
@@ -114,14 +127,14 @@ pub(crate) fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
             let plan = combination.plan.map(|plan| format!("{plan:016x}")).unwrap_or_default();
             let (scenario, number) = (Text(&combination.scenario), Integer(number.into()));
             let run = [scenario, number, Text(&setting), text_or_null(&plan), Integer(row.seed)];
-            (long.rows)(sweep, row, &mut |cells| table.row(run.iter().chain(cells).copied()));
+            (long.rows)(sweep, row, &mut RunRows { table: &mut table, run });
         }
         (long.file.to_string(), table.finish())
     };
     TABLES.iter().map(write).collect()
 }
 
-fn metrics(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn metrics(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     for (id, f) in &row.figures {
         let (name, unit) = &sweep.metrics[*id as usize];
         let (mean, deviation) = match &f.dispersion {
@@ -138,11 +151,14 @@ fn metrics(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         let (name, unit, n) = (Text(name), Text(unit), Integer(f.n));
         let bound = Boolean(f.is_lower_bound);
         let caveat = f.caveat.as_deref().map_or(Null, Text);
-        add(&[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, caveat, Bins(&bins)]);
+        rows.add(
+            1,
+            &[name, unit, n, mean, deviation, min, p50, p90, p99, max, bound, caveat, Bins(&bins)],
+        );
     }
 }
 
-fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     let combination = &sweep.combinations[row.combination as usize];
     let (failed, digest) = (describe_failures(sweep, row), format!("{:016x}", row.digest));
     let (digest, events) = match row.panicked() {
@@ -150,44 +166,56 @@ fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
         false => (Text(&digest), Integer(row.events)),
     };
     let (duration, version) = (Double(combination.duration.as_secs_f64()), &combination.version);
-    add(&[Text(verdict_of(row)), text_or_null(&failed), digest, events, duration, Text(version)]);
+    rows.add(
+        1,
+        &[Text(verdict_of(row)), text_or_null(&failed), digest, events, duration, Text(version)],
+    );
 }
 
-fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn expectations(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
+    // The details and the caveats of each expectation.
+    let mut texts: SortedMap<Option<u32>, [Vec<&str>; 2]> = SortedMap::new();
+    for (id, detail) in &row.failures {
+        texts.entry(*id).or_default()[0].push(detail);
+    }
+    for (column, all) in [&row.inconclusive, &row.caveats].into_iter().enumerate() {
+        all.iter().for_each(|(id, text)| texts.entry(Some(*id)).or_default()[column].push(text));
+    }
     let evaluated = row.verdicts.iter().map(|&(id, verdict)| (Some(id), verdict));
     for (id, verdict) in evaluated.chain(row.panicked().then_some((None, Verdict::Fail))) {
-        let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
-        let open = row.inconclusive.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
-        let detail = Vec::from_iter(failed.chain(open)).join("; ");
-        let caveats = row.caveats.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
-        let caveats = Vec::from_iter(caveats).join("; ");
-        add(&[
-            Text(sweep.expectation_name(id)),
-            Text(verdict_name(verdict)),
-            text_or_null(&detail),
-            text_or_null(&caveats),
-        ]);
+        let [detail, caveats] = texts.remove(&id).unwrap_or_default().map(|all| all.join("; "));
+        rows.add(
+            1,
+            &[
+                Text(sweep.expectation_name(id)),
+                Text(verdict_name(verdict)),
+                text_or_null(&detail),
+                text_or_null(&caveats),
+            ],
+        );
     }
 }
 
-fn varied(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn varied(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     let values = sweep.axes.iter().zip(&sweep.combinations[row.combination as usize].values);
     // In a comparison each sweep has the axes of the others too, without a value.
     for (axis, value) in values.filter(|(_, value)| !value.is_empty()) {
         let [low, high, unit] = quantity(value)
             .map_or([Null; 3], |(low, high, unit)| [Double(low), Double(high), Text(unit)]);
-        add(&[Text(axis), Text(value), low, high, unit]);
+        rows.add(1, &[Text(axis), Text(value), low, high, unit]);
     }
 }
 
-fn series(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn series(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_>) {
     let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
+    let (mut times, mut times_span) = (Vec::new(), None);
     for it in &row.lines {
         let span = Text(if it.has_span((0.0, end)) { "run" } else { "fault" });
         let [chart, line, unit] = [&it.chart, &it.line, &it.unit].map(|text| Text(text));
-        for (cell, &value) in it.values.iter().enumerate() {
-            add(&[chart, line, unit, span, Double(it.at(cell)), Float(value)]);
+        if times_span != Some((it.from, it.until)) {
+            (times, times_span) = (it.times(), Some((it.from, it.until)));
         }
+        rows.add(times.len(), &[chart, line, unit, span, Doubles(&times), Floats(&it.values)]);
     }
 }
 

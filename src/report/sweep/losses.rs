@@ -3,13 +3,11 @@
 //! sweep that compares settings and recorded these metrics.
 
 use super::marks;
-use super::stats::{ComparedMetric, EVERY_SETTING, Statistic, caveat_mark, label};
+use super::stats::{ComparedMetric, EVERY_SETTING, label};
 use crate::Chart;
 use crate::chart::Panel;
-use crate::format::metric_label;
 use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::axis_label;
-use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
 /// The loss metrics, as (name, chart subtitle).
@@ -26,20 +24,15 @@ pub(crate) fn is_loss(name: &str) -> bool {
 
 /// Returns the loss metrics that the sweep recorded, each with its chart subtitle. Returns an empty
 /// list if the sweep has fewer than two combinations of settings to compare.
-fn loss_metrics(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
+fn loss_metrics<'a>(
+    sweep: &Sweep,
+    metrics: &'a [ComparedMetric],
+) -> Vec<(&'a ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
     }
-    let measured = LOSSES.iter().filter_map(|(name, what)| {
-        let id = sweep.metrics.iter().position(|(own, _)| own == name)?;
-        let unit = sweep.metrics[id].1.clone();
-        let (key, name, metrics) =
-            (name.to_string(), metric_label(&sweep.catalogue, name), vec![id as u32]);
-        let name = name + &caveat_mark(sweep, &metrics);
-        let (statistic, better) = (Statistic::Value, Better::Less);
-        Some((ComparedMetric { metrics, key, statistic, name, unit, better }, *what))
-    });
-    measured.collect()
+    let find = |name| metrics.iter().find(|it| it.key == name);
+    LOSSES.iter().filter_map(|&(name, what)| Some((find(name)?, what))).collect()
 }
 
 /// Returns the header and rows of the table that compares losses between settings. Each row names a
@@ -47,8 +40,11 @@ fn loss_metrics(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
 /// metric.
 ///
 /// Returns `None` if the sweep has only one setting or recorded no loss metric.
-pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
-    let metrics = loss_metrics(sweep);
+pub(super) fn table(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+) -> Option<(Vec<String>, Vec<Vec<String>>)> {
+    let metrics = loss_metrics(sweep, metrics);
     if metrics.is_empty() {
         return None;
     }
@@ -57,9 +53,9 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
         _ => "setting".to_string(),
     };
     let head = [first].into_iter().chain(metrics.iter().map(|(s, _)| s.name.clone()));
-    let is_alike = !metrics.iter().any(|(metric, _)| metric.depends_on_setting(sweep));
+    let is_alike = !metrics.iter().any(|(metric, _)| metric.depends_on_setting());
     let row = |c: usize| {
-        let cells = metrics.iter().map(|(metric, _)| match metric.spread(sweep, c) {
+        let cells = metrics.iter().map(|(metric, _)| match metric.spread(c) {
             None => "-".to_string(),
             Some(s) => {
                 let [low, middle, high] =
@@ -77,17 +73,17 @@ pub(super) fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
 /// Returns the chart that compares losses between settings, with a panel per loss metric. Returns
 /// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw,
 /// or if the losses are the same under all settings.
-pub(super) fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
-    let metrics = loss_metrics(sweep);
+pub(super) fn chart(sweep: &Sweep, metrics: &[ComparedMetric], subtitle: String) -> Option<Chart> {
+    let metrics = loss_metrics(sweep, metrics);
     let count = sweep.combinations.len();
-    if count > BARS_MAX || !metrics.iter().any(|(metric, _)| metric.depends_on_setting(sweep)) {
+    if count > BARS_MAX || !metrics.iter().any(|(metric, _)| metric.depends_on_setting()) {
         return None;
     }
-    let panel = |(metric, what): (ComparedMetric, &str)| {
+    let panel = |(metric, what): (&ComparedMetric, &str)| {
         let line = |c: usize| {
-            let estimate = metric.spread(sweep, c).map(|it| (it.median, it.interval));
+            let estimate = metric.spread(c).map(|it| (it.median, it.interval));
             let note = estimate.map(|(median, _)| metric.describe(median)).unwrap_or_default();
-            marks::series(label(sweep, c), &metric.values(sweep, c), estimate, note)
+            marks::series(label(sweep, c), metric.values(c), estimate, note)
         };
         Panel {
             title: metric.name.clone(),

@@ -1,7 +1,7 @@
 //! The tables of metrics in the terminal summary of a sweep.
 
 use super::losses;
-use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
+use super::stats::{ComparedMetric, EVERY_SETTING, is_detail};
 use crate::impact::table as wrapped_table;
 use crate::limits::Limits;
 use crate::summary::{Style, heading, more, table_line};
@@ -57,8 +57,14 @@ pub(super) fn table(out: &mut String, rows: Vec<Vec<String>>, style: Style) {
 }
 
 /// Appends a table that compares the losses under each setting.
-pub(super) fn loss_comparison(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
-    let Some((head, mut rows)) = losses::table(sweep) else { return };
+pub(super) fn loss_comparison(
+    out: &mut String,
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    limits: Limits,
+    style: Style,
+) {
+    let Some((head, mut rows)) = losses::table(sweep, metrics) else { return };
     if rows.len() > limits.settings {
         return;
     }
@@ -74,12 +80,18 @@ pub(super) fn loss_comparison(out: &mut String, sweep: &Sweep, limits: Limits, s
 }
 
 /// Appends the metrics of the full summary.
-pub(super) fn all_metrics(out: &mut String, sweep: &Sweep, limits: Limits, style: Style) {
+pub(super) fn all_metrics(
+    out: &mut String,
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    limits: Limits,
+    style: Style,
+) {
     let compared = sweep.combinations.len() > 1;
     let shown_above = |s: &ComparedMetric| compared && losses::is_loss(&s.key);
     let matters = |s: &ComparedMetric| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
     let (constant, differing): (Vec<ComparedMetric>, Vec<ComparedMetric>) =
-        compared_metrics(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
+        metrics.iter().filter(|it| matters(it)).cloned().partition(|s| s.is_constant());
     // If no metric differs between runs, show the constant ones instead.
     let all = if differing.is_empty() { constant } else { differing };
     let each = if compared { sweep.combinations.len() + 1 } else { 1 };
@@ -118,7 +130,7 @@ pub(super) fn metric_table(
                 (true, 1) => format!("  {EVERY_SETTING}"),
                 (true, _) => format!("  {}", setting_label(sweep, c)),
             };
-            let Some(s) = metric.spread(sweep, c) else {
+            let Some(s) = metric.spread(c) else {
                 rows.push(row_of(&[label, "not measured".into()]));
                 continue;
             };
@@ -136,7 +148,7 @@ pub(super) fn metric_table(
                 worst,
             ]);
             has_interval |= s.interval.is_ok();
-            if let Some(difference) = metric.difference(sweep, c).filter(|it| it.interval.is_ok()) {
+            if let Some(difference) = metric.difference(c).filter(|it| it.interval.is_ok()) {
                 let [median, interval] = metric.describe_difference(&difference);
                 rows.push(row_of(&["    paired difference".into(), median, interval]));
             }
@@ -175,14 +187,14 @@ pub(super) fn intervals(
     settings: &[usize],
     style: Style,
 ) {
-    let spreads = Vec::from_iter(settings.iter().map(|&c| metric.spread(sweep, c)));
+    let spreads = Vec::from_iter(settings.iter().map(|&c| metric.spread(c)));
     if spreads.iter().flatten().all(|spread| spread.interval.is_err()) {
         return;
     }
     let row = |(&c, spread): (&usize, &Option<_>)| {
         let median =
             spread.as_ref().map_or("not measured".into(), |it| metric.describe_interval(it));
-        let difference = metric.difference(sweep, c).map(|it| {
+        let difference = metric.difference(c).map(|it| {
             let [_, interval] = metric.describe_difference(&it);
             interval
         });

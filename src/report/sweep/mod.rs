@@ -30,7 +30,7 @@ pub(super) use rows::unfinished_sweep_message;
 pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
 
-use super::Chart;
+use super::chart::{Chart, chart_files};
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::sweep::{
     Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
@@ -46,15 +46,18 @@ pub fn sweep_files(
     chosen: &[String],
     resume_commands: &[String],
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = charts::charts(sweep, chosen);
+    let metrics = &stats::compared_metrics(sweep);
+    let charts = charts::charts(sweep, metrics, chosen);
+    let charts = Vec::from_iter(charts.iter().map(Chart::render));
+    let page = page::page(sweep, metrics, &charts, resume_commands);
     let mut files = vec![
-        ("report.html".to_string(), page::page(sweep, &charts, resume_commands).into_bytes()),
-        ("summary.json".to_string(), json::pretty(sweep).into_bytes()),
+        ("report.html".to_string(), page.into_bytes()),
+        ("summary.json".to_string(), json::pretty(sweep, metrics).into_bytes()),
         ("runs.csv".to_string(), tables::runs_csv(sweep).into_bytes()),
         ("failures.csv".to_string(), tables::failures_csv(sweep).into_bytes()),
     ];
     files.extend(tables_of(sweep));
-    files.extend(charts.iter().flat_map(Chart::files));
+    files.extend(chart_files(charts));
     files
 }
 

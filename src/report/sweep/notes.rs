@@ -10,8 +10,12 @@ use winstorm_scenario::metrics::sweep::Sweep;
 const HOW_TO_VARY: &str = "give a server's `boot` a range such as \"00:00..01:00\", or replace a \
                            fault's `at` with `between`";
 
-/// Returns the notes as complete sentences. `shown` holds the metrics that the report leads with.
-pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
+/// Returns the notes as complete sentences. `shown` holds those of `metrics` that the report leads with.
+pub(super) fn notes(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    shown: &[ComparedMetric],
+) -> Vec<String> {
     let settings = 0..sweep.combinations.len();
     let identical = Vec::from_iter(settings.clone().filter(|&c| has_identical_runs(sweep, c)));
     let runs = settings.clone().map(|c| sweep.rows_of(c).len()).max().unwrap_or(0);
@@ -24,7 +28,7 @@ pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
     } else {
         // If other results vary, only a constant reaction to a fault suggests timers in lockstep.
         let varies = |metric: &ComparedMetric| {
-            let mut spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(sweep, c));
+            let mut spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(c));
             spreads.any(|it| it.interval.is_ok())
         };
         let is_uniform = !shown.iter().any(varies);
@@ -56,7 +60,8 @@ pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
         }
     }
     if are_settings_alike(sweep, shown) {
-        let others = informative_metrics(sweep).into_iter().filter(|it| differs_visibly(sweep, it));
+        let others =
+            informative_metrics(sweep, metrics).into_iter().filter(|it| differs_visibly(sweep, it));
         let others = abbreviate_list(others.map(|it| format!("\"{}\"", it.name)));
         let rest = if others.is_empty() { others } else { format!(" They differ in {others}.") };
         notes.push(format!("The settings do not differ in their verdicts or main metrics.{rest}"));
@@ -75,7 +80,7 @@ pub(super) fn notes(sweep: &Sweep, shown: &[ComparedMetric]) -> Vec<String> {
 /// Returns whether `metric` has the same value with all seeds of each setting. A metric that shows
 /// no loss at all is expected to do so, and does not count.
 fn has_no_spread(sweep: &Sweep, metric: &ComparedMetric) -> bool {
-    let spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(sweep, c));
+    let spreads = (0..sweep.combinations.len()).filter_map(|c| metric.spread(c));
     let spreads = Vec::from_iter(spreads);
     spreads.iter().all(|it| it.interval == Err(NoInterval::NoSpread))
         && spreads.iter().any(|it| it.median != metric.flawless())
@@ -95,7 +100,7 @@ pub(super) fn are_settings_alike(sweep: &Sweep, shown: &[ComparedMetric]) -> boo
 /// Returns whether the printed statistics of `metric` differ between settings.
 fn differs_visibly(sweep: &Sweep, metric: &ComparedMetric) -> bool {
     let printed = |c| {
-        let it = metric.spread(sweep, c)?;
+        let it = metric.spread(c)?;
         let figures = [it.median, it.p10, it.p90].into_iter().chain(it.worst);
         Some((it.n, it.unfinished, Vec::from_iter(figures.map(|it| metric.describe(it)))))
     };

@@ -9,14 +9,12 @@ use super::key_metrics::key_metrics;
 use super::losses;
 use super::notes::notes;
 use super::reach::reached;
-use super::stats::{
-    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, rate, tally,
-};
+use super::stats::{ComparedMetric, failure_rate, failure_rate_difference, rate, tally};
 use super::tables::describe_failures;
-use crate::chart::{Chart, Placement};
+use crate::chart::{Placement, RenderedChart};
 use crate::format::{escape, grouped, pluralize, unique_in_order, value};
 use crate::html::{Html, Markup, td};
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep};
@@ -26,13 +24,18 @@ const FAILED_MAX: usize = 200;
 
 /// Renders the report page with `charts` embedded. `resume_commands` would execute the missing
 /// runs.
-pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) -> String {
+pub(super) fn page(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    charts: &[RenderedChart<'_>],
+    resume_commands: &[String],
+) -> String {
     let verdict = Some(sweep.outcome()).filter(|_| !sweep.is_impact_only());
     let mut page = Html::begin(verdict, &sweep.title, &facts(sweep), missing(sweep));
     if sweep.missing() > 0 && !resume_commands.is_empty() {
         page.lines(&resume_commands.join("\n"));
     }
-    for note in notes(sweep, &key_metrics(sweep)) {
+    for note in notes(sweep, metrics, &key_metrics(sweep, metrics)) {
         page.paragraph("inconclusive", &note);
     }
     crate::impact::section(&mut page, &sweep.impacts());
@@ -40,11 +43,11 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) 
     if !sweep.is_impact_only() {
         failures(&mut page, sweep);
     }
-    loss_table(&mut page, sweep);
-    heat_maps(&mut page, sweep);
-    outliers_section(&mut page, sweep);
+    loss_table(&mut page, sweep, metrics);
+    heat_maps(&mut page, sweep, metrics);
+    outliers_section(&mut page, sweep, metrics);
     page.charts("Charts", charts, Placement::Charts);
-    comparison(&mut page, sweep);
+    comparison(&mut page, sweep, metrics);
     expectations(&mut page, sweep);
     reach(&mut page, sweep);
     failed_runs(&mut page, sweep);
@@ -58,8 +61,8 @@ pub(super) fn page(sweep: &Sweep, charts: &[Chart], resume_commands: &[String]) 
 }
 
 /// Appends the table of losses by setting.
-fn loss_table(page: &mut Html, sweep: &Sweep) {
-    let Some((titles, rows)) = losses::table(sweep) else { return };
+fn loss_table(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetric]) {
+    let Some((titles, rows)) = losses::table(sweep, metrics) else { return };
     page.heading("Impact on clients");
     let columns: Vec<String> = titles.iter().skip(1).map(|title| format!("#{title}")).collect();
     let columns = titles.iter().take(1).chain(&columns).map(String::as_str);
@@ -195,7 +198,7 @@ fn failures(page: &mut Html, sweep: &Sweep) {
 /// Appends the tables that compare the settings, with a row per metric and setting. The first shows
 /// the median over the seeds, the 10th and 90th percentiles, and the worst value. The second shows
 /// the differences from the first setting.
-fn comparison(page: &mut Html, sweep: &Sweep) {
+fn comparison(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetric]) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {
         (false, _) => "Metrics",
@@ -212,10 +215,9 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     if !compared {
         columns.remove(1);
     }
-    let (constant, differing): (Vec<_>, Vec<_>) =
-        compared_metrics(sweep).into_iter().partition(|s| s.is_constant(sweep));
-    let is_sensitive = |s: &&ComparedMetric| !compared || s.depends_on_setting(sweep);
-    let (sensitive, insensitive): (Vec<_>, Vec<_>) = differing.iter().partition(is_sensitive);
+    let (constant, differing): (Vec<_>, Vec<_>) = metrics.iter().partition(|s| s.is_constant());
+    let is_sensitive = |s: &&ComparedMetric| !compared || s.depends_on_setting();
+    let (sensitive, insensitive): (Vec<_>, Vec<_>) = differing.into_iter().partition(is_sensitive);
     let rows = |s| metric_rows(sweep, s);
     if !sensitive.is_empty() {
         page.table(&columns, sensitive.iter().copied().flat_map(rows));
@@ -237,10 +239,10 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
         page.markup("</details>");
     }
     let figure = |s: &ComparedMetric| {
-        let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(sweep, c))?;
+        let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(c))?;
         Some(format!("{} {}", s.name, s.describe(spread.median)))
     };
-    let same: Vec<String> = constant.iter().filter_map(figure).collect();
+    let same: Vec<String> = constant.into_iter().filter_map(figure).collect();
     if !same.is_empty() {
         page.paragraph("soft", &format!("Identical in all runs: {}", same.join(" · ")));
     }
@@ -264,7 +266,7 @@ fn under_metric(metric: &ComparedMetric, mut rows: Vec<Markup>) -> Vec<Markup> {
 fn metric_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
     let row = |(c, label): (usize, String)| {
         let setting = Markup::from_iter((sweep.combinations.len() > 1).then(|| td("", label)));
-        let Some(s) = metric.spread(sweep, c) else {
+        let Some(s) = metric.spread(c) else {
             let cells = ["0", "not measured", "", "", ""].map(|text| td("n", text));
             return setting + Markup::from_iter(cells);
         };
@@ -282,8 +284,8 @@ fn metric_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
 /// Returns a row for each setting that shares a seed with the first setting.
 fn difference_rows(sweep: &Sweep, metric: &ComparedMetric) -> Vec<Markup> {
     let row = |c| {
-        let [median, interval] = metric.describe_difference(&metric.difference(sweep, c)?);
-        let by = metric.differences(sweep, c);
+        let [median, interval] = metric.describe_difference(&metric.difference(c)?);
+        let by = metric.differences(c);
         let less = by.iter().filter(|by| by.high < 0.0).count();
         let more = by.iter().filter(|by| by.low > 0.0).count();
         let equal = by.iter().filter(|by| by.is_exact() && by.low == 0.0).count();
@@ -306,31 +308,28 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
         return;
     }
     page.heading("Expectations");
-    let mut rows = Vec::new();
-    for (id, name) in sweep.expectations.iter().enumerate() {
-        for c in 0..sweep.combinations.len() {
-            let count = |wanted: Verdict| {
-                let rows = sweep.rows_of(c).iter().flat_map(|row| &row.verdicts);
-                rows.filter(|(e, verdict)| *e as usize == id && *verdict == wanted).count() as u64
+    // The numbers of passed, failed and inconclusive runs and the caveats, by setting and expectation.
+    let mut results: SortedMap<(u32, u32), ([u64; 3], SortedSet<&str>)> = SortedMap::new();
+    for row in &sweep.rows {
+        for &(id, verdict) in &row.verdicts {
+            let column = match verdict {
+                Verdict::Pass => 0,
+                Verdict::Fail => 1,
+                Verdict::Inconclusive => 2,
             };
-            match [Verdict::Pass, Verdict::Fail, Verdict::Inconclusive].map(count) {
-                [0, 0, 0] => {} // this setting has no such expectation
-                counts => {
-                    let caveats = sweep.rows_of(c).iter().flat_map(|row| &row.caveats);
-                    let caveats = caveats.filter(|it| it.0 as usize == id);
-                    let mut name = name.clone();
-                    for (_, caveat) in SortedSet::from_iter(caveats) {
-                        name += &format!(" ({caveat})");
-                    }
-                    rows.push(td("", name) + setting(sweep, c) + verdicts(counts));
-                }
-            }
+            results.entry((row.combination, id)).or_default().0[column] += 1;
+        }
+        for (id, caveat) in &row.caveats {
+            results.entry((row.combination, *id)).or_default().1.insert(caveat);
         }
     }
-    page.table(
-        &["expectation", "setting", "#passed", "#failed", "#inconclusive"],
-        rows.into_iter(),
-    );
+    let rows = sorted_by_key(results, |&((_, id), _)| id).into_iter();
+    let rows = rows.map(|((c, id), (counts, caveats))| {
+        let mut name = sweep.expectations[id as usize].clone();
+        name.extend(caveats.iter().map(|caveat| format!(" ({caveat})")));
+        td("", name) + setting(sweep, c as usize) + verdicts(counts)
+    });
+    page.table(&["expectation", "setting", "#passed", "#failed", "#inconclusive"], rows);
     for (id, setting, why) in sweep.always_inconclusive() {
         let of = setting.map(|it| format!(" with {it}")).unwrap_or_default();
         let name = &sweep.expectations[id as usize];
@@ -353,8 +352,8 @@ fn failed_runs(page: &mut Html, sweep: &Sweep) {
     page.more(failed.len(), FAILED_MAX, "failed runs are listed in failures.csv");
 }
 
-fn outliers_section(page: &mut Html, sweep: &Sweep) {
-    let all = outliers(sweep);
+fn outliers_section(page: &mut Html, sweep: &Sweep, metrics: &[ComparedMetric]) {
+    let all = outliers(sweep, metrics);
     if all.is_empty() {
         return;
     }

@@ -45,10 +45,9 @@ pub(super) fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
 
 /// Returns the fault families of a swarm that no run injected.
 pub(super) fn families_never_injected(sweep: &Sweep) -> Vec<&str> {
-    let families = (0u32..).zip(&sweep.metrics).filter_map(|(id, (name, _))| {
+    let families = sweep.metrics.iter().zip(sweep.columns()).filter_map(|((name, _), column)| {
         let family = *faults::FAMILY.parts(name)?.first()?;
-        let mut figures = sweep.rows.iter().flat_map(|row| &row.figures);
-        figures.all(|(own, values)| *own != id || values.max == 0.0).then_some(family)
+        column.iter().all(|(_, values)| values.max == 0.0).then_some(family)
     });
     families.collect()
 }

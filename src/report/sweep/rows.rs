@@ -272,11 +272,14 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     };
     let mut figures =
         Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
-    for id in &line.lower_bounds {
-        figures.iter_mut().find(|it| it.0 == *id)?.1.is_lower_bound = true;
+    winstorm_base::sort_by_key(&mut figures, |it| it.0);
+    for id in line.lower_bounds {
+        let place = figures.binary_search_by_key(&id, |it| it.0).ok()?;
+        figures[place].1.is_lower_bound = true;
     }
     for (id, caveat) in line.metric_caveats {
-        figures.iter_mut().find(|it| it.0 == id)?.1.caveat = Some(caveat);
+        let place = figures.binary_search_by_key(&id, |it| it.0).ok()?;
+        figures[place].1.caveat = Some(caveat);
     }
     let is_sound = |(id, figures): &(u32, MetricValues)| {
         let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);

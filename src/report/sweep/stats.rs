@@ -2,9 +2,11 @@
 
 use super::intervals::{Bounds, Interval, NoInterval, Rate, Sample, describe_interval};
 use crate::format::{grouped, metric_label, pluralize, sorted_by_key, value};
-use winstorm_base::SortedMap;
+use std::cell::OnceCell;
+use std::rc::Rc;
+use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
+use winstorm_scenario::metrics::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.
@@ -22,11 +24,31 @@ pub(super) struct ComparedMetric {
     pub statistic: Statistic,
     /// The display name, such as `Lookup time, worst per run`.
     pub name: String,
+    /// The end of `name` that states a caveat, or an empty string.
+    pub mark: String,
     pub unit: String,
     /// Whether higher or lower values are better. This determines the worst value: the minimum if
     /// higher is better, and the maximum if lower is better. If neither is better, there is no
     /// worst value.
     pub better: Better,
+    /// The values under each combination of the sweep. Clones share what has been computed.
+    settings: Rc<[SettingValues]>,
+}
+
+/// The values of a statistic under one combination.
+#[derive(Debug)]
+struct SettingValues {
+    /// The seeds of the runs that have a value, in ascending order.
+    seeds: Vec<u64>,
+    /// The value for each of `seeds`.
+    values: Vec<Bounds>,
+    /// Whether a run has no value although it did not panic.
+    has_gaps: bool,
+    has_identical_runs: bool,
+    /// The caveat of the first run that has one.
+    caveat: Option<String>,
+    spread: OnceCell<Option<Spread>>,
+    difference: OnceCell<Option<Difference>>,
 }
 
 /// The statistic that reduces a metric to one number per run.
@@ -70,12 +92,12 @@ pub(super) struct Difference {
 pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     let better: Vec<Better> =
         sweep.metrics.iter().map(|(name, _)| preferred_direction(&sweep.catalogue, name)).collect();
+    let columns = sweep.columns();
     // If the median equals the worst value in every run, one statistic is enough.
-    let mut single = vec![true; sweep.metrics.len()];
-    for (id, f) in sweep.rows.iter().flat_map(|row| &row.figures) {
-        let worst = if better[*id as usize] == Better::More { f.min } else { f.max };
-        single[*id as usize] &= f.p50 == worst;
-    }
+    let is_single = |i: usize| {
+        let worst = |f: &MetricValues| if better[i] == Better::More { f.min } else { f.max };
+        columns[i].iter().all(|(_, f)| f.p50 == worst(f))
+    };
     let mut groups: SortedMap<String, Vec<u32>> = SortedMap::new();
     for (id, (name, _)) in (0..).zip(&sweep.metrics) {
         groups.entry(without_occurrence(name)).or_default().push(id);
@@ -89,13 +111,35 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     for (key, metrics) in order {
         let i = metrics[0] as usize;
         let (unit, name) = (&sweep.metrics[i].1, metric_label(&sweep.catalogue, &key));
-        let mark = caveat_mark(sweep, &metrics);
-        let mut add = |of, name: String| {
-            let name = name + &mark;
+        let mut figures = Vec::new();
+        metrics.iter().for_each(|&id| figures.extend_from_slice(&columns[id as usize]));
+        if metrics.len() > 1 {
+            sort_by_key(&mut figures, |(row, _)| *row);
+        }
+        let mut caveats = vec![None; sweep.combinations.len()];
+        for (row, f) in figures.iter().filter(|it| it.1.caveat.is_some()) {
+            let first = &mut caveats[sweep.rows[*row].combination as usize];
+            *first = first.or(f.caveat.as_deref());
+        }
+        let caveat = caveats.iter().flatten().next();
+        let mark = caveat.map(|it| format!(" ({it})")).unwrap_or_default();
+        let mut add = |statistic: Statistic, name: String| {
+            let (name, mark, better) = (name + &mark, mark.clone(), better[i]);
             let (metrics, key, unit) = (metrics.clone(), key.clone(), unit.clone());
-            all.push(ComparedMetric { metrics, key, statistic: of, name, unit, better: better[i] });
+            let settings =
+                values_by_setting(sweep, &figures, statistic.per_mille(better), &caveats);
+            all.push(ComparedMetric {
+                metrics,
+                key,
+                statistic,
+                name,
+                mark,
+                unit,
+                better,
+                settings,
+            });
         };
-        if single[i] && metrics.len() == 1 {
+        if metrics.len() == 1 && is_single(i) {
             add(Statistic::Value, name);
         } else {
             add(Statistic::Median, format!("{name}, median per run"));
@@ -106,24 +150,58 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     all
 }
 
-/// Returns the caveat that the first of `rows` with one has for any of the metrics `ids`.
-pub(super) fn caveat_of<'a>(rows: &'a [Row], ids: &[u32]) -> Option<&'a str> {
-    rows.iter().find_map(|row| {
-        let index = |id| row.figures.binary_search_by_key(id, |it| it.0).ok();
-        ids.iter().find_map(|id| row.figures[index(id)?].1.caveat.as_deref())
-    })
+/// Reduces the `figures` of each run to their `per_mille` quantile, which is 0, 500 or 1000.
+/// `figures` is ordered by its row indices, and `caveats` has an item for each combination.
+fn values_by_setting(
+    sweep: &Sweep,
+    mut figures: &[(usize, &MetricValues)],
+    per_mille: usize,
+    caveats: &[Option<&str>],
+) -> Rc<[SettingValues]> {
+    let bounds = |(_, f): &(usize, &MetricValues)| {
+        let low = [f.min, f.p50, f.max][per_mille / 500];
+        let high = if f.is_lower_bound { f64::INFINITY } else { low };
+        low.is_finite().then_some(Bounds { low, high })
+    };
+    let mut end = 0;
+    let of_setting = |(c, caveat): (usize, &Option<&str>)| {
+        let rows = sweep.rows_of(c);
+        end += rows.len();
+        let own;
+        (own, figures) = figures.split_at(figures.partition_point(|it| it.0 < end));
+        let (mut seeds, mut values) = (Vec::new(), Vec::new());
+        for run in own.chunk_by(|a, b| a.0 == b.0) {
+            let value = match run {
+                [only] => bounds(only),
+                _ => Sample::new(run.iter().filter_map(bounds)).map(|it| it.quantile(per_mille)),
+            };
+            if let Some(value) = value {
+                seeds.push(sweep.rows[run[0].0].seed);
+                values.push(value);
+            }
+        }
+        SettingValues {
+            has_gaps: values.len() < rows.len()
+                && values.len() < rows.iter().filter(|row| !row.panicked()).count(),
+            seeds,
+            values,
+            has_identical_runs: has_identical_runs(sweep, c),
+            caveat: caveat.map(String::from),
+            spread: OnceCell::new(),
+            difference: OnceCell::new(),
+        }
+    };
+    caveats.iter().enumerate().map(of_setting).collect()
 }
 
-/// Returns the text that follows the title of the metrics `ids` if any run gave them a caveat.
-pub(super) fn caveat_mark(sweep: &Sweep, ids: &[u32]) -> String {
-    caveat_of(&sweep.rows, ids).map(|it| format!(" ({it})")).unwrap_or_default()
-}
-
-/// Returns the metrics worth highlighting in a comparison. Excludes metrics that the catalogue
-/// ranks as details, and metrics that have the same value in every run.
-pub(crate) fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
-    let all = compared_metrics(sweep).into_iter();
-    all.filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep)).collect()
+/// Returns those of `metrics` that are worth highlighting in a comparison. Excludes metrics that the
+/// catalogue ranks as details, and metrics that have the same value in every run.
+pub(crate) fn informative_metrics(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+) -> Vec<ComparedMetric> {
+    let all = metrics.iter();
+    all.filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant()).cloned().collect()
 }
 
 /// Removes the occurrence number from a fault's metric name: `fault.outage.2.recovery_time` becomes
@@ -152,78 +230,75 @@ fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
     catalogue.find(name).map_or(Better::Neither, |definition| definition.better)
 }
 
+impl Statistic {
+    /// Returns the quantile of the values within a run that this statistic is.
+    fn per_mille(self, better: Better) -> usize {
+        match (self, better) {
+            (Statistic::Value | Statistic::Median, _) => 500,
+            (Statistic::Worst, Better::More) => 0,
+            (Statistic::Worst, Better::Less | Better::Neither) => 1000,
+        }
+    }
+}
+
 impl ComparedMetric {
     /// Returns whether the setting affects this metric, that is, whether any combination has a
     /// different value than the first combination for the same seed. A difference of less than
     /// a thousandth counts only if it shows in the printed values.
-    pub(crate) fn depends_on_setting(&self, sweep: &Sweep) -> bool {
-        let is_same = |(&(seed, a), &(other, b)): (&(u64, Bounds), &(u64, Bounds))| {
-            let is_close = (a.low - b.low).abs() < a.low.abs() / 1000.0;
-            seed == other && (a == b || is_close && self.describe(a) == self.describe(b))
+    pub(crate) fn depends_on_setting(&self) -> bool {
+        let is_same = |(&a, &b): (&Bounds, &Bounds)| {
+            let is_close = || (a.low - b.low).abs() < a.low.abs() / 1000.0;
+            a == b || is_close() && self.describe(a) == self.describe(b)
         };
-        let first = self.by_seed(sweep, 0);
-        let mut others = (1..sweep.combinations.len()).map(|c| self.by_seed(sweep, c));
-        others.any(|own| own.len() != first.len() || !own.iter().zip(&first).all(is_same))
+        let [first, others @ ..] = &*self.settings else { return false };
+        others.iter().any(|own| {
+            own.seeds != first.seeds || !own.values.iter().zip(&first.values).all(is_same)
+        })
     }
 
     /// Returns the combinations that need a row or a strip, with their labels. If the setting does
     /// not affect this metric, the first combination stands for all.
     pub(super) fn distinct_settings(&self, sweep: &Sweep) -> Vec<(usize, String)> {
         match sweep.combinations.len() {
-            2.. if !self.depends_on_setting(sweep) => vec![(0, EVERY_SETTING.to_string())],
+            2.. if !self.depends_on_setting() => vec![(0, EVERY_SETTING.to_string())],
             count => (0..count).map(|c| (c, label(sweep, c))).collect(),
         }
     }
 
-    /// Returns the value of this statistic in one run, if the run recorded the metric.
-    fn of_run(&self, row: &Row) -> Option<Bounds> {
-        let per_mille = match (self.statistic, self.better) {
-            (Statistic::Value | Statistic::Median, _) => 500,
-            (Statistic::Worst, Better::More) => 0,
-            (Statistic::Worst, Better::Less | Better::Neither) => 1000,
-        };
-        let figure = |id: &u32| {
-            let i = row.figures.binary_search_by_key(id, |(id, _)| *id).ok()?;
-            let MetricValues { min, p50, max, is_lower_bound, .. } = row.figures[i].1;
-            let low = [min, p50, max][per_mille / 500];
-            let high = if is_lower_bound { f64::INFINITY } else { low };
-            low.is_finite().then_some(Bounds { low, high })
-        };
-        match &self.metrics[..] {
-            [only] => figure(only),
-            all => Some(Sample::new(all.iter().filter_map(figure))?.quantile(per_mille)),
-        }
+    /// Returns the seeds of a combination's runs that have a value, in ascending order.
+    pub(super) fn seeds(&self, combination: usize) -> &[u64] {
+        &self.settings[combination].seeds
     }
 
-    /// Returns `(seed, value)` for each run of a combination that has a value, in seed order.
-    pub(super) fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, Bounds)> {
-        let rows = sweep.rows_of(combination).iter();
-        rows.filter_map(|row| Some((row.seed, self.of_run(row)?))).collect()
+    /// Returns the value for each of [`ComparedMetric::seeds`].
+    pub(super) fn values(&self, combination: usize) -> &[Bounds] {
+        &self.settings[combination].values
     }
 
-    /// Returns the values of a combination's runs in seed order.
-    pub(super) fn values(&self, sweep: &Sweep, combination: usize) -> Vec<Bounds> {
-        sweep.rows_of(combination).iter().filter_map(|row| self.of_run(row)).collect()
+    /// Returns the caveat of the first run of a combination that has one.
+    pub(super) fn caveat(&self, combination: usize) -> Option<&str> {
+        self.settings[combination].caveat.as_deref()
     }
 
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
     /// metric.
-    pub(super) fn spread(&self, sweep: &Sweep, combination: usize) -> Option<Spread> {
-        let values = self.values(sweep, combination);
-        let unfinished = values.iter().filter(|it| !it.is_exact()).count() as u64;
-        let sample = Sample::new(values)?;
-        Some(Spread {
-            n: sample.len() as u64,
-            unfinished,
-            median: sample.quantile(500),
-            interval: unless_identical(sweep, &[combination], sample.median_interval()),
-            p10: sample.quantile(100),
-            p90: sample.quantile(900),
-            worst: match self.better {
-                Better::Less => Some(sample.quantile(1000)),
-                Better::More => Some(sample.quantile(0)),
-                Better::Neither => None,
-            },
+    pub(super) fn spread(&self, combination: usize) -> Option<Spread> {
+        let own = &self.settings[combination];
+        *own.spread.get_or_init(|| {
+            let sample = Sample::new(own.values.iter().copied())?;
+            Some(Spread {
+                n: sample.len() as u64,
+                unfinished: own.values.iter().filter(|it| !it.is_exact()).count() as u64,
+                median: sample.quantile(500),
+                interval: unless_identical(own.has_identical_runs, sample.median_interval()),
+                p10: sample.quantile(100),
+                p90: sample.quantile(900),
+                worst: match self.better {
+                    Better::Less => Some(sample.quantile(1000)),
+                    Better::More => Some(sample.quantile(0)),
+                    Better::Neither => None,
+                },
+            })
         })
     }
 
@@ -262,39 +337,49 @@ impl ComparedMetric {
     /// has no value if the measured event never occurred.
     pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let all = sweep.rows_of(combination).len();
-        let with_it = self.by_seed(sweep, combination).len();
+        let with_it = self.values(combination).len();
         (0 < with_it && with_it < all)
             .then(|| format!("{} of {}", grouped(with_it as u64), pluralize(all as u64, "run")))
     }
 
     /// Returns how much the value under `combination` exceeds the value under the first
     /// combination, for each seed that has a value under both.
-    pub(super) fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<Bounds> {
-        let first = SortedMap::from_iter(self.by_seed(sweep, 0));
-        let own = self.by_seed(sweep, combination);
-        own.iter().filter_map(|(seed, new)| Some(new.minus(*first.get(seed)?))).collect()
+    pub(super) fn differences(&self, combination: usize) -> Vec<Bounds> {
+        let (first, own) = (&self.settings[0], &self.settings[combination]);
+        let (mut differences, mut place) = (Vec::with_capacity(own.seeds.len()), 0);
+        for (seed, value) in own.seeds.iter().zip(&own.values) {
+            while first.seeds.get(place).is_some_and(|it| it < seed) {
+                place += 1;
+            }
+            if first.seeds.get(place) == Some(seed) {
+                differences.push(value.minus(first.values[place]));
+            }
+        }
+        differences
     }
 
     /// Summarizes [`ComparedMetric::differences`]. Returns `None` if there are none, or if
     /// `combination` is the first.
-    pub(super) fn difference(&self, sweep: &Sweep, combination: usize) -> Option<Difference> {
-        let sample =
-            Sample::new(self.differences(sweep, combination)).filter(|_| combination > 0)?;
-        let interval = unless_identical(sweep, &[0, combination], sample.median_interval());
-        Some(Difference { n: sample.len() as u64, median: sample.quantile(500), interval })
+    pub(super) fn difference(&self, combination: usize) -> Option<Difference> {
+        let own = self.settings.get(combination).filter(|_| combination > 0)?;
+        *own.difference.get_or_init(|| {
+            let sample = Sample::new(self.differences(combination))?;
+            let are_identical = self.settings[0].has_identical_runs && own.has_identical_runs;
+            let interval = unless_identical(are_identical, sample.median_interval());
+            Some(Difference { n: sample.len() as u64, median: sample.quantile(500), interval })
+        })
     }
 
     /// Returns whether all runs have the same value. A value that some run lacks is a difference,
     /// unless that run panicked.
-    pub(crate) fn is_constant(&self, sweep: &Sweep) -> bool {
-        let mut all = sweep.rows.iter().filter(|row| !row.panicked()).map(|row| self.of_run(row));
-        let first = all.next();
-        all.all(|figure| Some(figure) == first)
+    pub(crate) fn is_constant(&self) -> bool {
+        self.settings.iter().all(|it| it.values.is_empty())
+            || !self.settings.iter().any(|it| it.has_gaps) && !self.has_different_values()
     }
 
     /// Returns whether any two runs that recorded the metric have different values.
-    pub(super) fn has_different_values(&self, sweep: &Sweep) -> bool {
-        let mut all = sweep.rows.iter().filter_map(|row| self.of_run(row));
+    pub(super) fn has_different_values(&self) -> bool {
+        let mut all = self.settings.iter().flat_map(|it| &it.values);
         let first = all.next();
         all.any(|figure| Some(figure) != first)
     }
@@ -333,12 +418,9 @@ pub(super) fn has_identical_runs(sweep: &Sweep, combination: usize) -> bool {
     rows.len() > 1 && rows.iter().all(|row| row.digest == rows[0].digest && !row.panicked())
 }
 
-/// Returns `interval`, unless the seeds made no difference to any of `combinations`.
-fn unless_identical(sweep: &Sweep, combinations: &[usize], interval: Interval) -> Interval {
-    match combinations.iter().all(|&c| has_identical_runs(sweep, c)) {
-        true => Err(NoInterval::IdenticalRuns),
-        false => interval,
-    }
+/// Returns `interval`, unless the seeds made no difference to the runs.
+fn unless_identical(are_identical: bool, interval: Interval) -> Interval {
+    if are_identical { Err(NoInterval::IdenticalRuns) } else { interval }
 }
 
 /// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
@@ -351,7 +433,7 @@ pub(super) fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
 /// Returns the rate of `count` in `of` runs of a combination, or `None` if `of` is zero.
 pub(super) fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Option<Rate> {
     let mut rate = Rate::new(count, of)?;
-    rate.interval = unless_identical(sweep, &[combination], rate.interval);
+    rate.interval = unless_identical(has_identical_runs(sweep, combination), rate.interval);
     Some(rate)
 }
 
@@ -404,7 +486,7 @@ mod tests {
         let sweep = crate::sweep::sweep_of(vec![run, RunResult::default()], SimDuration::ZERO);
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
-            all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1.low)).collect();
+            all.iter().map(|s| (s.name.as_str(), s.values(0)[0].low)).collect();
         let (median, worst) = (
             "Convergence time (outage), median per run",
             "Convergence time (outage), worst per run",

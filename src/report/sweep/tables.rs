@@ -8,6 +8,7 @@
 
 use super::advice::replay_command;
 use crate::summary::verdict_name;
+use std::fmt::{self, Write};
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
@@ -52,27 +53,42 @@ fn metric_headings(sweep: &Sweep, columns: &[MetricColumns]) -> Vec<String> {
     headings
 }
 
-/// Returns a row's cells for the metric columns, which are empty if the run did not record the
-/// metric.
-fn metric_cells(row: &Row, columns: &[MetricColumns]) -> Vec<String> {
-    let all =
-        |f: &MetricValues| [f.n as f64, f.min, f.p50, f.p90, f.p99, f.max].map(|v| v.to_string());
-    let mut cells = Vec::new();
+/// Appends a row's cells for the metric columns, each after a comma. A cell is empty if the run did
+/// not record the metric.
+fn metric_cells(out: &mut String, row: &Row, columns: &[MetricColumns]) -> fmt::Result {
+    let mut recorded = &row.figures[..];
     for (id, columns) in (0u32..).zip(columns) {
-        let found = row.figures.binary_search_by_key(&id, |(id, _)| *id);
-        let figures = found.ok().map(|i| &row.figures[i].1);
-        match columns.is_single {
-            true => cells.push(figures.map(|f| f.max.to_string()).unwrap_or_default()),
-            false => cells.extend(figures.map(all).unwrap_or_default()),
+        let figures = match recorded {
+            [(own, figures), later @ ..] if *own == id => {
+                recorded = later;
+                Some(figures)
+            }
+            _ => None,
+        };
+        match (figures, columns.is_single) {
+            (None, true) => out.push(','),
+            (None, false) => out.push_str(",,,,,,"),
+            (Some(f), true) => write!(out, ",{}", f.max)?,
+            (Some(MetricValues { n, min, p50, p90, p99, max, .. }), false) => {
+                write!(out, ",{n},{min},{p50},{p90},{p99},{max}")?;
+            }
         }
         if columns.has_lower_bound {
-            cells.push(figures.map(|f| f.is_lower_bound.to_string()).unwrap_or_default());
+            out.push_str(
+                figures.map_or(",", |f| if f.is_lower_bound { ",true" } else { ",false" }),
+            );
         }
         if columns.has_caveat {
-            cells.push(figures.and_then(|f| f.caveat.as_deref()).unwrap_or_default().to_string());
+            csv_cells(out, ["", figures.and_then(|f| f.caveat.as_deref()).unwrap_or_default()]);
         }
     }
-    cells
+    Ok(())
+}
+
+/// Appends `cells` like [`csv_row`], but does not end the line.
+fn csv_cells<'a>(out: &mut String, cells: impl IntoIterator<Item = &'a str>) {
+    csv_row(out, cells);
+    out.pop();
 }
 
 /// Returns the verdict of a run as a single word, or `panic` if the run panicked.
@@ -119,8 +135,9 @@ pub(crate) fn runs_csv(sweep: &Sweep) -> String {
             verdicts[*id as usize] = verdict_name(*verdict).to_string();
         }
         cells.extend(verdicts);
-        cells.extend(metric_cells(row, &columns));
-        csv_row(&mut out, cells);
+        csv_cells(&mut out, cells.iter().map(String::as_str));
+        metric_cells(&mut out, row, &columns).expect("writing to memory cannot fail");
+        out.push('\n');
     }
     out
 }

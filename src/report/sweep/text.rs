@@ -10,7 +10,9 @@ use super::metric_tables::{
 use super::notes::{are_settings_alike, notes};
 use super::page::facts;
 use super::reach;
-use super::stats::{ComparedMetric, failure_rate, failure_rate_difference, tally};
+use super::stats::{
+    ComparedMetric, compared_metrics, failure_rate, failure_rate_difference, tally,
+};
 use crate::format::{duration, grouped, pluralize, sorted_by_key, value};
 use crate::impact::table as wrapped_table;
 use crate::limits::{Limits, fit, select};
@@ -32,15 +34,17 @@ const COMPARED_MAX: usize = 4;
 /// Renders the terminal summary of a sweep. The text ends with a newline.
 pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
-    let key = key_metrics(sweep);
-    let notes = notes(sweep, &key);
-    fit(extras.verbose, |limits| render(sweep, extras, &key, &notes, limits, style))
+    let metrics = &compared_metrics(sweep);
+    let key = key_metrics(sweep, metrics);
+    let notes = notes(sweep, metrics, &key);
+    fit(extras.verbose, |limits| render(sweep, extras, metrics, &key, &notes, limits, style))
 }
 
-/// Renders the summary within `limits`. `key` holds the metrics of the short summary.
+/// Renders the summary within `limits`. `key` holds those of `metrics` that are in the short summary.
 fn render(
     sweep: &Sweep,
     extras: &SummaryExtras,
+    metrics: &[ComparedMetric],
     key: &[ComparedMetric],
     notes: &[String],
     limits: Limits,
@@ -109,8 +113,8 @@ fn render(
     if limits.verbose {
         // An impact analysis shows its metrics on the report page only.
         if impacts.is_empty() {
-            loss_comparison(&mut out, sweep, limits, style);
-            all_metrics(&mut out, sweep, limits, style);
+            loss_comparison(&mut out, sweep, metrics, limits, style);
+            all_metrics(&mut out, sweep, metrics, limits, style);
             coverage(&mut out, sweep, style);
         }
     } else {
@@ -136,15 +140,15 @@ fn render(
 
 /// Returns the median of `metric` under the setting `c`, negated if necessary so that higher is
 /// worse. A median that has no upper bound is the worst.
-fn badness(sweep: &Sweep, metric: Option<&ComparedMetric>, c: usize) -> Option<f64> {
-    let median = metric?.spread(sweep, c)?.median;
+fn badness(metric: Option<&ComparedMetric>, c: usize) -> Option<f64> {
+    let median = metric?.spread(c)?.median;
     Some(if metric?.better == Better::More { -median.low } else { median.high })
 }
 
 /// Returns the rank of each setting. Settings with more failed or inconclusive runs come first, and
 /// then those with a worse median of `metric`.
 fn setting_ranks(sweep: &Sweep, metric: Option<&ComparedMetric>) -> Vec<usize> {
-    let key = |c| (c, tally(sweep, c), badness(sweep, metric, c).unwrap_or(f64::INFINITY));
+    let key = |c| (c, tally(sweep, c), badness(metric, c).unwrap_or(f64::INFINITY));
     let mut all = Vec::from_iter((0..sweep.combinations.len()).map(key));
     all.sort_by(|a, b| b.1[1..].cmp(&a.1[1..]).then(b.2.total_cmp(&a.2)));
     sorted_by_key(0..all.len(), |&rank| all[rank].0)
@@ -162,7 +166,7 @@ fn comparison(
     style: Style,
 ) {
     let all = Vec::from_iter(0..sweep.combinations.len());
-    let medians = all.iter().filter_map(|&c| Some((c, badness(sweep, metrics.first(), c)?)));
+    let medians = all.iter().filter_map(|&c| Some((c, badness(metrics.first(), c)?)));
     let mut medians = Vec::from_iter(medians);
     medians.sort_by(|a, b| a.1.total_cmp(&b.1));
     let extremes = [medians.first(), medians.last()].map(|it| it.map_or(0, |it| it.0));
@@ -179,7 +183,7 @@ fn comparison(
             counts.insert(2, describe_rate(failure_rate(sweep, c)));
         }
         let medians = metrics.iter().map(|metric| {
-            let Some(spread) = metric.spread(sweep, c) else { return "not measured".to_string() };
+            let Some(spread) = metric.spread(c) else { return "not measured".to_string() };
             // A flawless median would hide a loss in fewer than half of the runs.
             let flawless = metric.flawless();
             let worst = spread.worst.filter(|&it| spread.median == flawless && it != flawless);

@@ -88,11 +88,13 @@ impl Catalogue {
     /// match, the most specific one wins.
     pub fn find(&self, name: &str) -> Option<&'static MetricDefinition> {
         let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
-        fits.max_by_key(|definition| {
+        let specificity = |definition: &MetricDefinition| {
             let words = || definition.name.split('.');
             let literal = words().filter(|word| name.split('.').any(|own| own == *word));
             (literal.count(), words().count())
-        })
+        };
+        // Unlike `max_by_key`, this computes no key if there is only one match.
+        fits.reduce(|best, next| if specificity(next) >= specificity(best) { next } else { best })
     }
 
     /// Returns the definitions of the metrics that a report might show under the title `text`.

@@ -8,7 +8,7 @@
 //! (`fault.LABEL.detection_time`). A placeholder that ends in `?` is omitted if the scenario has only
 //! one such thing (`cluster.CLUSTER?.downtime`).
 
-use super::distribution::Distribution;
+use super::distribution::{Distribution, Summary};
 use super::values::Metric;
 pub use super::values::slug;
 use crate::{FaultPlan, Plan};
@@ -175,9 +175,10 @@ impl MetricDefinition {
     /// Panics unless the metric is declared as a distribution with the unit `s`.
     pub fn summarize(&self, parts: &[&str], values: &Distribution) -> Option<Metric> {
         assert!(self.each && self.unit == "s", "{} is not a distribution of times", self.name);
-        let (n, [min, p50, p90, p99, max]) = values.summary()?;
+        let Summary { count: n, figures: [min, p50, p90, p99, max], dispersion } =
+            values.summary()?;
         let (name, unit) = (self.named(parts), self.unit.into());
-        let dispersion = Some(Box::new(values.dispersion()));
+        let dispersion = Some(Box::new(dispersion));
         let is_lower_bound = values.is_lower_bound();
         Some(Metric { name, unit, n, min, p50, p90, p99, max, is_lower_bound, dispersion })
     }
@@ -185,12 +186,15 @@ impl MetricDefinition {
     /// Returns the name with its placeholders replaced by `parts`.
     pub fn named(&self, parts: &[&str]) -> String {
         let mut parts = parts.iter();
-        let filled = self.name.split('.').map(|word| match is_placeholder(word) {
-            true => parts.next().copied().unwrap_or(word),
-            false => word,
-        });
-        let filled: Vec<&str> = filled.filter(|word| !word.is_empty()).collect();
-        filled.join(".")
+        let mut name = String::with_capacity(self.name.len() + parts.len() * 16);
+        for word in self.name.split(['.']) {
+            let word = if is_placeholder(word) { parts.next().unwrap_or(&word) } else { word };
+            if !name.is_empty() && !word.is_empty() {
+                name.push('.');
+            }
+            name.push_str(word);
+        }
+        name
     }
 
     /// Returns the title of the metric whose placeholders have the values `parts`.
@@ -231,9 +235,10 @@ impl MetricDefinition {
     /// Matches `name` against the pattern and returns the placeholder values, or `None` if it does
     /// not match. An omitted placeholder yields an empty string. Values may contain dots.
     pub fn parts<'a>(&self, name: &'a str) -> Option<Vec<&'a str>> {
-        // Fast path: no pattern begins with a placeholder, and most candidates differ in the first
-        // byte.
-        if self.name.bytes().next() != name.bytes().next() {
+        // Fast path: most candidates differ before the first placeholder, which is never the first
+        // word.
+        let pairs = self.name.bytes().zip(name.bytes());
+        if pairs.take_while(|(own, _)| !own.is_ascii_uppercase()).any(|(own, it)| own != it) {
             return None;
         }
         let pattern: Vec<&str> = self.name.split('.').collect();

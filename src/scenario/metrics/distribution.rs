@@ -9,6 +9,11 @@ pub type Period = (SimTime, Option<SimTime>);
 
 /// The number of quantiles that represent a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
+/// The number of values that are kept in a list. A histogram has 8 to 100 KB, and each query reads
+/// all of it, but most distributions have only a few values.
+const LISTED_MAX: usize = 1024;
+/// The number of leading bits in which [`Hdr`] distinguishes values, for three significant digits.
+const SIGNIFICANT_BITS: u32 = 11;
 /// A microsecond, in seconds.
 const MICROSECOND: f64 = 1e-6;
 /// The number of equal-width bins into which each range from 2^n to 2^(n+1) microseconds is
@@ -26,7 +31,7 @@ pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 /// see [`Distribution::record_open`] and [`Distribution::record_pending`].
 #[derive(Clone, Debug)]
 pub struct Distribution {
-    values: Hdr<u32>,
+    values: Values,
     /// The exact minimum and maximum in microseconds, without the histogram's rounding.
     min_max: (u64, u64),
     /// The sum of the recorded values, followed by the sum of their squares.
@@ -35,9 +40,71 @@ pub struct Distribution {
     is_lower_bound: bool,
 }
 
+/// Recorded values, rounded up to [`SIGNIFICANT_BITS`]. Both forms give the same results.
+#[derive(Clone, Debug)]
+enum Values {
+    Listed(Vec<u64>),
+    Counted(Box<Hdr<u32>>),
+}
+
+/// The statistics of a non-empty distribution.
+pub(super) struct Summary {
+    pub count: u64,
+    /// `[min, median, p90, p99, max]` in seconds.
+    pub figures: [f64; 5],
+    pub dispersion: Dispersion,
+}
+
+impl Values {
+    fn record(&mut self, value: u64) {
+        match self {
+            Values::Listed(list) if list.len() < LISTED_MAX => list.push(value),
+            Values::Listed(list) => {
+                let histogram = Hdr::new(3).expect("three significant digits are allowed");
+                let list = std::mem::take(list);
+                *self = Values::Counted(Box::new(histogram));
+                list.into_iter().chain([value]).for_each(|value| self.record(value));
+            }
+            Values::Counted(histogram) => {
+                histogram.record(value).expect("an auto-resizing histogram takes every value");
+            }
+        }
+    }
+
+    fn len(&self) -> u64 {
+        match self {
+            Values::Listed(list) => list.len() as u64,
+            Values::Counted(histogram) => histogram.len(),
+        }
+    }
+
+    /// Returns the distinct rounded values in ascending order, each with the number of recorded
+    /// values up to and including it.
+    fn cumulative(&self) -> Vec<(u64, u64)> {
+        let (mut all, mut passed) = (Vec::new(), 0);
+        let mut add = |value, count: u64| {
+            passed += count;
+            all.push((value, passed));
+        };
+        match self {
+            Values::Listed(list) => {
+                let mut rounded = Vec::from_iter(list.iter().map(|&value| round_up(value)));
+                rounded.sort_unstable();
+                rounded.chunk_by(u64::eq).for_each(|same| add(same[0], same.len() as u64));
+            }
+            Values::Counted(histogram) => {
+                for recorded in histogram.iter_recorded() {
+                    add(recorded.value_iterated_to(), recorded.count_at_value().into());
+                }
+            }
+        }
+        all
+    }
+}
+
 impl Default for Distribution {
     fn default() -> Distribution {
-        let values = Hdr::new(3).expect("three significant digits are allowed");
+        let values = Values::Listed(Vec::new());
         Distribution { values, min_max: (u64::MAX, 0), sums: (0, 0), is_lower_bound: false }
     }
 }
@@ -57,7 +124,7 @@ impl Distribution {
         self.min_max = (self.min_max.0.min(value), self.min_max.1.max(value));
         let wide = u128::from(value);
         self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
-        self.values.record(value).expect("an auto-resizing histogram takes every value");
+        self.values.record(value);
     }
 
     /// Records the time from `began` to `now`. Does nothing if `began` is `None`.
@@ -78,7 +145,7 @@ impl Distribution {
     /// Some routine work is in progress at the end of most runs. It makes the metric a lower bound
     /// only if it has already taken longer than all work that finished.
     pub fn record_pending(&mut self, so_far: SimDuration) {
-        self.is_lower_bound |= self.values.is_empty() || so_far.0 / 1000 > self.min_max.1;
+        self.is_lower_bound |= self.values.len() == 0 || so_far.0 / 1000 > self.min_max.1;
         self.record_duration(so_far);
     }
 
@@ -107,15 +174,20 @@ impl Distribution {
         value.clamp(self.min_max.0, self.min_max.1) as f64 * MICROSECOND
     }
 
-    /// Returns the count and `[min, median, p90, p99, max]` in seconds, or `None` if the
-    /// distribution is empty.
-    pub(super) fn summary(&self) -> Option<(u64, [f64; 5])> {
-        let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
-        (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
+    /// Returns the statistics, or `None` if the distribution is empty.
+    pub(super) fn summary(&self) -> Option<Summary> {
+        let cumulative = self.values.cumulative();
+        let &(_, count) = cumulative.last()?;
+        let at = |share: f64| {
+            let rank = (share * count as f64).ceil() as u64;
+            cumulative[cumulative.partition_point(|&(_, passed)| passed < rank)].0
+        };
+        let figures = [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v));
+        Some(Summary { count, figures, dispersion: self.dispersion(&cumulative) })
     }
 
     /// Returns the mean, standard deviation and bin counts. The distribution must not be empty.
-    pub(super) fn dispersion(&self) -> Dispersion {
+    fn dispersion(&self, cumulative: &[(u64, u64)]) -> Dispersion {
         let (n, (sum, squares)) = (u128::from(self.values.len()), self.sums);
         // Sum the squares around the integer part of the mean, using integers: floats would lose a
         // small spread among large values.
@@ -123,9 +195,12 @@ impl Distribution {
         let around = squares.saturating_sub(whole.saturating_mul(sum + rest));
         let fraction = rest as f64 / n as f64;
         let variance = around as f64 / n as f64 - fraction * fraction;
-        let count = |bin| (bin, self.values.count_between(start_of(bin), start_of(bin + 1) - 1));
-        let bins = (bin_of(self.min_max.0)..=bin_of(self.min_max.1)).map(count);
-        let mut bins: Vec<_> = bins.filter(|(_, count)| *count > 0).collect();
+        let (mut bins, mut before) = (Vec::new(), 0);
+        for same in cumulative.chunk_by(|a, b| bin_of(a.0) == bin_of(b.0)) {
+            let (value, passed) = same[same.len() - 1];
+            bins.push((bin_of(value), passed - before));
+            before = passed;
+        }
         bins.shrink_to_fit(); // A sweep keeps the bins of all its runs.
         let mean = (whole as f64 + fraction) * MICROSECOND;
         Dispersion { mean, deviation: variance.max(0.0).sqrt() * MICROSECOND, bins }
@@ -134,12 +209,11 @@ impl Distribution {
     /// Returns the distribution as a chart line: all values if there are few, quantiles otherwise.
     /// Returns `None` if it is empty.
     pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
-        let (count, mut values, mut passed) = (self.values.len(), Vec::new(), 0);
-        for recorded in self.values.iter_recorded() {
-            passed += u64::from(recorded.count_at_value());
+        let (count, mut values) = (self.values.len(), Vec::new());
+        for (value, passed) in self.values.cumulative() {
             // The number of chart quantiles that lie at or below this value.
             let parts = passed * count.min(CHART_QUANTILES) / count;
-            values.resize(parts as usize, self.seconds(recorded.value_iterated_to()));
+            values.resize(parts as usize, self.seconds(value));
         }
         let (chart, line, unit) = (chart.into(), line.into(), "s".into());
         (count > 0).then_some(Histogram { chart, line, unit, count, values })
@@ -150,6 +224,11 @@ impl Distribution {
 /// distributions share these edges, so counts from different runs can be added.
 pub fn edges(bin: u16) -> (f64, f64) {
     (start_of(bin) as f64 * MICROSECOND, start_of(bin + 1) as f64 * MICROSECOND)
+}
+
+/// Returns the highest value that has the same [`SIGNIFICANT_BITS`] as `value`.
+fn round_up(value: u64) -> u64 {
+    value | (u64::MAX >> 1 >> (value | 1).leading_zeros() >> (SIGNIFICANT_BITS - 1))
 }
 
 const fn bin_of(microseconds: u64) -> u16 {
@@ -196,7 +275,26 @@ mod tests {
     }
 
     fn of(microseconds: &[u64]) -> Dispersion {
-        Distribution::from_iter(microseconds.iter().map(|us| SimDuration(us * 1000))).dispersion()
+        let all = Distribution::from_iter(microseconds.iter().map(|us| SimDuration(us * 1000)));
+        all.summary().unwrap().dispersion
+    }
+
+    #[test]
+    fn a_list_gives_the_results_of_a_histogram() {
+        let mut rng = winstorm_base::RngFactory::new(1).stream("values");
+        for count in (1..40).chain([100, 401, LISTED_MAX, LISTED_MAX + 1, 3000]) {
+            let (mut all, mut model) = (Distribution::default(), Hdr::<u32>::new(3).unwrap());
+            for _ in 0..count {
+                let bits = rng.between(0, 40);
+                let value = rng.between(0, 1 << bits);
+                all.record_duration(SimDuration(value * 1000));
+                model.record(value).unwrap();
+            }
+            assert_eq!(matches!(all.values, Values::Listed(_)), count <= LISTED_MAX);
+            let quantiles = [0.5, 0.9, 0.99].map(|it| all.seconds(model.value_at_quantile(it)));
+            assert_eq!(all.summary().unwrap().figures[1..4], quantiles);
+            assert_eq!(all.values.cumulative(), Values::Counted(Box::new(model)).cumulative());
+        }
     }
 
     #[test]

@@ -56,6 +56,11 @@ impl SampledSeries {
     pub fn at(&self, cell: usize) -> f64 {
         self.from + (self.until - self.from) * cell as f64 / CELLS as f64
     }
+
+    /// Returns the times of all samples.
+    pub fn times(&self) -> Vec<f64> {
+        (0..CELLS + 1).map(|cell| self.at(cell)).collect()
+    }
 }
 
 impl RunResult {
@@ -108,20 +113,26 @@ pub fn close_up(chart: &str, fault: &FaultSpan, end: f64) -> Option<(f64, f64)> 
 fn between(series: &Series, (from, until): (f64, f64)) -> SampledSeries {
     let (chart, line, unit) = (series.chart.clone(), series.line.clone(), series.unit.clone());
     let mut sampled = SampledSeries { chart, line, unit, from, until, values: Vec::new() };
-    let moments: Vec<f64> = (0..=CELLS).map(|cell| sampled.at(cell)).collect();
+    let moments = sampled.times();
     sampled.values = match series.steps {
-        true => moments.iter().map(|&at| step_value_at(&series.points, at)).collect(),
+        true => steps(&series.points, &moments),
         false => windows(&series.points, &moments),
     };
     sampled
 }
 
-/// Returns the value of a step series at time `at`, or NaN before its first point.
-fn step_value_at(points: &[(f64, f64)], at: f64) -> f32 {
-    match points.partition_point(|p| p.0 <= at + TIME_EPSILON) {
-        0 => f32::NAN,
-        n => points[n - 1].1 as f32,
-    }
+/// Returns the value of a step series at each of the ascending `moments`, or NaN before its first
+/// point.
+fn steps(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
+    let (mut later, mut value) = (points, f32::NAN);
+    let value_at = |&at: &f64| {
+        if later.first().is_some_and(|p| p.0 <= at + TIME_EPSILON) {
+            let passed = 1 + later[1..].partition_point(|p| p.0 <= at + TIME_EPSILON);
+            (value, later) = (later[passed - 1].1 as f32, &later[passed..]);
+        }
+        value
+    };
+    moments.iter().map(value_at).collect()
 }
 
 /// Samples a series in which each point holds the value for the time window that ends at that
@@ -129,7 +140,7 @@ fn step_value_at(points: &[(f64, f64)], at: f64) -> f32 {
 /// time.
 fn windows(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
     let mut gaps: Vec<f64> = points.windows(2).map(|w| w[1].0 - w[0].0).collect();
-    gaps.sort_by(f64::total_cmp);
+    winstorm_base::sort_floats(&mut gaps);
     let usual = gaps.get(gaps.len().saturating_sub(1) / 2).copied().unwrap_or(f64::INFINITY);
     let value = |&at: &f64| match points.get(points.partition_point(|p| p.0 <= at + TIME_EPSILON)) {
         Some(&(end, value)) if end - at <= usual + TIME_EPSILON => value as f32,

@@ -252,6 +252,7 @@ impl Sweep {
                 self.combinations[combination].faults.add(&result.faults);
                 self.record_verdicts(&result, &mut row);
                 row.figures.reserve_exact(result.metrics.len());
+                let mut id = u32::MAX;
                 for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
                     let Metric { n, min, p50, p90, p99, max, dispersion, is_lower_bound, .. } = m;
                     let caveat = result.metric_caveats.get(&m.name).map(|it| it.as_str().into());
@@ -266,7 +267,12 @@ impl Sweep {
                         is_lower_bound,
                         caveat,
                     };
-                    row.figures.push((self.metric_id(&m.name, &m.unit), figures));
+                    // Runs list their metrics in nearly the same order.
+                    id = id.wrapping_add(1);
+                    if self.metrics.get(id as usize).is_none_or(|(name, _)| *name != m.name) {
+                        id = self.metric_id(&m.name, &m.unit);
+                    }
+                    row.figures.push((id, figures));
                 }
             }
         }
@@ -276,7 +282,9 @@ impl Sweep {
     /// Copies the verdicts of `result` into `row`. The built-in invariants of a protocol share one
     /// verdict, under the title of their group.
     fn record_verdicts(&self, result: &RunResult, row: &mut Row) {
-        let id_of = |name: &str| Some(self.expectations.iter().position(|n| n == name)? as u32);
+        let ids = (0..self.expectations.len() as u32).rev();
+        let ids = SortedMap::from_iter(ids.map(|id| (&*self.expectations[id as usize], id)));
+        let id_of = |name: &str| ids.get(name).copied();
         let has =
             |of: &MetricDefinition| result.metrics.iter().any(|m| of.parts(&m.name).is_some());
         let groups = self.catalogue.invariants().iter().filter(|group| has(group.violations));
@@ -284,6 +292,9 @@ impl Sweep {
         row.verdicts.extend(groups.iter().map(|&(id, _)| (id, Verdict::Pass)));
         let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
         let names = distinct(titles.iter().map(String::as_str));
+        // The position of each expectation in `row.verdicts`.
+        let mut places = vec![None; self.expectations.len()];
+        (0..).zip(&groups).for_each(|(place, &(id, _))| places[id as usize] = Some(place));
         for (index, (name, e)) in names.iter().zip(&result.expectations).enumerate() {
             let rule = e.violation.as_ref().and_then(|violation| violation.invariant.as_deref());
             let group = rule.and_then(|rule| groups.iter().find(|(_, all)| all.contains(&rule)));
@@ -293,10 +304,11 @@ impl Sweep {
                 // An oracle may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
-            match row.verdicts.iter_mut().find(|(evaluated, _)| *evaluated == id) {
-                Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
-                None => row.verdicts.push((id, e.verdict)),
-            }
+            let place = *places[id as usize].get_or_insert_with(|| {
+                row.verdicts.push((id, e.verdict));
+                row.verdicts.len() - 1
+            });
+            row.verdicts[place].1 = e.verdict.max(row.verdicts[place].1);
             let causes = result.causes.iter().filter(|it| it.expectation as usize == index);
             row.causes.extend(causes.map(|it| FailureCause { expectation: id, ..it.clone() }));
             row.caveats.extend(e.caveats().map(|it| (id, it.to_string())));
@@ -323,20 +335,30 @@ impl Sweep {
     /// `events.ID`. A zero is added only to runs in which the counter could have been recorded.
     fn fill_unseen_counts(&mut self) {
         let counter = |name: &str| self.catalogue.find(name).filter(|it| it.is_counted_when_seen());
-        for (id, (name, _)) in (0u32..).zip(&self.metrics) {
-            let Some(definition) = counter(name) else { continue };
-            // A collector that can record this metric always records others with the same prefix:
-            // `cluster.violations` accompanies `cluster.violated.INVARIANT`, and any metric at all
-            // accompanies `events.ID`.
+        let counters = Vec::from_iter(self.metrics.iter().map(|(name, _)| counter(name)));
+        // A collector that can record such a counter always records others with the same stem:
+        // `cluster.violations` accompanies `cluster.violated.INVARIANT`, and any metric at all
+        // accompanies `events.ID`.
+        let mut by_stem: SortedMap<&str, Vec<u32>> = SortedMap::new();
+        for ((id, (name, _)), definition) in (0..).zip(&self.metrics).zip(&counters) {
+            let Some(definition) = definition else { continue };
             let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
-            let is_companion = |other: &str| other.starts_with(stem) && counter(other).is_none();
-            let beside = (0u32..).zip(&self.metrics).filter(|(_, (other, _))| is_companion(other));
-            let beside: Vec<u32> = beside.map(|(id, _)| id).collect();
-            for row in &mut self.rows {
-                let has = |id: &u32| row.figures.iter().any(|(own, _)| own == id);
-                if !has(&id) && beside.iter().any(has) {
-                    row.figures.push((id, MetricValues::single(0.0)));
+            by_stem.entry(stem).or_default().push(id);
+        }
+        // The index of the latest row that has each metric.
+        let mut seen_in = vec![usize::MAX; self.metrics.len()];
+        for (index, row) in self.rows.iter_mut().enumerate() {
+            row.figures.iter().for_each(|&(id, _)| seen_in[id as usize] = index);
+            for (stem, ids) in &by_stem {
+                let is_companion = |&(id, _): &(u32, _)| {
+                    counters[id as usize].is_none() && self.metrics[id as usize].0.starts_with(stem)
+                };
+                if row.figures.iter().any(is_companion) {
+                    let unseen = ids.iter().filter(|&&id| seen_in[id as usize] != index);
+                    let zeros = Vec::from_iter(unseen.map(|&id| (id, MetricValues::single(0.0))));
+                    row.figures.reserve_exact(zeros.len());
+                    row.figures.extend(zeros);
                 }
             }
         }
@@ -357,14 +379,13 @@ impl Sweep {
     /// when.
     pub fn finish(&mut self) {
         self.fill_unseen_counts();
-        let places: SortedMap<u32, u32> =
-            self.ids.values().enumerate().map(|(place, &id)| (id, place as u32)).collect();
         self.metrics.sort();
-        for (place, id) in self.ids.values_mut().enumerate() {
-            *id = place as u32;
+        let mut places = vec![0; self.metrics.len()];
+        for (place, id) in (0..).zip(self.ids.values_mut()) {
+            places[std::mem::replace(id, place) as usize] = place;
         }
         for row in &mut self.rows {
-            row.figures.iter_mut().for_each(|(id, _)| *id = places[id]);
+            row.figures.iter_mut().for_each(|(id, _)| *id = places[*id as usize]);
             sort_by_key(&mut row.figures, |(id, _)| *id);
             sort_by_key(&mut row.verdicts, |(id, _)| *id);
         }
@@ -376,6 +397,16 @@ impl Sweep {
         let from = self.rows.partition_point(|r| (r.combination as usize) < combination);
         let until = self.rows.partition_point(|r| r.combination as usize <= combination);
         &self.rows[from..until]
+    }
+
+    /// Returns the values of each of [`Sweep::metrics`], in the order of their rows and with the
+    /// indices of those rows.
+    pub fn columns(&self) -> Vec<Vec<(usize, &MetricValues)>> {
+        let mut columns = vec![Vec::new(); self.metrics.len()];
+        for (index, row) in self.rows.iter().enumerate() {
+            row.figures.iter().for_each(|(id, values)| columns[*id as usize].push((index, values)));
+        }
+        columns
     }
 
     /// Returns the label and the worst-case impact of each combination that requests an impact
@@ -416,11 +447,15 @@ impl Sweep {
     /// `(index, setting, first reason)`. An expectation that no setting could evaluate is listed
     /// once, without a setting.
     pub fn always_inconclusive(&self) -> Vec<(u32, Option<String>, &str)> {
+        if self.rows.iter().flat_map(|row| &row.verdicts).all(|it| it.1 != Verdict::Inconclusive) {
+            return Vec::new();
+        }
         // For each expectation and combination, the first reason, or `None` after a conclusive run.
         let mut reasons: SortedMap<u32, SortedMap<u32, Option<&str>>> = SortedMap::new();
         for row in &self.rows {
+            let whys = SortedMap::from_iter(row.inconclusive.iter().rev().map(|it| (it.0, &*it.1)));
             for &(id, verdict) in &row.verdicts {
-                let why = row.inconclusive.iter().find(|it| it.0 == id).map_or("", |it| &it.1);
+                let why = whys.get(&id).copied().unwrap_or_default();
                 let first = reasons.entry(id).or_default().entry(row.combination);
                 let first = first.or_insert(Some(why));
                 *first = first.filter(|_| verdict == Verdict::Inconclusive);

@@ -1,0 +1,81 @@
+//! The loops over the pixels of RGB images, which have three bytes per pixel and no padding.
+//!
+//! Only charts use these loops, but the report crate is optimized for size, which makes them
+//! several times slower.
+
+/// A pixel of a mask, relative to the position of the mask.
+#[derive(Copy, Clone, Debug)]
+pub struct MaskPixel {
+    /// The offset to the right and downward.
+    pub offset: (i32, i32),
+    /// The share of the pixel that is covered, from 0 to 256.
+    pub coverage: i32,
+}
+
+/// Blends `color` into an image that is `width` pixels wide, through a mask at the position `at`.
+/// Pixels outside the image are ignored.
+pub fn blend(image: &mut [u8], width: usize, mask: &[MaskPixel], at: (i32, i32), color: [u8; 3]) {
+    let pixels = image.as_chunks_mut::<3>().0;
+    for &MaskPixel { offset, coverage } in mask {
+        let (x, y) = (usize::try_from(at.0 + offset.0), usize::try_from(at.1 + offset.1));
+        if let (Ok(x), Ok(y)) = (x, y)
+            && x < width
+            && let Some(pixel) = pixels.get_mut(y * width + x)
+        {
+            for (old, new) in pixel.iter_mut().zip(color) {
+                *old =
+                    (i32::from(*old) + (i32::from(new) - i32::from(*old)) * coverage / 256) as u8;
+            }
+        }
+    }
+}
+
+/// Replaces `half` with an image that has the mean of each block of 2 by 2 pixels of `image`.
+/// `width` is the width of `image`, and must be even and positive.
+pub fn halve(image: &[u8], width: usize, half: &mut Vec<u8>) {
+    // Charts are mostly blank, and a blank stretch of this many bytes needs no arithmetic.
+    const STRETCH: usize = 48;
+    let row = width * 3;
+    half.clear();
+    half.resize(image.len() / 4, 0xFF);
+    for (means, rows) in half.chunks_exact_mut(row / 2).zip(image.chunks_exact(row * 2)) {
+        let (above, below) = rows.split_at(row);
+        let (above, above_rest) = above.as_chunks::<STRETCH>();
+        let (below, below_rest) = below.as_chunks::<STRETCH>();
+        let (means, means_rest) = means.as_chunks_mut::<{ STRETCH / 2 }>();
+        for ((means, above), below) in means.iter_mut().zip(above).zip(below) {
+            if above.iter().zip(below).fold(0xFF, |all, (a, b)| all & a & b) != 0xFF {
+                average(above, below, means);
+            }
+        }
+        average(above_rest, below_rest, means_rest);
+    }
+}
+
+#[inline]
+fn average(above: &[u8], below: &[u8], means: &mut [u8]) {
+    let blocks = above.as_chunks::<6>().0.iter().zip(below.as_chunks::<6>().0);
+    for (mean, (a, b)) in means.as_chunks_mut::<3>().0.iter_mut().zip(blocks) {
+        let sum = |at: usize| a[at] as u32 + a[at + 3] as u32 + b[at] as u32 + b[at + 3] as u32;
+        *mean = [(sum(0) / 4) as u8, (sum(1) / 4) as u8, (sum(2) / 4) as u8];
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_byte_counts_toward_the_mean_of_its_own_block() {
+        let (width, mut half) = (38, Vec::new());
+        for at in 0..width * 3 * 4 {
+            let mut image = vec![0xFF; width * 3 * 4];
+            image[at] = 0;
+            halve(&image, width, &mut half);
+            let (x, y) = (at / 3 % width, at / 3 / width);
+            let mut expected = vec![0xFF; image.len() / 4];
+            expected[(y / 2 * width / 2 + x / 2) * 3 + at % 3] = 0xBF;
+            assert_eq!(half, expected);
+        }
+    }
+}
