@@ -34,10 +34,15 @@ pub(crate) fn in_order<T: Send>(
     work: impl Fn(u64) -> Option<T> + Sync,
     mut take: impl FnMut(u64, Result<T, String>),
 ) {
+    if threads <= 1 {
+        // Waking another thread for each outcome is a noticeable part of a short run.
+        let outcome = |job| Some((job, catch_panic(|| work(job)).transpose()?));
+        return (0..count).map_while(outcome).for_each(|(job, outcome)| take(job, outcome));
+    }
     let next = AtomicU64::new(0);
     let (sender, outcomes) = mpsc::channel();
     std::thread::scope(|scope| {
-        for _ in 0..threads.max(1) {
+        for _ in 0..threads {
             let (sender, next, work) = (sender.clone(), &next, &work);
             scope.spawn(move || {
                 let jobs = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
@@ -104,17 +109,19 @@ mod tests {
 
     #[test]
     fn a_stop_keeps_what_is_done_and_a_panic_is_an_outcome() {
-        let mut seen = Vec::new();
-        in_order(2, 1000, |job| (job < 50).then_some(job), |job, _| seen.push(job));
-        assert!(seen.iter().copied().eq(0..50), "{seen:?}");
-        let mut failed = Vec::new();
-        let work = |job| {
-            assert!(job != 3, "job {job} is wrong");
-            Some(job)
-        };
-        in_order(2, 5, work, |job, outcome| {
-            failed.extend(outcome.err().map(|message| (job, message)))
-        });
-        assert_eq!(failed, [(3, "job 3 is wrong".to_string())]);
+        for threads in [1, 2] {
+            let mut seen = Vec::new();
+            in_order(threads, 1000, |job| (job < 50).then_some(job), |job, _| seen.push(job));
+            assert!(seen.iter().copied().eq(0..50), "{seen:?}");
+            let mut failed = Vec::new();
+            let work = |job| {
+                assert!(job != 3, "job {job} is wrong");
+                Some(job)
+            };
+            in_order(threads, 5, work, |job, outcome| {
+                failed.extend(outcome.err().map(|message| (job, message)))
+            });
+            assert_eq!(failed, [(3, "job 3 is wrong".to_string())]);
+        }
     }
 }
