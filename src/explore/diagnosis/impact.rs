@@ -49,6 +49,7 @@ pub fn explain_impact(
             until: Some((last_missed + SimDuration(1)).min(SimTime::ZERO + result.sim_time)),
             progress: Some(&mut |_| !stopped()),
             investigation: Some(&mut replay),
+            skips_evaluation: true,
             ..RunOptions::default()
         };
         run(&result.scenario, plan, options)?;

@@ -30,7 +30,9 @@ impl Diagnosis<'_> {
     ///
     /// Returns a [`DiagnosisError`] if the replay is interrupted or cannot be built.
     pub fn causes(&self) -> Result<Findings, DiagnosisError> {
-        let ((), findings) = self.investigating(|options| self.rerun(options).map(drop))?;
+        let ((), findings) = self.investigating(|options| {
+            self.rerun(RunOptions { skips_evaluation: true, ..options }).map(drop)
+        })?;
         Ok(findings)
     }
 
