@@ -50,9 +50,11 @@ pub fn hash_bytes(bytes: &[u8]) -> u64 {
         digest.fold(u64::from_le_bytes(chunk));
     }
     if !rest.is_empty() {
-        let mut last = [0u8; 8];
-        last[..rest.len()].copy_from_slice(rest);
-        digest.fold(u64::from_le_bytes(last));
+        // The last word is padded with zeros. A shift is faster than a copy of variable length.
+        digest.fold(match bytes.last_chunk() {
+            Some(&last) => u64::from_le_bytes(last) >> (64 - 8 * rest.len()),
+            None => rest.iter().rfold(0, |word, &byte| word << 8 | u64::from(byte)),
+        });
     }
     digest.value()
 }

@@ -39,6 +39,7 @@ impl HashIndex {
     }
 
     /// Returns the number of entries.
+    #[inline]
     pub fn len(&self) -> usize {
         self.len
     }
@@ -74,6 +75,7 @@ impl HashIndex {
 
     /// Returns the index of the bucket that holds a matching entry. An entry matches if it has this
     /// hash and `matches` returns `true` for its slot number.
+    #[inline]
     fn find_bucket(&self, hash: NameHash, mut matches: impl FnMut(u32) -> bool) -> Option<usize> {
         if self.buckets.is_empty() {
             return None;
@@ -96,6 +98,7 @@ impl HashIndex {
     ///
     /// Different names can have the same hash, so `matches` is called with each candidate slot and
     /// must return `true` if that slot holds the wanted name.
+    #[inline]
     pub fn find(&self, hash: NameHash, matches: impl FnMut(u32) -> bool) -> Option<u32> {
         self.find_bucket(hash, matches).map(|at| self.buckets[at] as u32 - 1)
     }

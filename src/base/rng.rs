@@ -152,8 +152,11 @@ impl RngFactory {
         key[8..16].copy_from_slice(b"winstorm");
         let mut rng = ChaCha8Rng::from_seed(key);
         rng.set_stream(path_hash);
-        // ChaCha counts 32-bit words, and each draw consumes two.
-        rng.set_word_pos(u128::from(ordinal) * 2);
+        // Setting the position generates a block, which a stream that is never used does not need.
+        if ordinal > 0 {
+            // ChaCha counts 32-bit words, and each draw consumes two.
+            rng.set_word_pos(u128::from(ordinal) * 2);
+        }
         RngStream { path_hash, ordinal, rng, switch: self.0.switch.clone() }
     }
 }
@@ -176,6 +179,7 @@ impl Odds {
 
 impl RngStream {
     /// Returns the next 64 random bits.
+    #[inline]
     pub fn next_u64(&mut self) -> u64 {
         self.ordinal += 1;
         let bits = self.rng.next_u64();
@@ -246,7 +250,7 @@ impl RngStream {
         for _ in 0..32 {
             let square = mantissa * mantissa;
             let bit = square >> 63;
-            mantissa = square >> 31 >> bit;
+            mantissa = std::hint::select_unpredictable(bit == 1, square >> 32, square >> 31);
             log2 = log2 << 1 | bit;
         }
         let minus_log2 = ((u64::from(zeros) + 1) << 32) - log2;

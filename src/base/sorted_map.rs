@@ -50,6 +50,7 @@ impl<K, V> SortedMap<K, V> {
         *self = Self::new();
     }
 
+    #[inline]
     pub fn iter(&self) -> Iter<'_, K, V> {
         Iter { chunks: &self.chunks, front: (0, 0), back: self.end() }
     }
@@ -62,6 +63,7 @@ impl<K, V> SortedMap<K, V> {
         Keys(self.iter())
     }
 
+    #[inline]
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> + Clone {
         self.iter().map(|(_, value)| value)
     }
@@ -116,6 +118,7 @@ impl<K, V> SortedMap<K, V> {
     }
 
     /// Returns the position after the last entry.
+    #[inline]
     fn end(&self) -> Position {
         self.chunks.last().map_or((0, 0), |last| (self.chunks.len() - 1, last.len()))
     }

@@ -45,7 +45,7 @@ impl FaultPlan {
         // Resolve dynamic targets once: the hosts selected now stay affected until the end.
         hit.hosts = self.victims(hit, context);
         hit.no_effect_reason = (self.what.no_effect_check)(&hit.hosts, context.world);
-        hit.sent = Some(CounterSpan::starting_at(context.world.net.totals().sent));
+        hit.sent = Some(CounterSpan::starting_at(context.world.net.packets_sent()));
         hit.undo = (self.what.begin)(hit, context);
     }
 

@@ -189,7 +189,7 @@ impl Occurrence {
 
     /// Ends the occurrence and reverts its effects.
     pub fn end(&mut self, context: &mut ActionContext<'_>) {
-        let (sent, missed) = (context.world.net.totals().sent, self.missed_so_far(context.world));
+        let (sent, missed) = (context.world.net.packets_sent(), self.missed_so_far(context.world));
         self.sent = self.sent.map(|span| CounterSpan { end: Some(sent), ..span });
         self.missed = self.missed.map(|span| CounterSpan { end: Some(missed), ..span });
         let now = context.now();

@@ -322,7 +322,9 @@ impl WorldPlan {
 
     /// Returns the protocol-specific data of type `T` for the group of `host`, if any.
     pub fn part_of_group<T: PlanPart>(&self, host: HostRef) -> Option<&T> {
-        self.parts.of::<Option<T>>().get(self.hosts[host.index()].group.index())?.as_ref()
+        // If no group has such data, reading the host would only cost a cache miss.
+        let all = Some(self.parts.of::<Option<T>>()).filter(|all| !all.is_empty())?;
+        all.get(self.hosts[host.index()].group.index())?.as_ref()
     }
 
     /// Sets the protocol-specific data of type `T` for the group of `host`.

@@ -113,6 +113,7 @@ impl Host {
     }
 
     /// Returns the service of type `T`, if one is installed.
+    #[inline]
     pub fn service<T: Service>(&self) -> Option<&T> {
         self.services().find_map(|service| (service as &dyn Any).downcast_ref())
     }

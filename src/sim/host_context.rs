@@ -38,6 +38,7 @@ impl HostContext<'_> {
     }
 
     /// Returns the simulation time, which is unaffected by the host's clock drift.
+    #[inline]
     pub fn time(&self) -> SimTime {
         self.sched.now()
     }
@@ -210,6 +211,7 @@ impl HostContext<'_> {
 impl HostContext<'_> {
     /// Returns the adapters that the host's services are bound to, starting with the primary
     /// adapter.
+    #[inline]
     pub fn adapters(&self) -> impl Iterator<Item = Adapter> + '_ {
         self.world.adapters(self.host())
     }

@@ -43,6 +43,9 @@ impl World {
     /// Draws a boot time from `range`. For a given seed, the result depends only on the host's name
     /// and boot count.
     pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
+        if range.low == range.high {
+            return range.low;
+        }
         let path = format!("host/{name}/boot/{}", self.hosts[id.0 as usize].boots);
         self.rng_factory.stream(&path).duration(range.low, range.high)
     }

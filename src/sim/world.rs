@@ -17,9 +17,9 @@ use super::ports::{Ports, Sniffer, TopicReader};
 use super::service::{Control, HostNotice, Received, Service};
 use super::shared::SharedBus;
 use crate::net::{
-    Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
-    StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
-    reset_for_unknown_stream,
+    Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PAYLOAD_MAX, PacketHandle,
+    PacketHeader, StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError,
+    Transport, reset_for_unknown_stream,
 };
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -100,7 +100,7 @@ pub struct World {
     woken: Vec<u32>,
     wake_ups: u64,
     /// A reusable buffer for the payload being delivered.
-    payload: Vec<u8>,
+    payload: Option<Box<[u8; PAYLOAD_MAX]>>,
 }
 
 /// Construction and accessors.
@@ -123,7 +123,7 @@ impl World {
             tcp_out: SpareOutbox::default(),
             woken: Vec::new(),
             wake_ups: 0,
-            payload: Vec::new(),
+            payload: None,
         }
     }
 
@@ -186,19 +186,24 @@ impl World {
     /// # Panics
     ///
     /// Panics if there is no such host.
+    #[inline]
     pub fn host(&self, id: HostId) -> &Host {
         &self.hosts[id.0 as usize]
     }
 
     /// Returns the adapters to which a host's services are bound, starting with the primary
     /// adapter.
+    #[inline]
     pub fn adapters(&self, id: HostId) -> impl Iterator<Item = Adapter> + '_ {
         let host = &self.hosts[id.0 as usize];
-        let more = host.system.iter().flat_map(|system| &system.bound).map(|&interface| {
-            let (subnet, address, _) = self.net.interface(interface);
-            (interface, subnet, address)
-        });
-        std::iter::once((host.interface, host.subnet, host.address)).chain(more)
+        let more = host.system.as_ref().map_or(&[][..], |system| &system.bound);
+        (0..more.len() + 1).map(move |place| match place.checked_sub(1) {
+            None => (host.interface, host.subnet, host.address),
+            Some(place) => {
+                let (subnet, address, _) = self.net.interface(more[place]);
+                (more[place], subnet, address)
+            }
+        })
     }
 
     /// Returns how many times a broadcast has been delivered to a host so far. The count indicates
@@ -214,7 +219,7 @@ impl World {
 
     /// Returns the shared value of type `T`, if one has been created.
     pub fn shared<T: Any>(&self) -> Option<&T> {
-        self.shared.iter().find_map(|(_, one)| one.downcast_ref())
+        self.shared.iter().find(|(of, _)| *of == TypeId::of::<T>())?.1.downcast_ref()
     }
 
     /// Returns the shared value of type `T`, creating a default one if necessary.
@@ -240,11 +245,18 @@ impl World {
     pub(super) fn adapter_toward(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
         let first = (host.interface, host.subnet, host.address);
-        let several = host.system.as_ref().is_some_and(|system| !system.bound.is_empty());
-        let Some(there) = several.then(|| self.net.subnet_of(to)).flatten() else { return first };
+        match host.system.as_ref().is_some_and(|system| !system.bound.is_empty()) {
+            true => self.choose_adapter(h, to).unwrap_or(first),
+            false => first,
+        }
+    }
+
+    #[inline(never)]
+    fn choose_adapter(&self, h: usize, to: Ipv4Addr) -> Option<Adapter> {
+        let there = self.net.subnet_of(to)?;
         let all = || self.adapters(HostId(h as u32));
         let routed = || all().find(|(_, on, _)| self.net.is_reachable(*on, there));
-        all().find(|(_, on, _)| *on == there).or_else(routed).unwrap_or(first)
+        all().find(|(_, on, _)| *on == there).or_else(routed)
     }
 }
 
@@ -266,7 +278,10 @@ impl World {
         }
         let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
-        self.hosts[h].services[slot] = ServiceSlot { service: Some(service), next };
+        let place = &mut self.hosts[h].services[slot];
+        // The slot is empty. Unlike an assignment, this does not call the code that drops a service.
+        place.service.get_or_insert(service);
+        place.next = next;
         if !self.pending.is_empty() {
             self.deliver_pending(sched);
         }
@@ -547,12 +562,11 @@ impl World {
         let view = self.net.packet(packet);
         let (from, to) = (view.header.source, view.header.destination);
         // Copy the payload, because the service may send packets and so modify the packet store.
-        let mut bytes = std::mem::take(&mut self.payload);
-        bytes.clear();
-        bytes.extend_from_slice(view.payload);
-        let received = Received { from, to, broadcast: false, bytes: &bytes, packet };
+        let mut buffer = self.payload.take().unwrap_or_else(|| Box::new([0; PAYLOAD_MAX]));
+        let bytes = self.net.copy_payload(packet, &mut buffer);
+        let received = Received { from, to, broadcast: false, bytes, packet };
         let done = self.call(h, slot, sched, |service, cx| act(service, &received, cx));
-        self.payload = bytes;
+        self.payload.get_or_insert(buffer);
         done
     }
 

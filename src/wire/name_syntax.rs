@@ -74,6 +74,14 @@ impl ParsedName {
     }
 
     fn parse(text: &str, page: Option<CodePage>) -> Result<ParsedName, NameError> {
+        // The usual host name has nothing to quote, escape or encode.
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+        if (1..=15).contains(&text.len()) && text.bytes().all(is_plain) {
+            let mut raw = [b' '; 16];
+            raw[..text.len()].copy_from_slice(text.as_bytes());
+            raw.make_ascii_uppercase();
+            return Ok(ParsedName { name: NetbiosName::from_bytes(raw), suffix: None });
+        }
         if text.contains(NAME_MARK) {
             return ParsedName::parse(&text.replace(NAME_MARK, ""), page);
         }

@@ -148,7 +148,7 @@ fn a_partition_of_hosts_cuts_unicast_and_broadcast() {
     let mut net = TwoSites::new(1, wan());
     let host = |net: &TwoSites, i: usize| net.lab.world.network.interface(net.hosts[i]).2;
     let from = SideMembers::host(host(&net, 0));
-    let to = SideMembers { subnets: vec![], hosts: vec![host(&net, 1), host(&net, 3)] };
+    let to = SideMembers { subnets: [].into(), hosts: [host(&net, 1), host(&net, 3)].into() };
     let effect = RuleEffect::Partition { from, to, both_ways: false };
 
     let id = add_permanent_rule(&mut net, "cut", effect);

@@ -161,6 +161,7 @@ impl NbtClient {
     }
 
     /// Returns the address of the configured server with this index.
+    #[inline]
     pub(super) fn server_address(&self, server: u8) -> Ipv4Addr {
         self.server_list()[usize::from(server)]
     }
@@ -307,7 +308,8 @@ impl NbtClient {
     }
 
     pub(crate) fn has_address(&self, address: Ipv4Addr) -> bool {
-        self.address == address || self.more_addresses.contains(&address)
+        self.address == address
+            || !self.more_addresses.is_empty() && self.more_addresses.contains(&address)
     }
 
     pub(super) fn new_id(&mut self) -> u16 {
@@ -316,12 +318,14 @@ impl NbtClient {
         id
     }
 
+    #[inline]
     pub(super) fn send(&self, to: Ipv4Addr, out: &mut NbtOut, write: impl FnOnce(&mut Vec<u8>)) {
         self.reply(SocketAddrV4::new(to, PORT), out, write);
     }
 
     /// Sends a datagram to a specific port. Replies go to the requester's source port, because
     /// programs other than NetBT use ports of their own.
+    #[inline]
     pub(super) fn reply(
         &self,
         to: SocketAddrV4,

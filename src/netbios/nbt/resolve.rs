@@ -33,6 +33,10 @@ impl NbtClient {
         if leads {
             query.id = self.new_id();
         }
+        if self.queries.capacity() == 0 {
+            // Most lookups do not overlap. An idle client keeps the room for one.
+            self.queries.reserve_exact(1);
+        }
         self.queries.push(query);
         if leads {
             self.start_query(self.queries.len() - 1, now, out);
@@ -232,11 +236,15 @@ impl NbtClient {
         out: &mut NbtOut,
     ) {
         let ended = self.queries[index];
+        if self.queries.len() == 1 {
+            self.queries.clear();
+            self.answer(&ended, resolution, source, now, out);
+        }
         while let Some(index) = self.find_query(&ended) {
             let query = self.queries.remove(index);
             self.answer(&query, resolution, source, now, out);
         }
-        if self.queries.is_empty() {
+        if self.queries.is_empty() && self.queries.capacity() > 1 {
             self.queries = Vec::new(); // Free the memory, so that an idle client stays small.
         }
     }
@@ -329,7 +337,10 @@ impl NbtClient {
         if by_server {
             self.note_server_response(index, now, out);
         }
-        let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
+        let more: Box<[Ipv4Addr]> = match entries.next() {
+            Some(second) => [second].into_iter().chain(entries).map(|it| it.address).collect(),
+            None => Box::default(),
+        };
         let (group, first) = (first.flags.is_group(), first.address);
         let entry =
             CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
@@ -368,7 +379,11 @@ impl NbtClient {
 
 /// Writes the addresses of a positive answer to `out` and returns the resolution.
 fn found(first: Ipv4Addr, more: &[Ipv4Addr], group: bool, out: &mut NbtOut) -> Resolution {
-    let all = std::iter::once(&first).chain(more).take(ENTRIES_MAX);
-    let addresses = out.write(|buffer| all.for_each(|one| buffer.extend_from_slice(&one.octets())));
+    let addresses = out.write(|buffer| {
+        buffer.extend_from_slice(&first.octets());
+        for address in &more[..more.len().min(ENTRIES_MAX - 1)] {
+            buffer.extend_from_slice(&address.octets());
+        }
+    });
     Resolution::Found { first, addresses, group }
 }

@@ -56,7 +56,12 @@ impl ServerSet {
     }
 
     pub(super) fn iter(self) -> impl Iterator<Item = u8> {
-        (0..Self::CAPACITY).filter(move |server| self.0 >> server & 1 == 1)
+        let mut left = self.0;
+        std::iter::from_fn(move || {
+            let server = std::num::NonZero::new(left)?.trailing_zeros();
+            left &= left - 1;
+            Some(server as u8)
+        })
     }
 }
 

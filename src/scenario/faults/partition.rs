@@ -97,6 +97,6 @@ impl Side {
 
     pub(super) fn members(&self) -> SideMembers {
         let hosts = self.hosts.iter().map(|host| ActorId(host.0)).collect();
-        SideMembers { subnets: self.subnets.clone(), hosts }
+        SideMembers { subnets: self.subnets.iter().copied().collect(), hosts }
     }
 }

@@ -26,6 +26,13 @@ impl PrefixTable {
         self.entries.insert(at, (prefix.mask(), subnet));
     }
 
+    /// Returns `true` if `prefix` has an address in common with any subnet.
+    pub(super) fn overlaps(&self, prefix: Prefix) -> bool {
+        let (first, last) = (u32::from(prefix.network()), u32::from(prefix.broadcast()));
+        let next = self.networks.get(self.networks.partition_point(|&n| n < first));
+        self.find(first).is_some() || next.is_some_and(|&network| network <= last)
+    }
+
     /// Returns the subnet that contains `address`.
     #[inline(always)]
     pub(super) fn find(&self, address: u32) -> Option<SubnetId> {

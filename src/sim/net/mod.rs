@@ -10,7 +10,7 @@
 //! A packet costs one event per hop, that is, per subnet or link that it crosses. A hop with a
 //! fixed delay uses a channel of the event loop instead of its queue. A broadcast is a single
 //! event, regardless of the number of listeners. Nothing grows with the number of host pairs:
-//! routes are stored per (router, subnet), and a host's subnet is derived from its address.
+//! routes lead to subnets, and a host's subnet is derived from its address.
 //!
 //! Network events have [`NETWORK_EVENT`] set in their payload; the remaining bits identify the
 //! packet.
@@ -23,6 +23,7 @@ mod network;
 mod outage;
 mod packet;
 mod packet_event;
+mod paths;
 mod routes;
 mod rules;
 mod stream;

@@ -2,6 +2,7 @@
 //! receiving deliveries.
 
 mod link_local;
+mod routing;
 
 use super::address::PrefixTable;
 use super::capture::{Capture, Frame, FrameLocation, Identifications, Station};
@@ -12,8 +13,8 @@ use super::packet::{
     HopTarget, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets, PrefetchHistory,
 };
 use super::packet_event::{PacketEvent, PacketEventLog};
-use super::routes::{Hop, Routes};
-use super::rules::{Endpoint, PacketAttributes, Rule, RuleCounters, RuleId, Rules};
+use super::routes::{Hop, Part, Routes};
+use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
@@ -22,7 +23,7 @@ use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{
     ActorId, ChannelId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, SortedMap,
-    prefetch,
+    SortedSet, prefetch,
 };
 
 /// The payload bit that marks events scheduled by the network. All other events must leave it
@@ -97,6 +98,10 @@ pub struct Network {
     packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
     missed: SortedMap<ActorId, u64>,
+    /// The sum of the `sent` counters of all media.
+    sent: u64,
+    /// The number of packets lost in transit; see [`Network::disturbance_count`].
+    lost: u64,
     /// Whether any host might have more than one interface. If `false`, every host has at most one.
     /// The flag can be `true` even though no host has several.
     multihomed: bool,
@@ -129,6 +134,8 @@ impl Network {
             identifications: Identifications::default(),
             packet_events: PacketEventLog::default(),
             missed: SortedMap::new(),
+            sent: 0,
+            lost: 0,
             multihomed: false,
             started: false,
             prefetch_history: PrefetchHistory::default(),
@@ -149,7 +156,9 @@ impl Network {
         config: MediumConfig,
     ) -> Result<SubnetId, TopologyError> {
         config.check(name)?;
-        if let Some(other) = self.subnets.iter().find(|s| s.prefix.overlaps(prefix)) {
+        if self.prefixes.overlaps(prefix)
+            && let Some(other) = self.subnets.iter().find(|s| s.prefix.overlaps(prefix))
+        {
             return Err(TopologyError::Overlap(prefix, other.prefix));
         }
         let id = SubnetId(self.subnets.len() as u32);
@@ -186,10 +195,11 @@ impl Network {
         config: RouterConfig,
     ) -> Result<RouterId, TopologyError> {
         let id = RouterId(self.routers.len() as u32);
-        for (i, &(subnet, address)) in attached.iter().enumerate() {
+        let mut seen = SortedSet::new();
+        for &(subnet, address) in attached {
             let on = &self.subnets[subnet.0 as usize];
             on.check_free(address)?;
-            if attached[..i].iter().any(|&(other, _)| other == subnet) {
+            if !seen.insert(subnet) {
                 let router = name.to_owned();
                 return Err(TopologyError::AttachedTwice { router, subnet: on.prefix });
             }
@@ -318,7 +328,7 @@ impl Network {
         self.interfaces[interface.0 as usize].attached = was_attached;
     }
 
-    /// Prepares the network for use: computes the routes and creates an event channel for each
+    /// Prepares the network for use: sets up routing and creates an event channel for each
     /// fixed delay.
     ///
     /// Call this once, after building the network. Subnets and links that are added later still
@@ -339,13 +349,6 @@ impl Network {
     fn add_medium(&mut self, config: MediumConfig, place: FrameLocation, path: &str) -> u32 {
         self.media.push(Medium::new(config, place, &self.rng_factory, path));
         self.media.len() as u32 - 1
-    }
-
-    fn reroute(&mut self) {
-        if self.started {
-            self.routes = Routes::compute(&self.subnets, &self.routers, &self.links, &self.media);
-            self.outages.compute(&self.subnets, &self.routers, &self.links, &self.media);
-        }
     }
 }
 
@@ -526,6 +529,16 @@ impl Network {
         }
     }
 
+    /// Copies the payload of a delivered packet to `buffer`, and returns the copy.
+    #[inline]
+    pub(crate) fn copy_payload<'a>(
+        &self,
+        handle: PacketHandle,
+        buffer: &'a mut [u8; PAYLOAD_MAX],
+    ) -> &'a [u8] {
+        self.packets.copy_payload(handle.0, buffer)
+    }
+
     /// Frees a delivered packet. The handle must not be used afterwards.
     #[inline]
     pub fn release(&mut self, handle: PacketHandle) {
@@ -610,12 +623,10 @@ impl Network {
         let Some(there) = self.prefixes.find(address) else {
             return self.drop_packet(index, DropCause::NoRoute);
         };
-        let Some(router) = self.routes.first(here, there.0) else {
-            self.outages.count_stranded(here as usize, there);
-            return self.drop_packet(index, DropCause::NoRoute);
+        let Hop::Router { medium, router } = self.next_hop(here as usize, there) else {
+            return self.drop_stranded(index, here as usize, there);
         };
         self.packets.slot_mut(index).subnet = there.0;
-        let medium = self.subnets[here as usize].medium;
         let actor = self.routers[router.0 as usize].actor;
         self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
     }
@@ -623,8 +634,8 @@ impl Network {
     /// Forwards a packet that has arrived at `router`.
     #[inline]
     fn forward<S: Scheduler>(&mut self, index: u32, router: u32, sched: &mut S) {
-        let at = &self.routers[router as usize];
-        if !at.up {
+        let Router { up, config, .. } = self.routers[router as usize];
+        if !up {
             self.outages.count(Carrier::Router(RouterId(router)));
             return self.drop_packet(index, DropCause::RouterDown);
         }
@@ -633,17 +644,15 @@ impl Network {
             return self.drop_packet(index, DropCause::TtlExpired);
         }
         slot.ttl -= 1;
-        let subnet = slot.subnet;
-        match self.routes.next(router, subnet) {
-            Hop::Unreachable => {
-                self.outages.count_stranded(self.subnets.len() + router as usize, SubnetId(subnet));
-                self.drop_packet(index, DropCause::NoRoute);
-            }
+        let (subnet, destination) = (slot.subnet, slot.destination);
+        let node = self.routes.node_of(RouterId(router));
+        match self.next_hop(node, SubnetId(subnet)) {
+            Hop::Unreachable => self.drop_stranded(index, node, SubnetId(subnet)),
             Hop::Deliver => {
                 let prefix = self.subnets[subnet as usize].prefix;
-                if slot.destination != u32::from(prefix.broadcast()) {
+                if destination != u32::from(prefix.broadcast()) {
                     self.deliver_on(index, subnet, sched);
-                } else if at.config.directed_broadcasts {
+                } else if config.directed_broadcasts {
                     self.broadcast(index, subnet, HopTarget::SubnetRelayed, sched);
                 } else {
                     self.drop_packet(index, DropCause::BroadcastRefused);
@@ -745,6 +754,7 @@ impl Network {
         (slot.medium, slot.epoch, slot.target_kind, slot.target) = (medium, on.epoch, kind, target);
         let now = sched.now();
         if on.plain && on.up && !self.rules.any_active(now) && self.capture.is_none() {
+            self.sent += 1;
             on.counters.sent += 1;
             on.counters.bytes += u64::from(slot.wire_bytes());
             let payload = NETWORK_EVENT | index;
@@ -778,6 +788,7 @@ impl Network {
         let mut fate = self.packet_fate(medium, index, now);
         let bytes = self.packets.slot(index).wire_bytes();
         let on = &mut self.media[medium as usize];
+        self.sent += 1;
         on.counters.sent += 1;
         on.counters.bytes += u64::from(bytes);
         let mut arrival = Arrival::Fixed;
@@ -875,6 +886,8 @@ impl Network {
         self.mark_lost(PacketHandle(index), cause);
         let medium = &mut self.media[self.packets.slot(index).medium as usize];
         medium.counters.drop_one(cause);
+        let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
+        self.lost += u64::from(!unwanted.contains(&cause));
         if let (DropCause::MediumDown, FrameLocation::Link { link, .. }) = (cause, medium.place) {
             self.outages.count(Carrier::Link(link));
         }
@@ -905,21 +918,21 @@ impl Network {
             self.media[medium as usize].set_up(up, now);
         }
         self.outages.set(Carrier::Link(link), up);
-        self.reroute();
+        self.update_routes(Part::Carrier(Carrier::Link(link)));
     }
 
     /// Brings a subnet (its hub or switch) up or down.
     pub fn set_subnet_up(&mut self, subnet: SubnetId, up: bool, now: SimTime) {
         let medium = self.subnets[subnet.0 as usize].medium;
         self.media[medium as usize].set_up(up, now);
-        self.reroute();
+        self.update_routes(Part::Subnet(subnet));
     }
 
     /// Brings a router up or down. Packets that reach it while it is down are lost.
     pub fn set_router_up(&mut self, router: RouterId, up: bool) {
         self.routers[router.0 as usize].up = up;
         self.outages.set(Carrier::Router(router), up);
-        self.reroute();
+        self.update_routes(Part::Carrier(Carrier::Router(router)));
     }
 
     /// Brings an interface up or down. While down, it neither sends nor receives.
@@ -965,28 +978,6 @@ impl Network {
     /// Returns `true` if a link or router is down, or a fault rule is active at `now`.
     pub fn has_faults(&self, now: SimTime) -> bool {
         self.outages.any() || self.rules.effects(now).next().is_some()
-    }
-
-    /// Returns `true` if a fault stops all packets between `a` and `b` in at least one direction.
-    /// The state of the hosts and their interfaces is ignored, and no counter is updated.
-    pub fn is_severed(&self, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
-        self.is_severed_on(None, a, b, now)
-    }
-
-    /// Like [`Network::is_severed`], but considers only packets to `port`, if one is given.
-    pub fn is_severed_on(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
-        let total = || self.rules.effects(now).filter(|it| it.drops_everything(port));
-        if self.outages.separate(a.0, b.0) || total().any(|it| it.applies_between(a, b)) {
-            return true;
-        }
-        // A link that loses every packet separates the same subnets as a link that is down.
-        let mut lossy = total().filter_map(super::rules::RuleEffect::link).peekable();
-        a.0 != b.0 && lossy.peek().is_some() && {
-            let mut outages = self.outages.clone();
-            lossy.for_each(|link| outages.set(Carrier::Link(link), false));
-            outages.compute(&self.subnets, &self.routers, &self.links, &self.media);
-            outages.separate(a.0, b.0)
-        }
     }
 
     /// Adds a fault rule, which takes effect automatically during its time window.
@@ -1061,15 +1052,18 @@ impl Network {
         sum
     }
 
+    /// Returns the `sent` counter of [`Network::totals`] in constant time.
+    pub fn packets_sent(&self) -> u64 {
+        debug_assert_eq!(self.sent, self.totals().sent);
+        self.sent
+    }
+
     /// Returns a counter that increases whenever a packet is lost in transit or affected by a
     /// fault.
     ///
     /// A packet does not count if it was dropped only because no host was there to receive it.
     pub fn disturbance_count(&self) -> u64 {
-        let totals = self.totals();
-        let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
-        let unwanted: u64 = unwanted.into_iter().map(|cause| totals.dropped(cause)).sum();
-        totals.dropped_total() - unwanted + self.rules.acted()
+        self.lost + self.rules.acted()
     }
 
     /// Returns the address range of a subnet.
@@ -1083,6 +1077,7 @@ impl Network {
     }
 
     /// Returns an interface's subnet, address and host.
+    #[inline]
     pub fn interface(&self, interface: InterfaceId) -> (SubnetId, Ipv4Addr, ActorId) {
         let i = &self.interfaces[interface.0 as usize];
         (i.subnet, Ipv4Addr::from(i.address), i.host)
@@ -1108,12 +1103,6 @@ impl Network {
     /// Returns the subnet that contains `address`, if any.
     pub fn subnet_of(&self, address: Ipv4Addr) -> Option<SubnetId> {
         self.prefixes.find(u32::from(address))
-    }
-
-    /// Returns `true` if there is a route from subnet `from` to subnet `to` that uses only links
-    /// and routers that are up. Fault rules, such as partitions, are ignored.
-    pub fn is_reachable(&self, from: SubnetId, to: SubnetId) -> bool {
-        from == to || self.routes.first(from.0, to.0).is_some()
     }
 
     /// Returns the number of packets that are in flight, or delivered and not yet released.

@@ -2,12 +2,10 @@
 //!
 //! A packet that was in flight on a link when it failed, or that reaches a failed router, is
 //! attributed to that link or router. A packet without a route is attributed to the failure that
-//! cut the last route: the current failures are replayed in order until no route remains. Of two
-//! parallel links, the second to fail is therefore blamed, and of two links in series, the first.
+//! cut the last route. Of two parallel links, the second to fail is therefore blamed, and of two
+//! links in series, the first.
 
-use super::medium::Medium;
-use super::topology::{Link, LinkId, Router, RouterId, Subnet, SubnetId};
-use petgraph::unionfind::UnionFind;
+use super::topology::{LinkId, RouterId};
 use winstorm_base::SortedMap;
 
 /// A link or router, which carries packets between subnets.
@@ -20,64 +18,36 @@ pub enum Carrier {
 }
 
 /// The links and routers that are down, and the number of packets lost because of each.
-#[derive(Clone, Default, Debug)]
+#[derive(Default, Debug)]
 pub(super) struct Outages {
-    /// The failed links and routers, in order of failure.
-    down: Vec<Carrier>,
-    /// The parts into which the network is split after each failure in `down`.
-    ///
-    /// Entry `n` describes the network with only the first `n` failures applied. The entry holds a
-    /// label for every subnet, followed by a label for every router. Subnets and routers with the
-    /// same label can reach each other.
-    components: Vec<Vec<usize>>,
+    /// The link or router of every failure so far, in order.
+    history: Vec<Carrier>,
+    /// The severity of each current failure.
+    down: SortedMap<Carrier, u32>,
     stopped: SortedMap<Carrier, u64>,
 }
 
 impl Outages {
     pub(super) fn set(&mut self, carrier: Carrier, up: bool) {
         if up {
-            self.down.retain(|other| *other != carrier);
-        } else if !self.down.contains(&carrier) {
-            self.down.push(carrier);
+            self.down.remove(&carrier);
+        } else if !self.down.contains_key(&carrier) {
+            self.down.insert(carrier, u32::MAX - self.history.len() as u32);
+            self.history.push(carrier);
         }
     }
 
-    /// Recomputes the connected components.
-    pub(super) fn compute(
-        &mut self,
-        subnets: &[Subnet],
-        routers: &[Router],
-        links: &[Link],
-        media: &[Medium],
-    ) {
-        self.components.clear();
-        if self.down.is_empty() {
-            return;
-        }
-        let is_up = |medium: u32| media[medium as usize].up;
-        for failures in 0..=self.down.len() {
-            let is_down = |carrier: Carrier| self.down[..failures].contains(&carrier);
-            let mut components = UnionFind::new(subnets.len() + routers.len());
-            for (r, router) in routers.iter().enumerate() {
-                if is_down(Carrier::Router(RouterId(r as u32))) {
-                    continue;
-                }
-                for (subnet, _) in &router.attached {
-                    if is_up(subnets[subnet.0 as usize].medium) {
-                        components.union(subnets.len() + r, subnet.0 as usize);
-                    }
-                }
-            }
-            for (l, link) in links.iter().enumerate() {
-                let parts = [Carrier::Link(LinkId(l as u32))];
-                let mut parts = parts.into_iter().chain(link.ends.map(Carrier::Router));
-                if !parts.any(is_down) {
-                    let [a, b] = link.ends.map(|end| subnets.len() + end.0 as usize);
-                    components.union(a, b);
-                }
-            }
-            self.components.push(components.into_labeling());
-        }
+    /// Returns zero if `carrier` is up, and otherwise a number that is higher the earlier it failed.
+    ///
+    /// The most severe failure on a path is the one that cut it, so the path on which that failure
+    /// is least severe was the last to be cut.
+    pub(super) fn severity(&self, carrier: Carrier) -> u32 {
+        self.down.get(&carrier).copied().unwrap_or(0)
+    }
+
+    /// Returns the link or router whose failure has this [severity](Outages::severity).
+    pub(super) fn with_severity(&self, severity: u32) -> Option<Carrier> {
+        (severity != 0).then(|| self.history[(u32::MAX - severity) as usize])
     }
 
     /// Attributes a dropped packet to `carrier`.
@@ -86,32 +56,9 @@ impl Outages {
         *self.stopped.entry(carrier).or_default() += 1;
     }
 
-    /// Counts a packet that was dropped because there is no route to subnet `to`. The drop is
-    /// attributed to the failed link or router that cut the last route.
-    ///
-    /// `here` is the index of the subnet or router where the packet is. Subnets are numbered first,
-    /// followed by routers.
-    #[cold]
-    pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
-        let is_split = |components: &Vec<usize>| components[here] != components[to.0 as usize];
-        // The first entry assumes no outages, so nodes separated there were never connected and no
-        // failure is to blame.
-        if let Some(failures @ 1..) = self.components.iter().position(is_split) {
-            self.count(self.down[failures - 1]);
-        }
-    }
-
     /// Returns `true` if a link or router is down.
     pub(super) fn any(&self) -> bool {
         !self.down.is_empty()
-    }
-
-    /// Returns `true` if two subnets are normally connected, but the current failures separate
-    /// them.
-    pub(super) fn separate(&self, a: SubnetId, b: SubnetId) -> bool {
-        let connects = |labels: &Vec<usize>| labels[a.0 as usize] == labels[b.0 as usize];
-        self.components.first().is_some_and(connects)
-            && !self.components.last().is_some_and(connects)
     }
 
     pub(super) fn stopped_by(&self, carrier: Carrier) -> u64 {

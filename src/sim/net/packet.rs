@@ -293,6 +293,23 @@ impl Packets {
         }
     }
 
+    /// Copies the payload to the start of `buffer`, and returns that part of the buffer.
+    #[inline]
+    pub(super) fn copy_payload<'a>(
+        &self,
+        index: u32,
+        buffer: &'a mut [u8; PAYLOAD_MAX],
+    ) -> &'a [u8] {
+        let slot = &self.slots[index as usize];
+        let length = usize::from(slot.length);
+        match slot.spill {
+            // A copy of fixed length needs no function call.
+            0 => buffer[..INLINE].copy_from_slice(slot.inline.as_flattened()),
+            spill => buffer[..length].copy_from_slice(&self.spills[spill as usize - 1][..length]),
+        }
+        &buffer[..length]
+    }
+
     /// Returns a hash of the headers and payload for the run's digest.
     #[inline(always)]
     pub(super) fn content_hash(&self, index: u32) -> u64 {

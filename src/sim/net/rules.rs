@@ -4,11 +4,14 @@
 //! active, the cost is one comparison per packet. Each rule counts its effects and has its own
 //! random stream, `fault/NAME`, so adding a rule leaves all other random draws unchanged.
 
+mod index;
+
 use super::capture::FrameLocation;
 use super::counters::DropCause;
 use super::medium::PacketFate;
 use super::topology::{Interface, LinkId, SubnetId};
-use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime};
+use index::RuleIndex;
+use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime, SortedSet};
 
 /// The identifier of a [`Rule`] that has been added to a network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -70,9 +73,9 @@ pub struct PacketFilter {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct SideMembers {
     /// The subnets whose hosts all belong to this side.
-    pub subnets: Vec<SubnetId>,
+    pub subnets: SortedSet<SubnetId>,
     /// Individual hosts that belong to this side.
-    pub hosts: Vec<ActorId>,
+    pub hosts: SortedSet<ActorId>,
 }
 
 /// The packets to which an impairment applies.
@@ -148,13 +151,15 @@ pub(super) struct Rules {
     entries: Vec<RuleEntry>,
     /// The indices in `entries` of the rules that are not yet known to have ended.
     ///
-    /// This list avoids scanning all of `entries`, which grows with every occurrence of a fault.
-    unfinished: Vec<u32>,
-    /// The indices in `entries` of the rules that are currently active.
-    active: Vec<u32>,
+    /// The index avoids scanning all of `entries`, which grows with every occurrence of a fault.
+    unfinished: RuleIndex,
+    /// The sum of the `acted` counters of all rules.
+    acted: u64,
+    /// Whether any rule is currently active.
+    any_active: bool,
     /// Whether an active rule impairs the packets that a particular host receives.
     impairs_receivers: bool,
-    /// The next time at which a rule begins or ends, and `active` must therefore be recomputed.
+    /// The next time at which a rule begins or ends, and the two flags must therefore be recomputed.
     next_change: SimTime,
 }
 
@@ -162,9 +167,29 @@ impl PacketAttributes {
     /// Returns attributes that stand for any packet from interface `from` to interface `to`,
     /// regardless of port. The packet is taken to be on the subnet of `to`.
     pub(super) fn between(from: Interface, to: Interface) -> PacketAttributes {
-        let (source, destination) = ((from.subnet, from.host), (Some(to.subnet), Some(to.host)));
-        let place = FrameLocation::Subnet(to.subnet);
+        PacketAttributes::joining((from.subnet, from.host), (to.subnet, to.host))
+    }
+
+    fn joining(source: Endpoint, (subnet, host): Endpoint) -> PacketAttributes {
+        let (place, destination) = (FrameLocation::Subnet(subnet), (Some(subnet), Some(host)));
         PacketAttributes { place, source, destination, port: None }
+    }
+}
+
+impl RuleEntry {
+    /// Returns the rule's effect if the rule is active at `now`.
+    fn effect_at(&self, now: SimTime) -> Option<&RuleEffect> {
+        (self.rule.begin..self.rule.end).contains(&now).then_some(&self.rule.effect)
+    }
+
+    /// Applies the rule to a matching packet, unless the packet is already dropped. Returns `true`
+    /// if the packet was affected.
+    fn act(&mut self, now: SimTime, fate: &mut PacketFate) -> bool {
+        let has_acted = fate.dropped.is_none() && self.rule.effect.act(&mut self.rng, fate);
+        if has_acted {
+            self.counters.count(now);
+        }
+        has_acted
     }
 }
 
@@ -179,12 +204,12 @@ impl RuleCounters {
 impl SideMembers {
     /// Creates a side that consists of all hosts on `subnet`.
     pub fn subnet(subnet: SubnetId) -> SideMembers {
-        SideMembers { subnets: vec![subnet], hosts: Vec::new() }
+        SideMembers { subnets: [subnet].into(), hosts: SortedSet::new() }
     }
 
     /// Creates a side that consists of `host` alone.
     pub fn host(host: ActorId) -> SideMembers {
-        SideMembers { subnets: Vec::new(), hosts: vec![host] }
+        SideMembers { subnets: SortedSet::new(), hosts: [host].into() }
     }
 
     fn has(&self, subnet: Option<SubnetId>, host: Option<ActorId>) -> bool {
@@ -196,7 +221,7 @@ impl SideMembers {
 impl Rules {
     pub(super) fn add(&mut self, rule: Rule, streams: &RngFactory) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
-        self.unfinished.push(self.entries.len() as u32);
+        self.unfinished.insert(self.entries.len() as u32, &rule.effect);
         self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), rng: stream });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
@@ -220,50 +245,56 @@ impl Rules {
         if now >= self.next_change {
             self.refresh(now);
         }
-        !self.active.is_empty()
+        self.any_active
     }
 
     /// Returns the effects of the rules that are active at `now`.
     pub(super) fn effects(&self, now: SimTime) -> impl Iterator<Item = &RuleEffect> {
-        let rules = self.unfinished.iter().map(|&i| &self.entries[i as usize].rule);
-        rules.filter(move |rule| (rule.begin..rule.end).contains(&now)).map(|rule| &rule.effect)
+        self.unfinished.all().iter().filter_map(move |&i| self.entries[i as usize].effect_at(now))
+    }
+
+    /// Returns `true` if an active rule drops every packet to `port` from `a` to `b`, or from `b`
+    /// to `a`. Rules on links are not considered.
+    pub(super) fn severs(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        self.unfinished.candidates(&PacketAttributes::joining(a, b)).iter().any(|&i| {
+            let effect = self.entries[i as usize].effect_at(now);
+            effect.is_some_and(|it| it.drops_everything(port) && it.applies_between(a, b))
+        })
     }
 
     /// Returns the total number of times that any rule has affected a packet.
     pub(super) fn acted(&self) -> u64 {
-        self.entries.iter().map(|entry| entry.counters.acted).sum()
+        debug_assert_eq!(self.acted, self.entries.iter().map(|entry| entry.counters.acted).sum());
+        self.acted
     }
 
     #[cold]
     fn refresh(&mut self, now: SimTime) {
-        self.active.clear();
+        let rule = |i: u32| &self.entries[i as usize].rule;
+        self.unfinished.remove(|i| (rule(i).end <= now).then(|| &rule(i).effect));
+        (self.any_active, self.impairs_receivers) = (false, false);
         self.next_change = SimTime::MAX;
-        self.unfinished.retain(|&i| now < self.entries[i as usize].rule.end);
-        for &i in &self.unfinished {
-            let rule = &self.entries[i as usize].rule;
+        for rule in self.unfinished.all().iter().map(|&i| rule(i)) {
             if now < rule.begin {
                 self.next_change = self.next_change.min(rule.begin);
-            } else {
-                self.active.push(i);
-                self.next_change = self.next_change.min(rule.end);
+                continue;
             }
-        }
-        let effect = |&i: &u32| &self.entries[i as usize].rule.effect;
-        self.impairs_receivers = self.active.iter().map(effect).any(|effect| {
             use RuleScope::{Host, Received};
-            matches!(effect, RuleEffect::Impair { scope: Host(_) | Received(..), .. })
-        });
+            self.next_change = self.next_change.min(rule.end);
+            self.any_active = true;
+            self.impairs_receivers |=
+                matches!(rule.effect, RuleEffect::Impair { scope: Host(_) | Received(..), .. });
+        }
     }
 
     /// Applies every active rule that matches `packet`, and records the effects in `fate`.
     ///
     /// On entry, `fate` holds the random effects of the subnet or link itself.
     pub(super) fn apply(&mut self, packet: &PacketAttributes, now: SimTime, fate: &mut PacketFate) {
-        for &i in &self.active {
-            let RuleEntry { rule, counters, rng } = &mut self.entries[i as usize];
-            let applies = fate.dropped.is_none() && rule.effect.applies_to(packet);
-            if applies && rule.effect.act(rng, fate) {
-                counters.count(now);
+        for &i in self.unfinished.candidates(packet).iter() {
+            let entry = &mut self.entries[i as usize];
+            if entry.effect_at(now).is_some_and(|effect| effect.applies_to(packet)) {
+                self.acted += u64::from(entry.act(now, fate));
             }
         }
     }
@@ -286,12 +317,13 @@ impl Rules {
     ) -> PacketFate {
         let scopes = [RuleScope::Host(host), RuleScope::Received(host, subnet)];
         let mut fate = PacketFate::PASS;
-        for &i in &self.active {
-            let RuleEntry { rule, counters, rng } = &mut self.entries[i as usize];
-            let applies = fate.dropped.is_none()
-                && matches!(&rule.effect, RuleEffect::Impair { scope, .. } if scopes.contains(scope));
-            if applies && rule.effect.act(rng, &mut fate) {
-                counters.count(now);
+        let packet = PacketAttributes::joining((subnet, host), (subnet, host));
+        for &i in self.unfinished.candidates(&packet).iter() {
+            let entry = &mut self.entries[i as usize];
+            if let Some(RuleEffect::Impair { scope, .. }) = entry.effect_at(now)
+                && scopes.contains(scope)
+            {
+                self.acted += u64::from(entry.act(now, &mut fate));
             }
         }
         fate
@@ -308,6 +340,7 @@ impl Rules {
         let rule = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
         let entry = &mut self.entries[rule?];
         entry.counters.count(now);
+        self.acted += 1;
         Some(entry.rule.effect.drop_cause())
     }
 
@@ -317,7 +350,7 @@ impl Rules {
     /// A `packet` without a port asks whether two hosts can communicate at all. Filters are ignored
     /// in that case, because a filter never separates hosts completely.
     pub(super) fn blocking_rule(&self, packet: &PacketAttributes, now: SimTime) -> Option<usize> {
-        self.unfinished.iter().map(|&i| i as usize).find(|&i| {
+        self.unfinished.candidates(packet).iter().map(|&i| i as usize).find(|&i| {
             let rule = &self.entries[i].rule;
             let can_block = match rule.effect {
                 RuleEffect::Partition { .. } => true,
@@ -462,7 +495,7 @@ mod tests {
             let id =
                 rules.add(Rule { name: "cut".into(), begin, end, effect }, &RngFactory::new(1));
             assert!(rules.blocks(&packet, begin));
-            assert_eq!((rules.unfinished.len(), rules.get(id).1.acted), (1, 1));
+            assert_eq!((rules.unfinished.all().len(), rules.get(id).1.acted), (1, 1));
             rules.end(id, SimTime(n + 1));
         }
     }

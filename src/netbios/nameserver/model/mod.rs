@@ -70,6 +70,10 @@ struct LeaseOptions {
 #[derive(Default)]
 struct LeaseConfigCache(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
 
+/// A marker that the world shares from the moment that any host has a NetBIOS scope.
+#[derive(Default)]
+pub(crate) struct ScopesInUse;
+
 /// An additional address of the host, with its own NetBT.
 #[derive(Debug)]
 struct ExtraAddress {
@@ -168,7 +172,11 @@ impl NetbiosNameService {
     }
 
     fn handle_netbt(&mut self, at: AddressSlot, input: NbtInput<'_>, cx: &mut HostContext<'_>) {
+        let sets_scope = matches!(input, NbtInput::Boot | NbtInput::Configure { .. });
         self.act(at, cx, |host, now, fx| host.handle_netbt(input, now, fx));
+        if sets_scope && self.netbt().is_some_and(|it| it.config().scope != ScopeId::default()) {
+            cx.shared::<ScopesInUse>();
+        }
     }
 
     fn handle_wins(&mut self, input: WinsInput<'_>, cx: &mut HostContext<'_>) {

@@ -18,6 +18,7 @@
 
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, Holders, LookupTarget, NameHoldersExt};
+use crate::nameserver::model::ScopesInUse;
 use crate::nameserver::model::operations::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, NbtClient, OwnSubnet, Registrar, choose_address};
 use std::cell::OnceCell;
@@ -200,7 +201,7 @@ impl NameGroundTruth {
         now: SimTime,
         world: &World,
     ) -> Option<Ipv4Addr> {
-        let (Some(nbt), [_, _, ..]) = (self.plan.nbt_of(client), found) else {
+        let Some(nbt) = (found.len() > 1).then(|| self.plan.nbt_of(client)).flatten() else {
             return found.first().copied();
         };
         let adapters = world.adapters(client.id()).map(|(_, on, _)| world.net.prefix(on));
@@ -299,7 +300,11 @@ fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> b
 /// Returns whether `client` and `host` both run NetBT and have different NetBIOS scopes.
 fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
     let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
-    scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other)
+    let differ = || scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other);
+    // Few scenarios have scopes, and the other host's state is rarely in the processor's cache.
+    let has_scopes = world.shared::<ScopesInUse>().is_some();
+    debug_assert!(has_scopes || !differ());
+    has_scopes && differ()
 }
 
 /// Returns whether `client` can currently reach `address` from any of its adapters.

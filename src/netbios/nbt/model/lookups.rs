@@ -11,7 +11,7 @@ use super::steps::netbios_unavailable;
 use super::targets::{lookup_target, lookup_targets};
 use crate::nameserver::model::operations::NetbiosWorldExt;
 use crate::nbt::NbtInput;
-use winstorm_base::{RngStream, SortedSet, keyword_of};
+use winstorm_base::{RngStream, SortedSet, keyword_of, sorted_by_key};
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
@@ -238,22 +238,21 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     );
     let first = move |stream: &mut RngStream| pace.first(stream);
     let all = targets.clone();
-    let mut own = vec![Vec::new(); builder.plan.hosts.len()];
-    for (place, host) in targets.iter().enumerate().filter_map(|(i, t)| Some((i, t.host?))) {
-        own[host.index()].push(place);
-    }
+    let owned = targets.iter().enumerate().filter_map(|(i, target)| Some((target.host?, i)));
+    let owned = sorted_by_key(owned, |&(host, _)| host);
     let work = move |host: HostRef, context: &mut ActionContext<'_>, stream: &mut RngStream| {
         if context.now() >= pace.until {
             return NextWork::default();
         }
         // Choose among the other hosts' names, because a host already knows its own.
-        let own = &own[host.index()];
+        let rest = &owned[owned.partition_point(|&(owner, _)| owner < host)..];
+        let own = &rest[..rest.iter().take_while(|&&(owner, _)| owner == host).count()];
         let others = (targets.len() - own.len()) as u64;
         let turn = in_turn.then(|| {
             (pace.elapsed_intervals(context.now())? + u64::from(host.0)).checked_rem(others)
         });
         let mut chosen = turn.flatten().unwrap_or_else(|| stream.below(others)) as usize;
-        for &place in own {
+        for &(_, place) in own {
             chosen += usize::from(place <= chosen);
         }
         let after = Some(pace.gap(stream));

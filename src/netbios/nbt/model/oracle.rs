@@ -7,7 +7,7 @@ use super::holders::UniqueNameHolders;
 use super::metrics::RegistrationWaitEnded;
 use super::possible_holders::LookupTarget;
 use crate::nameserver::model::operations::NetbiosHostExt;
-use crate::nbt::{NameState, NameUse, Registrar};
+use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
 use crate::wins::model::current::running_wins_at;
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::model::{NameKnown, WinsProtocolEvent};
@@ -31,8 +31,44 @@ pub(super) struct NbtOracle {
     truth: NameGroundTruth,
     /// The servers that have lost their database and have not started since.
     wiped: SortedSet<HostRef>,
-    /// The outstanding lookups and their start times, by host and request number.
-    asked: SortedMap<(HostRef, u32), (LookupTarget, CallerKind, SimTime)>,
+    asked: OutstandingLookups,
+}
+
+/// A host and the number of its request.
+type LookupKey = (HostRef, u32);
+
+/// The target of a lookup, the kind of program that asks, and the start time.
+type StartedLookup = (LookupTarget, CallerKind, SimTime);
+
+/// The lookups that have started and not yet completed.
+#[derive(Default)]
+struct OutstandingLookups {
+    /// The latest lookup is kept apart, because it usually completes before the next one starts.
+    latest: Option<(LookupKey, StartedLookup)>,
+    earlier: SortedMap<LookupKey, StartedLookup>,
+}
+
+impl OutstandingLookups {
+    fn insert(&mut self, key: LookupKey, lookup: StartedLookup) {
+        self.all();
+        self.latest = Some((key, lookup));
+    }
+
+    fn remove(&mut self, key: LookupKey) -> Option<StartedLookup> {
+        match self.latest.take_if(|latest| latest.0 == key) {
+            Some((_, lookup)) => Some(lookup),
+            None => self.earlier.remove(&key),
+        }
+    }
+
+    /// Moves the latest lookup to the others, and returns them all.
+    #[inline]
+    fn all(&mut self) -> &mut SortedMap<LookupKey, StartedLookup> {
+        if let Some((key, lookup)) = self.latest.take() {
+            self.earlier.insert(key, lookup);
+        }
+        &mut self.earlier
+    }
 }
 
 pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
@@ -43,7 +79,7 @@ pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
         unknown: SortedSet::new(),
         truth: NameGroundTruth::new(plan),
         wiped: SortedSet::new(),
-        asked: SortedMap::new(),
+        asked: OutstandingLookups::default(),
     }))
 }
 
@@ -59,7 +95,7 @@ impl Oracle for NbtOracle {
                 self.update_all(self.held.names_of(host), world, out);
             }
             (HostEventKind::Down(_), _) => {
-                let own = self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true);
+                let own = self.asked.all().extract_if((host, 0)..=(host, u32::MAX), |_, _| true);
                 for (_, asked) in Vec::from_iter(own) {
                     out.lookup_completed(&self.unanswered(
                         host,
@@ -107,7 +143,7 @@ impl Oracle for NbtOracle {
         world: &World,
         out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
-        for (&(host, _), &asked) in &self.asked {
+        for ((host, _), asked) in std::mem::take(self.asked.all()) {
             match world.host(host.id()).is_running() {
                 true => out.lookup_unfinished(&self.unanswered(
                     host,
@@ -164,7 +200,7 @@ impl NbtOracle {
     ) {
         match *event {
             NbtProtocolEvent::LookupStarted(request, target, program) => {
-                _ = self.asked.insert((host, request), (target, program, at))
+                self.asked.insert((host, request), (target, program, at))
             }
             NbtProtocolEvent::LookupMissed(target, program) => {
                 let asked = (target, program, at);
@@ -172,15 +208,15 @@ impl NbtOracle {
             }
             NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
                 // A lookup ends when its host goes down.
-                let Some((asked, program, _)) = self.asked.remove(&(host, request)) else { return };
+                let Some((asked, program, _)) = self.asked.remove((host, request)) else { return };
                 let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
                 let (name, method) = (asked.name, way);
                 out.lookup_completed(&CompletedLookup { lookup, name, found, method, program });
-                let who = &self.plan.hosts[host.index()].name;
-                out.request_completed(request, &|| Some(describe_found(who, found)));
+                let describe = || Some(describe_found(&self.plan.hosts[host.index()].name, found));
+                out.request_completed(request, &describe);
             }
             NbtProtocolEvent::Name(name, NameState::Registered { .. }) => {
                 let Some(nbt) = world.host(host.id()).nbt() else { return };
@@ -216,7 +252,7 @@ impl NbtOracle {
     fn unanswered(
         &self,
         host: HostRef,
-        (asked, program, started): (LookupTarget, CallerKind, SimTime),
+        (asked, program, started): StartedLookup,
         ended: SimTime,
         answer: LookupResult,
         world: &World,
@@ -244,8 +280,15 @@ impl NbtOracle {
         let known = holder.is_none_or(|holder| {
             let leads = |address| world.adapters(holder.id()).any(|(.., own)| own == address);
             let scope = world.host(holder.id()).netbios_scope();
-            let running =
-                self.servers.iter().filter_map(|one| running_wins_at(*one, &self.plan, world));
+            // Begin with the holder's own server, which is the most likely to have the record.
+            let current = world.host(holder.id()).nbt().and_then(NbtClient::current_server);
+            let is_current = |one: &HostRef| Some(world.host(one.id()).address()) == current;
+            let (before, rest) =
+                self.servers.split_at(self.servers.iter().position(is_current).unwrap_or(0));
+            let running = rest
+                .iter()
+                .chain(before)
+                .filter_map(|one| running_wins_at(*one, &self.plan, world));
             let records = running.map(|wins| wins.core().names.get(name, &scope));
             let mut records = records.peekable();
             if records.peek().is_none() && self.wiped.is_empty() {

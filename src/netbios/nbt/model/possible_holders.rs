@@ -137,11 +137,12 @@ impl NameHoldersExt for Plan {
         if names.is_empty() {
             return found;
         }
+        let mut seen = SortedSet::new();
         self.visit_holders(&mut |NameAssignment { name, group, holder }, from| {
             let Some(holders) = found.get_mut(&name) else { return };
             holders.group |= group;
             match holder {
-                Assignee::Host(host) if !holders.hosts.contains(&host) => holders.hosts.push(host),
+                Assignee::Host(host) if seen.insert((name, host)) => holders.hosts.push(host),
                 Assignee::Host(_) => {}
                 Assignee::Address(address) => {
                     holders.addresses.push(ManualAddress { address, period: from..SimTime::MAX })

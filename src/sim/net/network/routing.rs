@@ -1,0 +1,86 @@
+//! The network's use of its routes: next hops, reachability, and the faults that separate hosts.
+
+use super::Network;
+use crate::net::counters::DropCause;
+use crate::net::routes::{Hop, Part, Routes, Topology};
+use crate::net::rules::{Endpoint, RuleEffect};
+use crate::net::topology::SubnetId;
+use winstorm_base::{SimTime, SortedSet};
+
+impl Network {
+    /// Returns `true` if there is a route from subnet `from` to subnet `to` that uses only links
+    /// and routers that are up. Fault rules, such as partitions, are ignored.
+    pub fn is_reachable(&self, from: SubnetId, to: SubnetId) -> bool {
+        from == to
+            || match self.routes.cached(from.index(), to) {
+                Some(hop) => hop != Hop::Unreachable,
+                None => self.routes.connects(from, to),
+            }
+    }
+
+    /// Returns `true` if a fault stops all packets between `a` and `b` in at least one direction.
+    /// The state of the hosts and their interfaces is ignored, and no counter is updated.
+    pub fn is_severed(&self, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        self.is_severed_on(None, a, b, now)
+    }
+
+    /// Like [`Network::is_severed`], but considers only packets to `port`, if one is given.
+    pub fn is_severed_on(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        let is_cut = || self.routes.cut_by(a.0.index(), b.0, &self.outages).is_some();
+        if self.outages.any() && is_cut() || self.rules.severs(port, a, b, now) {
+            return true;
+        }
+        // A link that loses every packet separates the same subnets as a link that is down.
+        a.0 != b.0 && {
+            let total = self.rules.effects(now).filter(|it| it.drops_everything(port));
+            let lossy = SortedSet::from_iter(total.filter_map(RuleEffect::link));
+            !lossy.is_empty()
+                && self.routes.connects(a.0, b.0)
+                && !self.routes.connects_without(&lossy, [a.0, b.0], self.topology())
+        }
+    }
+
+    /// Returns the next hop from `node` to another node, the subnet `to`.
+    #[inline]
+    pub(super) fn next_hop(&mut self, node: usize, to: SubnetId) -> Hop {
+        self.routes.cached(node, to).unwrap_or_else(|| self.find_hop(node, to))
+    }
+
+    /// Drops a packet that has no route from `node` to the subnet `to`, and attributes the drop to
+    /// the failure that cut the last route, if there is one.
+    #[cold]
+    pub(super) fn drop_stranded(&mut self, index: u32, node: usize, to: SubnetId) {
+        if let Some(carrier) = self.routes.cut_by(node, to, &self.outages) {
+            self.outages.count(carrier);
+        }
+        self.drop_packet(index, DropCause::NoRoute);
+    }
+
+    /// Replaces the routes after a subnet, router or link has been added.
+    pub(super) fn reroute(&mut self) {
+        if self.started {
+            self.routes = Routes::new(self.topology());
+        }
+    }
+
+    /// Updates the routes after `part` has gone up or down.
+    pub(super) fn update_routes(&mut self, part: Part) {
+        if self.started {
+            let mut routes = std::mem::take(&mut self.routes);
+            routes.update(part, self.topology());
+            self.routes = routes;
+        }
+    }
+
+    #[cold]
+    fn find_hop(&mut self, node: usize, to: SubnetId) -> Hop {
+        let hop = self.routes.find(node, to, self.topology());
+        self.routes.remember(node, to, hop);
+        hop
+    }
+
+    fn topology(&self) -> Topology<'_> {
+        let Network { subnets, routers, links, media, outages, .. } = self;
+        Topology { subnets, routers, links, media, outages }
+    }
+}
