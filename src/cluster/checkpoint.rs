@@ -23,6 +23,7 @@
 //! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
 //! is missing, nothing is restored.
 
+use super::checkpoint_slots::{Activity, ListedCheckpoint, Slot, Slots};
 use super::context::{Context, Notice, Proposer};
 use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
 use crate::{
@@ -38,54 +39,6 @@ pub(super) const RETRY: SimDuration = SimDuration::from_secs(60);
 /// The bit that is set in a request's ticket number if the request is a registry watch. The
 /// remaining bits then hold the index of the watched checkpoint in `Checkpoints::slots`.
 const WATCH: u32 = 1 << 31;
-
-/// A checkpoint entry in the cluster database.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct ListedCheckpoint {
-    /// The resource that the checkpoint belongs to.
-    pub resource: ResourceId,
-    /// The checkpoint's number in the resource's list.
-    pub number: u32,
-    /// The root of the checkpointed subtree.
-    pub key: KeyPath,
-    /// The path of the checkpoint file, relative to the root of the quorum resource.
-    pub file: String,
-}
-
-/// The operation in progress on a checkpoint.
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Activity {
-    Idle,
-    /// The file is being read for a restore.
-    Reading,
-    /// The file's contents, which have this digest, are being loaded into the registry.
-    Restoring(u64),
-    /// The subtree is being read from the registry.
-    Saving,
-    /// The subtree's bytes, which have this digest, are being written to the file.
-    Writing(u64),
-}
-
-/// The run-time state of one checkpoint.
-#[derive(Clone, Debug)]
-struct Slot {
-    listed: ListedCheckpoint,
-    activity: Activity,
-    /// The ticket number of the operation in progress.
-    ticket: u32,
-    /// The cause of the current or most recent save.
-    cause: SaveCause,
-    /// Whether changes to the key are being saved.
-    watched: bool,
-    /// Whether the key has changed since the last save started.
-    changed: bool,
-    /// The time at which the next save is due.
-    due: Option<SimTime>,
-    /// Whether the registry key must be saved one last time after the current operation finishes.
-    last_save: bool,
-    /// The requester that added the checkpoint, until the first save has ended.
-    asker: Option<Proposer>,
-}
 
 /// A write of a checkpoint file that nothing waits for any more, but that may still complete.
 #[derive(Debug)]
@@ -110,7 +63,7 @@ struct PendingAdd {
 /// The registry checkpoints of one node.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
-    slots: Vec<Option<Slot>>,
+    slots: Slots,
     /// The notice to raise for each resource once all its keys have been restored or saved.
     waits: SortedMap<ResourceId, Notice>,
     /// The keys that are being added, by the ticket number of their first read.
@@ -132,76 +85,51 @@ impl Checkpoints {
         holds_quorum: bool,
         cx: &mut Context<'_>,
     ) {
-        for at in 0..self.slots.len() {
-            let Some(slot) = &self.slots[at] else { continue };
-            if !listed.contains(&slot.listed) {
-                let saves = slot.watched || slot.activity != Activity::Idle;
-                self.unwatch(at, cx);
-                if holds_quorum || saves {
-                    self.file(at, QuorumFileOperation::Delete, cx);
-                }
-                if let Some(asker) = self.slots[at].take().and_then(|slot| slot.asker) {
-                    answer(asker, Err(errors::FILE_NOT_FOUND), cx);
-                }
+        for at in self.slots.absent_from(&listed) {
+            let slot = self.slot(at);
+            let saves = slot.watched || slot.activity != Activity::Idle;
+            self.unwatch(at, cx);
+            if holds_quorum || saves {
+                self.file(at, QuorumFileOperation::Delete, cx);
+            }
+            if let Some(asker) = self.slots.remove(at).asker {
+                answer(asker, Err(errors::FILE_NOT_FOUND), cx);
             }
         }
-        for listed in listed {
-            if self.position(|slot| slot.listed == listed).is_none() {
-                self.insert(listed);
-            }
-        }
-        self.complete_waits(cx);
-    }
-
-    fn insert(&mut self, listed: ListedCheckpoint) {
-        let slot = Slot {
-            listed,
-            activity: Activity::Idle,
-            ticket: 0,
-            cause: SaveCause::Added,
-            watched: false,
-            changed: false,
-            due: None,
-            last_save: false,
-            asker: None,
-        };
-        match self.slots.iter().position(Option::is_none) {
-            Some(at) => self.slots[at] = Some(slot),
-            None => self.slots.push(Some(slot)),
+        self.slots.add_missing(listed);
+        for resource in Vec::from_iter(self.waits.keys().copied()) {
+            self.complete_wait(resource, cx);
         }
     }
 
-    fn slots_of(&self, resource: ResourceId) -> Vec<usize> {
-        let belongs = |slot: &Slot| slot.listed.resource == resource;
-        (0..self.slots.len()).filter(|&at| self.slots[at].as_ref().is_some_and(belongs)).collect()
-    }
-
-    /// Returns the index of the first slot that satisfies `predicate`.
-    fn position(&self, predicate: impl Fn(&Slot) -> bool) -> Option<usize> {
-        self.slots.iter().position(|slot| slot.as_ref().is_some_and(&predicate))
+    /// Returns the ticket for a new operation on the checkpoint at index `at`.
+    fn new_ticket(&mut self, at: usize) -> Ticket {
+        let number = self.next_number();
+        self.slots.set_ticket(at, number);
+        ticket(number)
     }
 
     fn slot(&mut self, at: usize) -> &mut Slot {
-        self.slots[at].as_mut().expect("an index refers to an occupied slot")
+        self.slots.at(at)
     }
 
     /// Restores the resource's registry keys from their checkpoint files. Queues a
     /// `Notice::Restored` once every key has been processed.
     pub(crate) fn restore(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
         self.waits.insert(resource, Notice::Restored { resource });
-        for at in self.slots_of(resource) {
+        for at in self.slots.of(resource) {
             self.unwatch(at, cx);
             self.abandon(at, cx);
             self.slot(at).activity = Activity::Reading;
             self.file(at, QuorumFileOperation::Read, cx);
         }
-        self.complete_waits(cx);
+        self.complete_wait(resource, cx);
     }
 
     /// Starts watching the resource's checkpointed registry keys for changes. Keys that are already
     /// watched, as they normally are after a restore, are skipped.
     pub(crate) fn watch(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
-        for at in self.slots_of(resource) {
+        for at in self.slots.of(resource) {
             if !self.slot(at).watched {
                 self.arm(at, cx);
             }
@@ -212,7 +140,7 @@ impl Checkpoints {
     /// `Saved` notice.
     pub(crate) fn close(&mut self, resource: ResourceId, save: bool, cx: &mut Context<'_>) {
         self.waits.insert(resource, Notice::Saved { resource });
-        for at in self.slots_of(resource) {
+        for at in self.slots.of(resource) {
             self.unwatch(at, cx);
             let slot = self.slot(at);
             match slot.activity {
@@ -221,14 +149,14 @@ impl Checkpoints {
                 _ => self.save(at, SaveCause::Offline, cx),
             }
         }
-        self.complete_waits(cx);
+        self.complete_wait(resource, cx);
     }
 
     /// Abandons the operation in progress on a checkpoint.
     fn abandon(&mut self, at: usize, cx: &mut Context<'_>) {
         let slot = self.slot(at);
         slot.last_save = false;
-        let (ticket, asker) = (slot.ticket, slot.asker.take());
+        let (ticket, asker) = (slot.ticket(), slot.asker.take());
         if let Activity::Writing(digest) = std::mem::replace(&mut slot.activity, Activity::Idle) {
             let ListedCheckpoint { resource, number, .. } = slot.listed;
             self.abandoned_writes
@@ -242,7 +170,7 @@ impl Checkpoints {
     /// does this to recreate lost checkpoint files.
     pub(crate) fn save_all(&mut self, resources: &[ResourceId], cx: &mut Context<'_>) {
         for &resource in resources {
-            for at in self.slots_of(resource) {
+            for at in self.slots.of(resource) {
                 if self.slot(at).activity == Activity::Idle {
                     self.save(at, SaveCause::Recovered, cx);
                 }
@@ -283,7 +211,7 @@ impl Checkpoints {
         cx: &mut Context<'_>,
     ) {
         let adding = self.adding.remove(&number).expect("a proposal is answered once");
-        match (result, self.position(|slot| slot.listed == adding.listed)) {
+        match (result, self.slots.find(&adding.listed)) {
             (Ok(()), Some(at)) => {
                 self.slot(at).asker = Some(adding.asker);
                 if adding.online {
@@ -308,7 +236,7 @@ impl Checkpoints {
             return self.first_read(ticket.number, reply, cx);
         }
         // The operation may have been abandoned, or its checkpoint removed.
-        let Some(at) = self.slot_for_ticket(ticket.number) else { return };
+        let Some(at) = self.slots.waiting_for(ticket.number) else { return };
         let slot = self.slot(at);
         match (slot.activity.clone(), reply) {
             (Activity::Saving, RegistryReply::Saved(Ok(bytes))) => self.write(at, bytes, cx),
@@ -363,23 +291,23 @@ impl Checkpoints {
             return;
         }
         // The operation may have been abandoned, or its checkpoint removed.
-        let Some(at) = self.slot_for_ticket(ticket.number) else { return };
+        let Some(at) = self.slots.waiting_for(ticket.number) else { return };
         match (self.slot(at).activity.clone(), result) {
             (Activity::Reading, QuorumFileResult::Content(bytes)) => {
                 let checked = cx.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
-                let number = self.next_number();
                 let slot = self.slot(at);
-                (slot.activity, slot.ticket) = (Activity::Restoring(digest), number);
+                slot.activity = Activity::Restoring(digest);
                 let key = slot.listed.key.clone();
-                cx.registry(self::ticket(number), RegistryAction::Restore { key, bytes, checked });
+                cx.registry(self.new_ticket(at), RegistryAction::Restore { key, bytes, checked });
             }
             (Activity::Reading, QuorumFileResult::Missing) => {
                 // The file was lost with its disk or folder. The node keeps its current key and
                 // logs nothing.
                 self.slot(at).activity = Activity::Idle;
                 self.begin_watch(at, cx);
-                self.complete_waits(cx);
+                let resource = self.slot(at).listed.resource;
+                self.complete_wait(resource, cx);
             }
             (Activity::Reading, _) => self.restored(at, None, cx),
             (Activity::Writing(digest), result) => {
@@ -388,7 +316,8 @@ impl Checkpoints {
                 slot.activity = Activity::Idle;
                 if let Err(error) = result {
                     if slot.watched {
-                        (slot.changed, slot.due) = (true, Some(cx.now.time + RETRY));
+                        slot.changed = true;
+                        self.slots.set_due(at, Some(cx.now.time + RETRY));
                     }
                     cx.log(ClusterEvent::QuorumWriteFailed { error });
                 } else {
@@ -411,7 +340,7 @@ impl Checkpoints {
         }
         cx.observe(ClusterObservation::CheckpointRestored { resource, number, digest });
         self.begin_watch(at, cx);
-        self.complete_waits(cx);
+        self.complete_wait(resource, cx);
     }
 
     /// Starts watching the registry key of the checkpoint at index `at` for changes. This happens
@@ -433,8 +362,9 @@ impl Checkpoints {
 
     /// Cancels the registry watch and any save that is due.
     fn unwatch(&mut self, at: usize, cx: &mut Context<'_>) {
+        self.slots.set_due(at, None);
         let slot = self.slot(at);
-        (slot.changed, slot.due) = (false, None);
+        slot.changed = false;
         if slot.watched {
             self.set_watched(at, false, cx);
             cx.registry(ticket(WATCH | at as u32), RegistryAction::Unwatch);
@@ -453,25 +383,26 @@ impl Checkpoints {
     /// resumes watching the key.
     fn signalled(&mut self, at: usize, cx: &mut Context<'_>) {
         // A signal can arrive after its watch has been cancelled.
-        let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
+        let Some(slot) = self.slots.get_mut(at) else { return };
         if !slot.watched {
             return;
         }
         slot.changed = true;
-        slot.due.get_or_insert(cx.now.time + cx.config.profile.checkpoint_save_delay);
+        if slot.due().is_none() {
+            self.slots.set_due(at, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
+        }
         if !cx.config.profile.injected_bugs.late_rearm {
             self.arm(at, cx);
         }
     }
 
     fn save(&mut self, at: usize, cause: SaveCause, cx: &mut Context<'_>) {
-        let number = self.next_number();
+        self.slots.set_due(at, None);
         let slot = self.slot(at);
-        slot.cause = cause;
-        (slot.changed, slot.due, slot.last_save) = (false, None, false);
-        (slot.activity, slot.ticket) = (Activity::Saving, number);
+        (slot.activity, slot.cause) = (Activity::Saving, cause);
+        (slot.changed, slot.last_save) = (false, false);
         let key = slot.listed.key.clone();
-        cx.registry(ticket(number), RegistryAction::Save(key));
+        cx.registry(self.new_ticket(at), RegistryAction::Save(key));
     }
 
     fn write(&mut self, at: usize, bytes: Vec<u8>, cx: &mut Context<'_>) {
@@ -496,49 +427,40 @@ impl Checkpoints {
             return self.save(at, SaveCause::Offline, cx);
         }
         let slot = self.slot(at);
-        if slot.changed && slot.due.is_none() {
-            slot.due = Some(cx.now.time + cx.config.profile.checkpoint_save_delay);
+        let (resource, is_watched) = (slot.listed.resource, slot.watched);
+        if slot.changed && slot.due().is_none() {
+            self.slots.set_due(at, Some(cx.now.time + cx.config.profile.checkpoint_save_delay));
         }
-        if cx.config.profile.injected_bugs.late_rearm && slot.watched {
+        if cx.config.profile.injected_bugs.late_rearm && is_watched {
             self.arm(at, cx);
         }
-        self.complete_waits(cx);
+        self.complete_wait(resource, cx);
     }
 
-    /// Sends a notice for each waiting resource whose keys have all been restored or saved.
-    fn complete_waits(&mut self, cx: &mut Context<'_>) {
-        let busy = |slot: &Slot| slot.activity != Activity::Idle || slot.last_save;
-        self.waits.retain(|&resource, notice| {
-            let slots = self.slots.iter().flatten();
-            let waits = slots.filter(|slot| slot.listed.resource == resource).any(busy);
-            if !waits {
-                cx.notice(notice.clone());
-            }
-            waits
-        });
+    /// Sends the notice that a resource waits for, if its keys have all been restored or saved.
+    fn complete_wait(&mut self, resource: ResourceId, cx: &mut Context<'_>) {
+        if self.waits.contains_key(&resource)
+            && !self.slots.is_busy(resource)
+            && let Some(notice) = self.waits.remove(&resource)
+        {
+            cx.notice(notice);
+        }
     }
 
     /// Starts the saves that are due.
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
-        for at in 0..self.slots.len() {
-            let due = |slot: &Slot| slot.due.is_some_and(|due| due <= cx.now.time);
-            if self.slots[at].as_ref().is_some_and(due) {
-                match self.slot(at).activity {
-                    Activity::Idle => self.save(at, SaveCause::Changed, cx),
-                    // An earlier operation is still running. `finish_save` schedules the save again.
-                    _ => self.slot(at).due = None,
-                }
+        for at in self.slots.due_by(cx.now.time) {
+            match self.slot(at).activity {
+                Activity::Idle => self.save(at, SaveCause::Changed, cx),
+                // An earlier operation is still running. `finish_save` schedules the save again.
+                _ => self.slots.set_due(at, None),
             }
         }
     }
 
     /// Returns the time at which the next save is due.
     pub(crate) fn next_deadline(&self) -> Option<SimTime> {
-        self.slots.iter().flatten().filter_map(|slot| slot.due).min()
-    }
-
-    fn slot_for_ticket(&self, ticket: u32) -> Option<usize> {
-        self.position(|slot| slot.activity != Activity::Idle && slot.ticket == ticket)
+        self.slots.next_due()
     }
 
     fn next_number(&mut self) -> u32 {
@@ -548,11 +470,8 @@ impl Checkpoints {
 
     /// Starts an operation on the file of the checkpoint at index `at`.
     fn file(&mut self, at: usize, operation: QuorumFileOperation, cx: &mut Context<'_>) {
-        let number = self.next_number();
-        let slot = self.slot(at);
-        slot.ticket = number;
-        let path = slot.listed.file.clone();
-        cx.notice(Notice::QuorumFile { ticket: ticket(number), path, operation });
+        let path = self.slot(at).listed.file.clone();
+        cx.notice(Notice::QuorumFile { ticket: self.new_ticket(at), path, operation });
     }
 }
 

@@ -28,6 +28,7 @@
 #![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
 
 mod checkpoint;
+mod checkpoint_slots;
 mod config;
 mod context;
 mod database;

@@ -24,10 +24,12 @@
 //! unchanged.
 
 use super::key::RegKey;
+use super::name_map::Sum;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
 use super::security::{GRANTS_MAX, Rights, SecurityDescriptor, is_valid_account};
 use super::value::{VALUE_DATA_MAX, Value, check_value_name};
 use std::cmp::Ordering;
+use std::sync::Arc;
 use thiserror::Error;
 use winstorm_base::{LittleEndian, TruncatedInput};
 
@@ -132,7 +134,9 @@ pub(super) struct HiveImage {
 
 /// Encodes `key` and its subtree under `name`.
 pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8>, ImageError> {
-    let mut out = vec![0; HEADER_LEN];
+    let length = u32::try_from(encoded_len(name, key)).map_err(|_| ImageError::TooLarge)?;
+    let mut out = Vec::with_capacity(length as usize);
+    out.resize(HEADER_LEN, 0);
     out[..4].copy_from_slice(&MAGIC);
     out[4..6].copy_from_slice(&VERSION.to_le_bytes());
     let flags = if hive.corrupt { FLAG_CORRUPT } else { 0 };
@@ -140,8 +144,8 @@ pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8
     out[16..HEADER_LEN].copy_from_slice(&hive.lost.to_le_bytes());
     put_key(&mut out, 0, name, key);
     out.push(b'E');
-    out.extend((key.count() as u32).to_le_bytes());
-    let length = u32::try_from(out.len()).map_err(|_| ImageError::TooLarge)?;
+    out.extend_from_slice(&(key.count() as u32).to_le_bytes());
+    debug_assert_eq!(out.len(), length as usize);
     out[LENGTH_OFFSET..CHECKSUM_OFFSET].copy_from_slice(&length.to_le_bytes());
     let checksum = checksum(&out);
     out[CHECKSUM_OFFSET..16].copy_from_slice(&checksum.to_le_bytes());
@@ -155,19 +159,18 @@ pub(super) fn encoded_len(name: &str, key: &RegKey) -> u64 {
 }
 
 fn key_len(name: &str, key: &RegKey) -> u64 {
-    let text = |text: &str| 2 + text.len() as u64;
-    let below = |key: &RegKey| {
-        let grants = key.security().map(|security| {
-            3 + security.grants().map(|(account, _)| 1 + text(account)).sum::<u64>()
-        });
-        let value =
-            |(name, value): (&str, &Value)| 1 + 4 + text(name) + 4 + value.data_len() as u64;
-        let keys = key.keys().map(|(name, key)| key_len(name, key)).sum::<u64>();
-        // Count the record's tag byte here, so that the cached length is never 0, which means "not
-        // cached".
-        1 + grants.unwrap_or(0) + key.values().map(value).sum::<u64>() + keys
-    };
-    2 + text(name) + key.cached_len_with(below)
+    let grants = key.security().map_or(0, |security| {
+        3 + security.grants().map(|(account, _)| 1 + text_len(account)).sum::<u64>()
+    });
+    let value_len =
+        |name: &str, value: &Value| 1 + 4 + text_len(name) + 4 + value.data_len() as u64;
+    let values = key.values.sum(Sum::EncodedLen, value_len);
+    let keys = key.keys.sum(Sum::EncodedLen, |name, key| key_len(name, key));
+    1 + 2 + text_len(name) + grants + values + keys
+}
+
+fn text_len(text: &str) -> u64 {
+    2 + text.len() as u64
 }
 
 fn checksum(bytes: &[u8]) -> u32 {
@@ -179,34 +182,42 @@ fn checksum(bytes: &[u8]) -> u32 {
 
 fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
     out.push(b'K');
-    out.extend(depth.to_le_bytes());
+    out.extend_from_slice(&depth.to_le_bytes());
     put_text(out, name);
     if let Some(security) = key.security() {
         out.push(b'S');
-        out.extend((security.grants().len() as u16).to_le_bytes());
+        out.extend_from_slice(&(security.grants().len() as u16).to_le_bytes());
         for (account, rights) in security.grants() {
             out.push(rights.bits());
             put_text(out, account);
         }
     }
-    for (name, value) in key.values() {
-        out.push(b'V');
-        out.extend(value.kind().to_le_bytes());
-        put_text(out, name);
-        out.extend((value.data_len() as u32).to_le_bytes());
-        value.put_data(out);
+    // Most of a hive is unchanged when it is saved again. Records are cached at one depth only, so
+    // that each is stored once, and the cached records of keys are for the right depth.
+    match depth {
+        0 => key.values.encode(out, put_value),
+        _ => key.values().for_each(|(name, value)| put_value(out, name, value)),
     }
-    for (name, key) in key.keys() {
-        put_key(out, depth + 1, name, key);
+    match depth {
+        1 => key.keys.encode(out, |out, name, key| put_key(out, 2, name, key)),
+        _ => key.keys().for_each(|(name, key)| put_key(out, depth + 1, name, key)),
     }
+}
+
+fn put_value(out: &mut Vec<u8>, name: &str, value: &Value) {
+    out.push(b'V');
+    out.extend_from_slice(&value.kind().to_le_bytes());
+    put_text(out, name);
+    out.extend_from_slice(&(value.data_len() as u32).to_le_bytes());
+    value.put_data(out);
 }
 
 /// Appends `text`, preceded by its length as a `u16`. The length always fits, because names are
 /// validated when they are set and are shorter than 64 KB.
 fn put_text(out: &mut Vec<u8>, text: &str) {
     let length = u16::try_from(text.len()).expect("names are limited when they are set");
-    out.extend(length.to_le_bytes());
-    out.extend(text.as_bytes());
+    out.extend_from_slice(&length.to_le_bytes());
+    out.extend_from_slice(text.as_bytes());
 }
 
 /// Decodes the output of [`encode`].
@@ -224,7 +235,7 @@ pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<HiveImage, ImageErr
         }
     };
     let (name, key) = builder.finish();
-    Ok(HiveImage { name, key, hive, complete })
+    Ok(HiveImage { name: name.into(), key, hive, complete })
 }
 
 fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
@@ -262,7 +273,10 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
 type RecordError = &'static str;
 
 /// Reads one record. Returns `true` if it was the end record.
-fn read_record(reader: &mut LittleEndian, builder: &mut Builder) -> Result<bool, RecordError> {
+fn read_record<'a>(
+    reader: &mut LittleEndian<'a>,
+    builder: &mut Builder<'a>,
+) -> Result<bool, RecordError> {
     match reader.u8()? {
         b'K' => {
             let depth = usize::from(reader.u16()?);
@@ -318,18 +332,18 @@ fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, Record
 
 /// A builder that reconstructs the key tree from depth-first records.
 #[derive(Default)]
-struct Builder {
+struct Builder<'a> {
     checks: Checks,
     /// The keys that are still being built, each with its name. The first is the root of the saved
     /// subtree, and the last is the key currently being read.
-    stack: Vec<(Box<str>, RegKey)>,
+    stack: Vec<(&'a str, RegKey)>,
     keys: usize,
     /// Whether a security descriptor is allowed as the next record of the key being read.
     accepts_security: bool,
 }
 
-impl Builder {
-    fn key(&mut self, depth: usize, name: &str) -> Result<(), RecordError> {
+impl<'a> Builder<'a> {
+    fn key(&mut self, depth: usize, name: &'a str) -> Result<(), RecordError> {
         check_key_name(name).map_err(|_| "invalid key name")?;
         let is_first = self.keys == 0;
         if depth > self.stack.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
@@ -338,12 +352,11 @@ impl Builder {
         self.close(depth);
         if self.checks == Checks::All
             && let Some((_, above)) = self.stack.last()
-            && let Some((last, _)) = above.keys().next_back()
-            && cmp_names(last, name) != Ordering::Less
+            && above.keys.end_for(name).is_none()
         {
             return Err("keys out of order");
         }
-        self.stack.push((name.into(), RegKey::default()));
+        self.stack.push((name, RegKey::default()));
         self.keys += 1;
         self.accepts_security = true;
         Ok(())
@@ -361,13 +374,11 @@ impl Builder {
     fn value(&mut self, name: &str, value: Value) -> Result<(), RecordError> {
         self.accepts_security = false;
         let Some((_, key)) = self.stack.last_mut() else { return Err("value without a key") };
-        if self.checks == Checks::All
-            && let Some((last, _)) = key.values().next_back()
-            && cmp_names(last, name) != Ordering::Less
-        {
-            return Err("values out of order");
+        match key.values.end_for(name) {
+            Some(end) => _ = key.values.insert(end, name, value),
+            None if self.checks == Checks::All => return Err("values out of order"),
+            None => _ = key.put_value(name, value),
         }
-        key.put_value(name, value);
         Ok(())
     }
 
@@ -376,11 +387,15 @@ impl Builder {
     fn close(&mut self, depth: usize) {
         while self.stack.len() > depth.max(1) {
             let (name, key) = self.stack.pop().expect("the stack is not empty");
-            self.stack.last_mut().expect("the root stays on the stack").1.put_key(&name, key);
+            self.stack
+                .last_mut()
+                .expect("the root stays on the stack")
+                .1
+                .put_key(name, Arc::new(key));
         }
     }
 
-    fn finish(mut self) -> (Box<str>, RegKey) {
+    fn finish(mut self) -> (&'a str, RegKey) {
         self.close(0);
         // With checks disabled, a file may end before its first key.
         self.stack.pop().unwrap_or_default()

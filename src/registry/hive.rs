@@ -65,7 +65,7 @@ pub(super) struct Hives {
 
 impl Hives {
     fn index_of(&self, path: &KeyPath) -> Option<usize> {
-        self.index_of_name(path.names().next()?)
+        self.all.iter().position(|hive| hive.mounted && path.is_within(&hive.path))
     }
 
     fn index_of_name(&self, name: &str) -> Option<usize> {
@@ -150,7 +150,7 @@ impl Registry {
         if path.depth() != 1 || self.hive(name).is_some() || at >= HIVES_MAX {
             return Err(RegistryError::CannotMount(name.to_string()));
         }
-        let is_new = self.create_missing(&path) > 0;
+        let is_new = self.create_missing(&path).1 > 0;
         let hive = Hive { path, mounted: true, dirty: false, state: HiveState::default() };
         match self.hives.all.get_mut(at) {
             Some(place) => *place = hive,
@@ -224,7 +224,7 @@ impl Registry {
     fn snapshot(&self, id: HiveId) -> Result<HiveFile, RegistryError> {
         let hive = self.hives.get(id)?;
         // A program may have deleted the hive's top key, which leaves the hive empty.
-        let key = self.root.shared_key(hive.path.as_str()).unwrap_or_default();
+        let key = self.root.shared(&hive.path).cloned().unwrap_or_default();
         let file = HiveFile { name: hive.path.as_str().into(), key, state: hive.state };
         u32::try_from(file.len()).map_err(|_| format::ImageError::TooLarge)?;
         Ok(file)
@@ -309,6 +309,7 @@ impl Registry {
 mod tests {
     use super::*;
     use crate::Value;
+    use crate::name_map::Sum;
     use crate::unit_tests::path;
 
     /// Checks that a flush does not serialize unchanged keys again. Otherwise, every update of a
@@ -325,11 +326,12 @@ mod tests {
         for count in 0..3 {
             registry.set(&path(r"Software\App"), "count", Value::Dword(count)).expect("set");
             let file = registry.flush_file(id).expect("a file");
-            let classes = |file: &HiveFile| file.key.shared_key("Classes").expect("it is there");
+            let classes =
+                |file: &HiveFile| file.key.shared(&path("Classes")).cloned().expect("it is there");
             assert!(Arc::ptr_eq(&classes(&last), &classes(&file)));
             assert_ne!(last, file);
             // Only the lengths on the path to the change are recomputed.
-            classes(&file).cached_len_with(|_| panic!("its length is known"));
+            classes(&file).keys.sum(Sum::EncodedLen, |_, _| panic!("its length is known"));
             last = file;
         }
         assert_eq!(last.len(), last.bytes().len() as u64);

@@ -1,15 +1,14 @@
 //! A registry key and its subtree.
 //!
-//! Values and subkeys are stored in vectors sorted by name, so keys with the same content compare
-//! equal and traversal is in name order. A key's name is stored in its parent. Subkeys are shared
-//! copy-on-write, for example between a registry and its file, so copying a subtree is cheap
-//! regardless of its size.
+//! Values and subkeys are sorted by name, so keys with the same content compare equal and traversal
+//! is in name order. A key's name is stored in its parent. Subkeys are shared copy-on-write, for
+//! example between a registry and its file, so copying a subtree is cheap regardless of its size.
 
-use super::path::{KeyPath, cmp_names};
+use super::name_map::{NameMap, Sum};
+use super::path::KeyPath;
 use super::security::SecurityDescriptor;
 use super::value::Value;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::Digest;
 
 /// A registry key: its values, its subkeys and its own security descriptor, if any.
@@ -17,75 +16,68 @@ use winstorm_base::Digest;
 /// Equality compares content and is case-sensitive for names.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegKey {
-    values: Vec<(Box<str>, Value)>,
-    keys: Vec<(Box<str>, Arc<RegKey>)>,
+    pub(super) values: NameMap<Value>,
+    pub(super) keys: NameMap<Arc<RegKey>>,
     security: Option<Box<SecurityDescriptor>>,
-    cached_len: CachedLen,
 }
-
-/// The cached encoded length of a key's subtree, or 0 if not yet computed. Ignored in comparisons.
-#[derive(Default, Debug)]
-struct CachedLen(AtomicU64);
-
-impl Clone for CachedLen {
-    fn clone(&self) -> CachedLen {
-        CachedLen(AtomicU64::new(self.0.load(Ordering::Relaxed)))
-    }
-}
-
-impl PartialEq for CachedLen {
-    fn eq(&self, _: &CachedLen) -> bool {
-        true
-    }
-}
-
-impl Eq for CachedLen {}
 
 impl RegKey {
     /// Returns the values, sorted by name.
-    pub fn values(&self) -> impl DoubleEndedIterator<Item = (&str, &Value)> + ExactSizeIterator {
-        self.values.iter().map(|(name, value)| (&**name, value))
+    pub fn values(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.values.iter()
     }
 
     /// Returns the subkeys, sorted by name.
-    pub fn keys(&self) -> impl DoubleEndedIterator<Item = (&str, &RegKey)> + ExactSizeIterator {
-        self.keys.iter().map(|(name, key)| (&**name, &**key))
+    pub fn keys(&self) -> impl Iterator<Item = (&str, &RegKey)> {
+        self.keys.iter().map(|(name, key)| (name, &**key))
     }
 
     /// Returns the value called `name`. The empty name refers to the default value.
     pub fn value(&self, name: &str) -> Option<&Value> {
-        self.search_values(name).ok().map(|at| &self.values[at].1)
+        self.values.get(name)
     }
 
     /// Returns the direct subkey called `name`.
     pub fn key(&self, name: &str) -> Option<&RegKey> {
-        self.search_keys(name).ok().map(|at| &*self.keys[at].1)
-    }
-
-    /// Returns a shared reference to the direct subkey called `name`.
-    pub(super) fn shared_key(&self, name: &str) -> Option<Arc<RegKey>> {
-        self.search_keys(name).ok().map(|at| Arc::clone(&self.keys[at].1))
-    }
-
-    /// Returns the cached encoded length of this key's subtree, calling `compute` to compute the
-    /// length if necessary.
-    ///
-    /// The result stays cached until the key changes. `compute` must not return 0, which marks an
-    /// empty cache.
-    pub(super) fn cached_len_with(&self, compute: impl FnOnce(&RegKey) -> u64) -> u64 {
-        match self.cached_len.0.load(Ordering::Relaxed) {
-            0 => {
-                let found = compute(self);
-                self.cached_len.0.store(found, Ordering::Relaxed);
-                found
-            }
-            known => known,
-        }
+        self.keys.get(name).map(|key| &**key)
     }
 
     /// Returns the descendant at `path`, relative to this key.
     pub fn descend(&self, path: &KeyPath) -> Option<&RegKey> {
         path.names().try_fold(self, |key, name| key.key(name))
+    }
+
+    /// Returns the descendant at `path` in its shared form, or `None` if it is missing or `path` is
+    /// the root.
+    ///
+    /// A clone of the result is a snapshot of the subtree. While the clone exists, a change to the
+    /// subtree gives the descendant a new address, so [`Arc::ptr_eq`] shows that nothing changed.
+    pub fn shared(&self, path: &KeyPath) -> Option<&Arc<RegKey>> {
+        let mut names = path.names();
+        let first = self.keys.get(names.next()?)?;
+        names.try_fold(first, |key, name| key.keys.get(name))
+    }
+
+    /// Returns the values that differ in `new`, in name order, each with its data in `new` if it
+    /// exists there. If `new` is a modified copy of this key, most unchanged values are not visited.
+    pub fn changed_values<'a>(
+        &'a self,
+        new: &'a RegKey,
+    ) -> impl Iterator<Item = (&'a str, Option<&'a Value>)> {
+        let pairs = self.values.unshared(&new.values);
+        pairs.filter_map(|(name, old, new)| (old != new).then_some((name, new)))
+    }
+
+    /// Returns the subkeys that this key does not share with `new`, in name order, each as it is in
+    /// this key and in `new`. All subkeys that differ are among them.
+    pub fn unshared_keys<'a>(
+        &'a self,
+        new: &'a RegKey,
+    ) -> impl Iterator<Item = (&'a str, Option<&'a RegKey>, Option<&'a RegKey>)> {
+        self.keys.unshared(&new.keys).filter_map(|(name, old, new)| {
+            let is_shared = old.map(Arc::as_ptr) == new.map(Arc::as_ptr);
+            (!is_shared).then(|| (name, old.map(|key| &**key), new.map(|key| &**key)))
+        })
     }
 
     /// Returns the key's own security descriptor, if it has one.
@@ -95,107 +87,82 @@ impl RegKey {
 
     /// Returns the number of keys in the subtree, including this one.
     pub fn count(&self) -> usize {
-        1 + self.keys.iter().map(|(_, key)| key.count()).sum::<usize>()
+        1 + self.keys.sum(Sum::Keys, |_, key| key.count() as u64) as usize
     }
 
     /// Returns the depth of the deepest descendant, or 0 if there are no subkeys.
     pub(super) fn depth_below(&self) -> usize {
-        self.keys.iter().map(|(_, key)| 1 + key.depth_below()).max().unwrap_or(0)
+        self.keys().map(|(_, key)| 1 + key.depth_below()).max().unwrap_or(0)
     }
 
     /// Returns a digest of the whole subtree, including the case of names. Equal keys have equal
-    /// digests.
+    /// digests. Only the parts that changed since the last call are hashed again.
     pub fn digest(&self) -> u64 {
         let mut digest = Digest::default();
-        self.fold_into(&mut digest);
-        digest.value()
-    }
-
-    fn fold_into(&self, digest: &mut Digest) {
         digest.fold(self.security().map_or(0, |security| 1 + security.grants().len() as u64));
         for (account, rights) in self.security.iter().flat_map(|security| security.grants()) {
             digest.fold_bytes(account.as_bytes());
             digest.fold(u64::from(rights.bits()));
         }
-        digest.fold(self.values.len() as u64);
-        for (name, value) in &self.values {
-            digest.fold_bytes(name.as_bytes());
-            digest.fold(u64::from(value.kind()));
-            digest.fold_bytes(&value.data());
-        }
-        digest.fold(self.keys.len() as u64);
-        for (name, key) in &self.keys {
-            digest.fold_bytes(name.as_bytes());
-            key.fold_into(digest);
-        }
-    }
-
-    fn search_values(&self, name: &str) -> Result<usize, usize> {
-        self.values.binary_search_by(|(other, _)| cmp_names(other, name))
-    }
-
-    fn search_keys(&self, name: &str) -> Result<usize, usize> {
-        self.keys.binary_search_by(|(other, _)| cmp_names(other, name))
+        digest.fold(self.values.sum(Sum::Digest, |name, value| entry_digest(name, value.digest())));
+        digest.fold(self.keys.sum(Sum::Digest, |name, key| entry_digest(name, key.digest())));
+        digest.value()
     }
 
     pub(super) fn descend_mut(&mut self, path: &KeyPath) -> Option<&mut RegKey> {
         path.names().try_fold(self, |key, name| {
-            let at = key.search_keys(name).ok()?;
-            key.cached_len = CachedLen::default();
-            Some(Arc::make_mut(&mut key.keys[at].1))
+            let at = key.keys.find(name).ok()?;
+            Some(Arc::make_mut(key.keys.at_mut(at)))
         })
     }
 
     /// Returns the subkey called `name`, creating the subkey if necessary. The accompanying flag is
     /// `true` if the subkey already existed.
     pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
-        self.cached_len = CachedLen::default();
-        let place = self.search_keys(name);
-        let at = place.unwrap_or_else(|at| {
-            self.keys.insert(at, (name.into(), Arc::default()));
-            at
-        });
-        (Arc::make_mut(&mut self.keys[at].1), place.is_ok())
+        let place = self.keys.find(name);
+        let at = place.unwrap_or_else(|at| self.keys.insert(at, name, Arc::default()));
+        (Arc::make_mut(self.keys.at_mut(at)), place.is_ok())
     }
 
     /// Inserts or replaces the subkey called `name`. If the subkey exists with different
     /// capitalisation, the existing spelling is kept.
-    pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<RegKey>>) {
-        self.cached_len = CachedLen::default();
-        match self.search_keys(name) {
-            Ok(at) => self.keys[at].1 = key.into(),
-            Err(at) => self.keys.insert(at, (name.into(), key.into())),
+    pub(super) fn put_key(&mut self, name: &str, key: Arc<RegKey>) {
+        match self.keys.find(name) {
+            Ok(at) => *self.keys.at_mut(at) = key,
+            Err(at) => _ = self.keys.insert(at, name, key),
         }
     }
 
     /// Removes a subkey. Returns `true` if it existed.
     pub(super) fn take_key(&mut self, name: &str) -> bool {
-        self.cached_len = CachedLen::default();
-        self.search_keys(name).map(|at| self.keys.remove(at)).is_ok()
+        self.keys.remove(name).is_some()
     }
 
     /// Sets the value called `name`. Returns `true` if the value is new or its data changed.
     ///
     /// If the value exists with different capitalisation, the existing spelling is kept.
     pub(super) fn put_value(&mut self, name: &str, value: Value) -> bool {
-        self.cached_len = CachedLen::default();
-        match self.search_values(name) {
-            Ok(at) if self.values[at].1 == value => return false,
-            Ok(at) => self.values[at].1 = value,
-            Err(at) => self.values.insert(at, (name.into(), value)),
+        match self.values.find(name) {
+            Ok(at) if *self.values.at(at) == value => return false,
+            Ok(at) => *self.values.at_mut(at) = value,
+            Err(at) => _ = self.values.insert(at, name, value),
         }
         true
     }
 
-    pub(super) fn take_value(&mut self, name: &str) -> Option<Value> {
-        self.cached_len = CachedLen::default();
-        self.search_values(name).ok().map(|at| self.values.remove(at).1)
-    }
-
     pub(super) fn set_security(&mut self, security: Option<SecurityDescriptor>) {
-        self.cached_len = CachedLen::default();
         self.security = security.map(Box::new);
     }
+}
+
+/// Returns the digest of a value or subkey, given the digest of its content.
+fn entry_digest(name: &str, content: u64) -> u64 {
+    let mut digest = Digest::default();
+    digest.fold(content);
+    digest.fold_bytes(name.as_bytes());
+    // The results are summed, so every input bit must have reached every output bit.
+    digest.fold(0);
+    digest.value()
 }
 
 #[cfg(test)]

@@ -13,11 +13,13 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
+mod cached;
 mod error;
 mod format;
 mod hive;
 mod ids;
 mod key;
+mod name_map;
 mod path;
 mod reg_text;
 mod save_restore;
@@ -32,7 +34,9 @@ pub use format::{Checks, ImageError, LoadOutcome};
 pub use hive::{HiveFile, HiveId, LAZY_FLUSH};
 pub use ids::{HandleId, WatchId};
 pub use key::RegKey;
-pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, names_equal};
+pub use path::{
+    DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, cmp_names, names_equal,
+};
 pub use reg_text::{
     ExportError, REG_ERRORS_MAX, REG_LINES_MAX, RegDialect, RegFile, RegParseError,
     RegParseErrorKind, SkippedSections, reg_file_text,

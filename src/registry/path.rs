@@ -6,12 +6,14 @@
 //! case-insensitively, character by character in upper case. The limits come from the Windows SDK,
 //! "Registry Element Size Limits".
 
+use super::cached::Cached;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use std::sync::Arc;
 use thiserror::Error;
+use winstorm_base::hash_bytes;
 
 /// Maximum length of a key name in characters (Windows SDK, Registry Element Size Limits).
 pub const KEY_NAME_MAX: usize = 255;
@@ -52,6 +54,7 @@ struct PathText {
     text: Box<str>,
     /// The path in upper case with [`SEPARATOR`] between names, used for comparison.
     folded: Box<str>,
+    digest: Cached,
 }
 
 /// An error from parsing a key path.
@@ -117,19 +120,22 @@ impl KeyPath {
         if text.is_empty() {
             return Err(PathError::Empty);
         }
-        let first = text.split_once('\\').map_or(text, |(first, _)| first);
+        let first = split_name(text).0;
         if first.is_empty() {
             return Err(PathError::LeadingBackslash(text.to_string()));
         }
-        if names_equal(first, HKEY_LOCAL_MACHINE) || names_equal(first, HKLM) {
-            return Err(PathError::RootNamed(text.to_string()));
+        // The name of every root starts with this letter.
+        if first.starts_with(['H', 'h']) {
+            if names_equal(first, HKEY_LOCAL_MACHINE) || names_equal(first, HKLM) {
+                return Err(PathError::RootNamed(text.to_string()));
+            }
+            reject_other_root(text, first)?;
         }
-        reject_other_root(text, first)?;
         if text.ends_with('\\') {
             return Err(PathError::TrailingBackslash(text.to_string()));
         }
         let mut depth = 0;
-        for name in text.split('\\') {
+        for name in split_names(text) {
             depth += 1;
             if name.is_empty() {
                 return Err(PathError::EmptyName(text.to_string()));
@@ -161,11 +167,16 @@ impl KeyPath {
         }
     }
 
-    fn from_checked(text: String) -> KeyPath {
-        let fold = |c| if c == '\\' { SEPARATOR } else { fold_char(c) };
-        let mut folded = String::with_capacity(text.len());
-        folded.extend(text.chars().map(fold));
-        KeyPath(Arc::new(PathText { text: text.into(), folded: folded.into() }))
+    /// Creates a path from text that is known to be valid.
+    pub(super) fn from_checked(text: String) -> KeyPath {
+        let folded = if text.is_ascii() {
+            let fold = |b: &u8| if *b == b'\\' { SEPARATOR as u8 } else { b.to_ascii_uppercase() };
+            String::from_utf8(text.as_bytes().iter().map(fold).collect()).expect("ASCII is UTF-8")
+        } else {
+            text.chars().map(|c| if c == '\\' { SEPARATOR } else { fold_char(c) }).collect()
+        };
+        let (text, folded) = (text.into(), folded.into());
+        KeyPath(Arc::new(PathText { text, folded, digest: Cached::default() }))
     }
 
     /// Appends `tail`, which may have several components, to this path.
@@ -177,7 +188,7 @@ impl KeyPath {
         if self.is_root() || tail.is_empty() || tail.starts_with('\\') {
             return KeyPath::parse(tail);
         }
-        KeyPath::parse(&format!("{}\\{tail}", self.0.text))
+        KeyPath::parse(&[self.as_str(), "\\", tail].concat())
     }
 
     /// Returns the path of the subkey called `name`.
@@ -186,7 +197,7 @@ impl KeyPath {
     /// tree.
     pub(super) fn child(&self, name: &str) -> KeyPath {
         let separator = if self.is_root() { "" } else { "\\" };
-        KeyPath::from_checked(format!("{}{separator}{name}", self.0.text))
+        KeyPath::from_checked([self.as_str(), separator, name].concat())
     }
 
     /// Returns the parent's path, or `None` for the root.
@@ -201,8 +212,8 @@ impl KeyPath {
     }
 
     /// Returns the components from the top down, in their original case.
-    pub fn names(&self) -> impl DoubleEndedIterator<Item = &str> {
-        self.0.text.split('\\').filter(|name| !name.is_empty())
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        split_names(&self.0.text)
     }
 
     /// Returns the number of components, which is 0 for the root.
@@ -211,8 +222,14 @@ impl KeyPath {
     }
 
     /// Returns the path as written, relative to HKEY_LOCAL_MACHINE.
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.0.text
+    }
+
+    /// Returns a hash of the path in lower case. The result is stable across versions.
+    pub fn digest(&self) -> u64 {
+        self.0.digest.get_or(|| hash_bytes(self.0.text.to_lowercase().as_bytes()))
     }
 
     /// Rewrites a path under `ControlSet001` to use `CurrentControlSet`. Other paths are returned
@@ -241,6 +258,12 @@ impl KeyPath {
         is_within_folded(self.folded(), above.folded())
     }
 
+    /// Returns the distinct paths in `sorted` that this path is within, from the top down.
+    pub fn enclosing<'a>(&self, sorted: &'a [KeyPath]) -> impl Iterator<Item = &'a KeyPath> {
+        let find = |above| sorted.binary_search_by(|path| path.folded().cmp(above)).ok();
+        self.folded_prefixes().filter_map(find).map(|at| &sorted[at])
+    }
+
     /// Returns the case-folded form, which is identical for all spellings of a path.
     pub(super) fn folded(&self) -> &str {
         &self.0.folded
@@ -250,7 +273,8 @@ impl KeyPath {
     /// down.
     pub(super) fn folded_prefixes(&self) -> impl Iterator<Item = &str> {
         let folded = self.folded();
-        let inner = folded.match_indices(SEPARATOR).map(|(at, _)| &folded[..at]);
+        let inner = (0..folded.len()).filter(|&at| folded.as_bytes()[at] == SEPARATOR as u8);
+        let inner = inner.map(|at| &folded[..at]);
         let last = (!folded.is_empty()).then_some(folded);
         std::iter::once("").chain(inner).chain(last)
     }
@@ -291,7 +315,10 @@ impl PartialOrd for KeyPath {
 
 impl Ord for KeyPath {
     fn cmp(&self, other: &KeyPath) -> Ordering {
-        self.0.folded.cmp(&other.0.folded)
+        match Arc::ptr_eq(&self.0, &other.0) {
+            true => Ordering::Equal,
+            false => self.0.folded.cmp(&other.0.folded),
+        }
     }
 }
 
@@ -308,6 +335,22 @@ pub(super) fn is_within_folded(folded: &str, above: &str) -> bool {
     rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with(SEPARATOR))
 }
 
+/// Splits `text` at its first backslash. Names are too short for `str::split_once` to be faster.
+#[inline]
+fn split_name(text: &str) -> (&str, &str) {
+    let end = text.bytes().position(|byte| byte == b'\\');
+    end.map_or((text, ""), |end| (&text[..end], &text[end + 1..]))
+}
+
+/// Returns the components of a path that does not end with a backslash.
+fn split_names(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let (name, rest) = (!text.is_empty()).then(|| split_name(text))?;
+        text = rest;
+        Some(name)
+    })
+}
+
 fn reject_other_root(text: &str, first: &str) -> Result<(), PathError> {
     let root = OTHER_ROOTS.into_iter().find(|root| names_equal(first, root));
     root.map_or(Ok(()), |root| Err(PathError::OtherRoot { path: text.into(), root: root.into() }))
@@ -315,6 +358,10 @@ fn reject_other_root(text: &str, first: &str) -> Result<(), PathError> {
 
 /// Checks that `name` is valid as a single path component.
 pub(super) fn check_key_name(name: &str) -> Result<(), PathError> {
+    let is_plain = |byte| matches!(byte, b' '..=b'~') && byte != b'\\';
+    if (1..=KEY_NAME_MAX).contains(&name.len()) && name.bytes().all(is_plain) {
+        return Ok(());
+    }
     if name.is_empty() || name.contains('\\') {
         return Err(PathError::EmptyName(name.to_string()));
     }
@@ -345,17 +392,15 @@ fn fold_char(c: char) -> char {
 }
 
 /// Compares names case-insensitively, in the same order as their upper-case forms.
-pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
-    // Fast path: most names are looked up in their original case.
-    if a == b {
-        return Ordering::Equal;
-    }
-    for (ascii, (x, y)) in a.bytes().zip(b.bytes()).enumerate() {
+pub fn cmp_names(a: &str, b: &str) -> Ordering {
+    for (x, y) in a.bytes().zip(b.bytes()) {
+        // Most names are looked up in their original case.
+        if x == y {
+            continue;
+        }
+        // If only one byte is ASCII, comparing the bytes already gives the right order.
         if !x.is_ascii() && !y.is_ascii() {
-            // All earlier bytes were ASCII, so this is a character boundary in both names. If only
-            // one byte is ASCII, comparing the bytes already gives the right order.
-            let (a, b) = (&a[ascii..], &b[ascii..]);
-            return a.chars().map(fold_char).cmp(b.chars().map(fold_char));
+            return cmp_folded(a, b);
         }
         match x.to_ascii_uppercase().cmp(&y.to_ascii_uppercase()) {
             Ordering::Equal => {}
@@ -365,7 +410,13 @@ pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
     a.len().cmp(&b.len())
 }
 
+#[cold]
+fn cmp_folded(a: &str, b: &str) -> Ordering {
+    a.chars().map(fold_char).cmp(b.chars().map(fold_char))
+}
+
 /// Returns `true` if two registry names are equal, ignoring case.
+#[inline]
 pub fn names_equal(a: &str, b: &str) -> bool {
     cmp_names(a, b) == Ordering::Equal
 }

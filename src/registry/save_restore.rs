@@ -92,8 +92,7 @@ impl Registry {
             let lost = (bytes.len() - format::HEADER_LEN) as u64;
             self.hives.lose_storage(path, lost, max)?;
         }
-        self.create_missing(path);
-        let target = self.root.descend_mut(path).expect("the key was just created");
+        let (target, _) = self.create_missing(path);
         if *target != image.key {
             *target = image.key;
             self.hives.touch(path);

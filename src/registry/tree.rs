@@ -1,7 +1,7 @@
 //! The `Registry` type: reading, writing, enumerating, watching and open handles.
 //!
 //! Every change passes through this module, which signals watches and marks hives dirty. When no
-//! watch is armed, the only overhead is a check of an empty table.
+//! watch exists, the only overhead is a check of an empty table.
 
 use super::error::RegistryError;
 use super::hive::Hives;
@@ -48,6 +48,12 @@ impl Registry {
         Registry::default()
     }
 
+    /// Returns HKEY_LOCAL_MACHINE, the key that all paths are relative to.
+    #[inline]
+    pub fn root(&self) -> &RegKey {
+        &self.root
+    }
+
     /// Returns the key at `path`, if it exists.
     pub fn key(&self, path: &KeyPath) -> Option<&RegKey> {
         self.root.descend(path)
@@ -81,26 +87,30 @@ impl Registry {
     ///
     /// Currently never fails.
     pub fn create(&mut self, path: &KeyPath) -> Result<bool, RegistryError> {
-        let missing = self.create_missing(path);
-        if missing == 0 {
-            return Ok(false);
-        }
-        self.hives.touch(path);
-        for parent in std::iter::successors(path.parent(), KeyPath::parent).take(missing) {
-            self.watches.changed(&parent, WatchFilter::NAME);
-        }
-        Ok(true)
+        let (_, missing) = self.create_missing(path);
+        self.report_created(path, missing);
+        Ok(missing > 0)
     }
 
-    /// Creates the missing keys along `path` and returns their number.
-    pub(super) fn create_missing(&mut self, path: &KeyPath) -> usize {
-        let mut missing = 0;
-        path.names().fold(&mut self.root, |key, name| {
+    /// Creates the missing keys along `path`. Returns the key at `path` and the number of new keys.
+    pub(super) fn create_missing(&mut self, path: &KeyPath) -> (&mut RegKey, usize) {
+        path.names().fold((&mut self.root, 0), |(key, missing), name| {
             let (below, was_there) = key.key_or_new(name);
-            missing += usize::from(!was_there);
-            below
-        });
-        missing
+            (below, missing + usize::from(!was_there))
+        })
+    }
+
+    /// Informs the hive and the watches that the last `created` keys of `path` are new.
+    fn report_created(&mut self, path: &KeyPath, created: usize) {
+        if created == 0 {
+            return;
+        }
+        self.hives.touch(path);
+        if !self.watches.is_empty() {
+            for parent in std::iter::successors(path.parent(), KeyPath::parent).take(created) {
+                self.watches.changed(&parent, WatchFilter::NAME);
+            }
+        }
     }
 
     /// Sets a value, creating its key if necessary, like RegCreateKeyEx followed by RegSetValueEx.
@@ -112,19 +122,28 @@ impl Registry {
     ///
     /// Fails if `path` is the root, or if the value's name or data is invalid.
     pub fn set(&mut self, path: &KeyPath, name: &str, value: Value) -> Result<(), RegistryError> {
-        if path.is_root() {
-            return Err(RegistryError::RootIsFixed);
-        }
-        let invalid = |error| RegistryError::Value { path: path.clone(), name: name.into(), error };
-        let value = check_value_name(name).and_then(|()| value.checked()).map_err(invalid)?;
-        if self.root.descend(path).is_none() {
-            self.create(path)?;
-        }
-        if self.key_mut(path)?.put_value(name, value) {
+        Registry::check_set(path, name, &value)?;
+        let (key, created) = self.create_missing(path);
+        let is_changed = key.put_value(name, value.canonical());
+        self.report_created(path, created);
+        if is_changed {
             self.hives.touch(path);
         }
         self.watches.changed(path, WatchFilter::VALUE);
         Ok(())
+    }
+
+    /// Checks the arguments of [`Registry::set`], whose success does not depend on the registry.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error that [`Registry::set`] would return.
+    pub fn check_set(path: &KeyPath, name: &str, value: &Value) -> Result<(), RegistryError> {
+        if path.is_root() {
+            return Err(RegistryError::RootIsFixed);
+        }
+        let invalid = |error| RegistryError::Value { path: path.clone(), name: name.into(), error };
+        check_value_name(name).and_then(|()| value.check()).map_err(invalid)
     }
 
     fn key_mut(&mut self, path: &KeyPath) -> Result<&mut RegKey, RegistryError> {
@@ -138,7 +157,7 @@ impl Registry {
     /// Fails if the key or the value does not exist.
     pub fn delete_value(&mut self, path: &KeyPath, name: &str) -> Result<Value, RegistryError> {
         let missing = || RegistryError::ValueNotFound { path: path.clone(), name: name.into() };
-        let value = self.key_mut(path)?.take_value(name).ok_or_else(missing)?;
+        let value = self.key_mut(path)?.values.remove(name).ok_or_else(missing)?;
         self.hives.touch(path);
         self.watches.changed(path, WatchFilter::VALUE);
         Ok(value)
@@ -254,6 +273,7 @@ impl Registry {
     }
 
     /// Returns `true` if [`Registry::take_signals`] would return any watches.
+    #[inline]
     pub fn has_signals(&self) -> bool {
         self.watches.has_signals()
     }

@@ -5,6 +5,7 @@
 //! (including REG_QWORD), a three-byte DWORD, or a string without its NUL (Q279158).
 
 use thiserror::Error;
+use winstorm_base::Digest;
 
 /// Maximum length of a value name in characters (Windows SDK, Registry Element Size Limits). The
 /// empty name refers to the key's default value.
@@ -172,32 +173,57 @@ impl Value {
         }
     }
 
-    /// Validates the value and returns it in canonical form.
-    ///
-    /// An `Other` value whose bytes are well-formed for a known type is converted to the variant
-    /// for that type. Equal data therefore always has the same representation.
-    pub(super) fn checked(self) -> Result<Value, ValueError> {
+    /// Returns a digest of the type and the data.
+    pub(super) fn digest(&self) -> u64 {
+        let mut digest = Digest::default();
+        digest.fold(u64::from(self.kind()));
+        match self {
+            Value::None(data) | Value::Binary(data) => digest.fold_bytes(data),
+            Value::Sz(text) | Value::ExpandSz(text) => digest.fold_bytes(text.as_bytes()),
+            Value::Dword(number) => digest.fold(u64::from(*number)),
+            Value::MultiSz(list) => list.iter().for_each(|text| digest.fold_bytes(text.as_bytes())),
+            Value::Other { data, .. } => {
+                // Malformed data must not be mistaken for a string with the same bytes.
+                digest.fold(u64::MAX);
+                digest.fold_bytes(data);
+            }
+        }
+        digest.value()
+    }
+
+    /// Checks that the value can be stored in a registry.
+    pub(super) fn check(&self) -> Result<(), ValueError> {
         let actual = self.data_len();
         if actual > VALUE_DATA_MAX {
             return Err(ValueError::TooLong { actual });
         }
+        let mut list = self.as_list().unwrap_or_default().iter();
+        match list.any(|text| text.is_empty() || text.contains('\0')) {
+            true => Err(ValueError::BadListString),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns the value in canonical form.
+    ///
+    /// An `Other` value whose bytes are well-formed for a known type is converted to the variant
+    /// for that type. Equal data therefore always has the same representation.
+    pub(super) fn canonical(self) -> Value {
         match self {
-            Value::MultiSz(list) if list.iter().any(|s| s.is_empty() || s.contains('\0')) => {
-                Err(ValueError::BadListString)
-            }
-            Value::Other { kind, data } => Ok(Value::from_raw(kind, &data)),
-            value => Ok(value),
+            Value::Other { kind, data } => Value::from_raw(kind, &data),
+            value => value,
         }
     }
 
     /// Returns the length of [`Value::data`] in bytes.
     pub(super) fn data_len(&self) -> usize {
-        let units = |text: &str| 2 * text.encode_utf16().count() + 2;
         match self {
             Value::None(data) | Value::Binary(data) | Value::Other { data, .. } => data.len(),
-            Value::Sz(text) | Value::ExpandSz(text) => units(text),
+            Value::Sz(text) | Value::ExpandSz(text) => utf16_len(text),
             Value::Dword(_) => 4,
-            Value::MultiSz(strings) => 2 + strings.iter().map(|text| units(text)).sum::<usize>(),
+            Value::MultiSz(strings) => {
+                2 + strings.iter().map(|text| utf16_len(text)).sum::<usize>()
+            }
         }
     }
 }
@@ -209,6 +235,9 @@ pub(super) fn is_string_type(kind: u32) -> bool {
 
 /// Checks that `name` is a valid value name.
 pub(super) fn check_value_name(name: &str) -> Result<(), ValueError> {
+    if name.len() <= VALUE_NAME_MAX && name.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return Ok(());
+    }
     let actual = name.chars().count();
     if actual > VALUE_NAME_MAX {
         return Err(ValueError::NameTooLong { actual });
@@ -216,7 +245,18 @@ pub(super) fn check_value_name(name: &str) -> Result<(), ValueError> {
     if name.chars().any(char::is_control) { Err(ValueError::ControlInName) } else { Ok(()) }
 }
 
+/// Returns the length in bytes of `text` in NUL-terminated UTF-16.
+fn utf16_len(text: &str) -> usize {
+    2 + 2 * if text.is_ascii() { text.len() } else { text.encode_utf16().count() }
+}
+
 fn put_utf16(out: &mut Vec<u8>, text: &str) {
+    if text.is_ascii() {
+        let start = out.len();
+        out.resize(start + 2 * text.len() + 2, 0);
+        let (units, _) = out[start..].as_chunks_mut::<2>();
+        return units.iter_mut().zip(text.as_bytes()).for_each(|(unit, byte)| *unit = [*byte, 0]);
+    }
     for unit in text.encode_utf16().chain([0]) {
         out.extend_from_slice(&unit.to_le_bytes());
     }
@@ -225,6 +265,10 @@ fn put_utf16(out: &mut Vec<u8>, text: &str) {
 /// Decodes a NUL-terminated UTF-16 string, or returns `None` if it is malformed.
 fn decode_string(data: &[u8]) -> Option<Box<str>> {
     let (units, []) = data.strip_suffix(&[0, 0])?.as_chunks() else { return None };
+    if units.iter().all(|&unit| u16::from_le_bytes(unit) < 0x80) {
+        let ascii = units.iter().map(|unit| unit[0]).collect();
+        return String::from_utf8(ascii).ok().map(String::into_boxed_str);
+    }
     char::decode_utf16(units.iter().map(|&unit| u16::from_le_bytes(unit))).map(Result::ok).collect()
 }
 
@@ -277,11 +321,11 @@ mod tests {
     #[test]
     fn limits_are_errors() {
         let long = Value::binary(&vec![0; VALUE_DATA_MAX + 1]);
-        assert_eq!(long.checked(), Err(ValueError::TooLong { actual: VALUE_DATA_MAX + 1 }));
-        assert_eq!(Value::multi_sz(["a", ""]).checked(), Err(ValueError::BadListString));
-        assert_eq!(Value::multi_sz(["a\0"]).checked(), Err(ValueError::BadListString));
+        assert_eq!(long.check(), Err(ValueError::TooLong { actual: VALUE_DATA_MAX + 1 }));
+        assert_eq!(Value::multi_sz(["a", ""]).check(), Err(ValueError::BadListString));
+        assert_eq!(Value::multi_sz(["a\0"]).check(), Err(ValueError::BadListString));
         let raw = Value::Other { kind: REG_DWORD, data: [7, 0, 0, 0].into() };
-        assert_eq!(raw.checked(), Ok(Value::Dword(7)));
+        assert_eq!(raw.canonical(), Value::Dword(7));
         assert_eq!(check_value_name("a\0"), Err(ValueError::ControlInName));
         let actual = VALUE_NAME_MAX + 1;
         assert_eq!(check_value_name(&"x".repeat(actual)), Err(ValueError::NameTooLong { actual }));
@@ -293,7 +337,7 @@ mod tests {
             let value = Value::from_raw(kind, &data);
             prop_assert_eq!(value.data_len(), data.len());
             prop_assert_eq!((value.kind(), value.data()), (kind, data));
-            prop_assert_eq!(value.clone().checked(), Ok(value));
+            prop_assert_eq!((value.check(), value.clone().canonical()), (Ok(()), value));
         }
     }
 }

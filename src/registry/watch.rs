@@ -63,7 +63,8 @@ struct KeyWatch {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Watches {
     all: SortedMap<WatchId, KeyWatch>,
-    /// The armed watches, keyed by case-folded path.
+    /// The armed watches, keyed by case-folded path. A list that a signal has emptied is kept,
+    /// because its watches are usually armed again at once.
     armed: SortedMap<Box<str>, Vec<WatchId>>,
     signals: Vec<WatchId>,
     last: u64,
@@ -83,7 +84,7 @@ impl Watches {
         let id = WatchId(self.last);
         let watch = KeyWatch { path: path.clone(), subtree, filter, armed: true, signalled: false };
         self.all.insert(id, watch);
-        self.armed.entry(path.folded().into()).or_default().push(id);
+        arm(&mut self.armed, path, id);
         Ok(id)
     }
 
@@ -96,7 +97,7 @@ impl Watches {
         let watch = self.all.get_mut(&id).ok_or(RegistryError::NoSuchWatch(id))?;
         if !watch.armed {
             watch.armed = true;
-            self.armed.entry(watch.path.folded().into()).or_default().push(id);
+            arm(&mut self.armed, &watch.path, id);
         }
         Ok(())
     }
@@ -109,7 +110,9 @@ impl Watches {
                 self.armed.remove(watch.path.folded());
             }
         }
-        self.signals.retain(|other| *other != id);
+        if watch.signalled {
+            self.signals.retain(|other| *other != id);
+        }
         Ok(())
     }
 
@@ -117,6 +120,11 @@ impl Watches {
         self.all.get(&id).is_some_and(|watch| watch.armed)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    #[inline]
     pub(super) fn has_signals(&self) -> bool {
         !self.signals.is_empty()
     }
@@ -149,9 +157,6 @@ impl Watches {
                 }
                 !hit
             });
-            if ids.is_empty() {
-                self.armed.remove(above);
-            }
         }
     }
 
@@ -165,6 +170,13 @@ impl Watches {
             let watch = self.all.get_mut(&id).expect("removing a watch also disarms it");
             fire(watch, id, &mut self.signals);
         }
+    }
+}
+
+fn arm(armed: &mut SortedMap<Box<str>, Vec<WatchId>>, path: &KeyPath, id: WatchId) {
+    match armed.get_mut(path.folded()) {
+        Some(ids) => ids.push(id),
+        None => _ = armed.insert(path.folded().into(), vec![id]),
     }
 }
 

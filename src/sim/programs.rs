@@ -7,10 +7,10 @@ use super::kernel::Kernel;
 use super::kind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};
 use super::service::HostNotice;
-use super::system::{Program, ProgramState, SystemPart};
+use super::system::{Program, ProgramState, ProgramWrite, SystemPart};
 use super::world::World;
 use winstorm_base::{ActorId, RngStream, Scheduler, SimDuration};
-use winstorm_registry::{KeyPath, Value};
+use winstorm_registry::Value;
 
 /// A context for acting on program `p` of host `h`.
 pub(super) struct ProgramContext<'a> {
@@ -156,8 +156,9 @@ impl ProgramContext<'_> {
     /// The program begins to run if `succeeds` is `true` and the registry contains the values that
     /// the program requires. Otherwise the start fails and the program stops.
     fn started(&mut self, succeeds: bool) {
-        let spec = self.program().spec.clone();
-        let registry = &mut self.system().hives.registry;
+        let p = self.p;
+        let SystemPart { programs, hives, .. } = self.system();
+        let (spec, registry) = (&programs[p].spec, &mut hives.registry);
         let found = spec.needs.iter().all(|(key, name, data)| {
             let stored = registry.get(key, name);
             stored.is_some_and(|stored| data.as_ref().is_none_or(|data| data == stored))
@@ -170,10 +171,11 @@ impl ProgramContext<'_> {
             // A missing key cannot be kept open; the program runs without it.
             let _ = registry.open(key, &spec.name);
         }
+        let (writes, crashes_every) = (spec.writes.len() + spec.files.len(), spec.crashes_every);
         self.transition_to(ProgramState::Running);
         self.emit_state(true);
-        (0..spec.writes.len() + spec.files.len()).for_each(|write| self.schedule_write(write));
-        if let Some(mean) = spec.crashes_every {
+        (0..writes).for_each(|write| self.schedule_write(write));
+        if let Some(mean) = crashes_every {
             let after = self.draw(|s| s.exponential(mean));
             self.schedule_step(after, ProgramStep::Crash);
         }
@@ -192,26 +194,25 @@ impl ProgramContext<'_> {
     }
 
     fn write(&mut self, write: usize) {
-        let (h, spec) = (self.h, &self.program().spec);
+        let (h, p) = (self.h, self.p);
+        let SystemPart { programs, hives, .. } = self.system();
+        let Program { spec, written_keys, .. } = &programs[p];
         if let Some(file) = write.checked_sub(spec.writes.len()) {
             let file = spec.files[file].clone();
             return self.world.write_shared_file(h, &file.path, file.flush, self.sched);
         }
-        let (write, hive) = (spec.writes[write].clone(), spec.hive);
-        let key = match hive {
-            Some(hive) => KeyPath::parse(hive).and_then(|hive| hive.join(write.key.as_str())),
-            None => Ok(write.key),
-        };
-        // The key from the scenario may be too deep once it is placed below the hive.
-        let (Ok(key), name) = (key, write.value) else { return };
-        let registry = &mut self.system().hives.registry;
-        let found = registry.get(&key, &name).and_then(Value::as_dword);
-        let data = write.data.unwrap_or(Value::Dword(found.unwrap_or(0).wrapping_add(1)));
-        if hive.is_some() {
-            return self.world.notify(h, HostNotice::Write { key, name, data }, self.sched);
+        let Some(key) = written_keys[write].clone() else { return };
+        let ProgramWrite { value: name, data, .. } = &spec.writes[write];
+        let data = data.clone().unwrap_or_else(|| {
+            let found = hives.registry.get(&key, name).and_then(Value::as_dword);
+            Value::Dword(found.unwrap_or(0).wrapping_add(1))
+        });
+        if spec.hive.is_some() {
+            let notice = HostNotice::Write { key, name: name.clone(), data };
+            return self.world.notify(h, notice, self.sched);
         }
         // A full or corrupt hive rejects the write; the program ignores the failure.
-        let _ = registry.set(&key, &name, data);
+        let _ = hives.registry.set(&key, name, data);
         self.world.registry_changed(h, Some(&key), self.sched);
     }
 

@@ -12,7 +12,7 @@ use crate::net::{InterfaceId, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Odds, SimDuration, SimTime, SuspendedRngStream};
+use winstorm_base::{Odds, SimDuration, SimTime, SuspendedRngStream, sorted_by_key};
 use winstorm_registry::{
     Checks, HiveFile, HiveId, KeyPath, LAZY_FLUSH, Registry, Value, names_equal,
 };
@@ -120,6 +120,9 @@ pub enum ProgramState {
 #[derive(Debug)]
 pub(super) struct Program {
     pub(super) spec: ProgramSpec,
+    /// The full path of the key of each of the program's writes, or `None` if the key from the
+    /// scenario is too deep once it is placed below the program's hive.
+    pub(super) written_keys: Vec<Option<KeyPath>>,
     pub(super) state: ProgramState,
     /// A counter that increases whenever the program's state changes. A scheduled action is ignored
     /// if the counter has changed since it was scheduled.
@@ -136,6 +139,8 @@ pub struct SystemPart {
     pub(super) bound: Vec<InterfaceId>,
     pub(super) hives: StoredRegistry,
     pub(super) programs: Vec<Program>,
+    /// The indices of `programs`, sorted by [`program_key`].
+    programs_by_name: Vec<usize>,
     /// The scheduled steps of the programs.
     pub(super) waiting: PendingProgramSteps,
     pub(super) disk_rng: SuspendedRngStream,
@@ -164,6 +169,11 @@ impl SystemPart {
     pub(super) fn new(spec: SystemSpec, interfaces: Vec<InterfaceId>, host: &str) -> SystemPart {
         let program = |spec: ProgramSpec| Program {
             rng: SuspendedRngStream::new(&format!("host/{host}/program/{}", spec.name)),
+            written_keys: spec
+                .writes
+                .iter()
+                .map(|write| full_path(spec.hive, &write.key))
+                .collect(),
             spec,
             state: ProgramState::Stopped,
             generation: 0,
@@ -173,6 +183,9 @@ impl SystemPart {
             bound: bound.map(|(_, &interface)| interface).collect(),
             interfaces,
             hives: StoredRegistry::new(spec.registry, Disk::new(spec.disk)),
+            programs_by_name: sorted_by_key(0..spec.programs.len(), |&p| {
+                Vec::from_iter(program_key(&spec.programs[p].name))
+            }),
             programs: spec.programs.into_iter().map(program).collect(),
             waiting: PendingProgramSteps::default(),
             disk_rng: SuspendedRngStream::new(&format!("host/{host}/system-disk")),
@@ -209,25 +222,41 @@ impl SystemPart {
     }
 
     pub(super) fn program(&self, name: &str) -> Option<usize> {
-        self.programs.iter().position(|program| same_program(&program.spec.name, name))
+        let name_of = |p: usize| &self.programs[p].spec.name;
+        let is_before = |&p: &usize| program_key(name_of(p)).lt(program_key(name));
+        let first = self.programs_by_name.get(self.programs_by_name.partition_point(is_before));
+        first.copied().filter(|&p| same_program(name_of(p), name))
     }
 }
 
 /// Returns `true` if two names refer to the same program, ignoring case and an `.exe` suffix.
 pub fn same_program(a: &str, b: &str) -> bool {
-    fn bare(name: &str) -> &str {
-        let end = name.len().saturating_sub(".exe".len());
-        match name.split_at_checked(end) {
-            Some((bare, end)) if end.eq_ignore_ascii_case(".exe") => bare,
-            _ => name,
-        }
+    without_exe(a).eq_ignore_ascii_case(without_exe(b))
+}
+
+/// Returns the bytes that all names of a program have in common.
+fn program_key(name: &str) -> impl Iterator<Item = u8> {
+    without_exe(name).bytes().map(|byte| byte.to_ascii_lowercase())
+}
+
+fn without_exe(name: &str) -> &str {
+    match name.split_at_checked(name.len().saturating_sub(".exe".len())) {
+        Some((bare, end)) if end.eq_ignore_ascii_case(".exe") => bare,
+        _ => name,
     }
-    bare(a).eq_ignore_ascii_case(bare(b))
+}
+
+/// Returns the path of `key`, which is relative to `hive` if there is one.
+fn full_path(hive: Option<&str>, key: &KeyPath) -> Option<KeyPath> {
+    match hive {
+        Some(hive) => KeyPath::parse(hive).and_then(|hive| hive.join(key.as_str())).ok(),
+        None => Some(key.clone()),
+    }
 }
 
 /// Returns the path of the file that stores the hive `name`.
 fn hive_file(name: &str) -> String {
-    format!("config/{name}")
+    ["config/", name].concat()
 }
 
 fn hive_name(registry: &Registry, id: HiveId) -> String {
@@ -289,7 +318,7 @@ impl StoredRegistry {
             let elsewhere = self.kept_elsewhere.iter().any(|own| names_equal(own, name));
             !elsewhere && self.registry.hive(name).is_none()
         };
-        let keys = self.registry.key(&KeyPath::root()).into_iter().flat_map(|root| root.keys());
+        let keys = self.registry.root().keys();
         let new: Vec<String> =
             keys.filter(|(name, _)| is_new(name)).map(|(name, _)| name.to_string()).collect();
         for name in new {

@@ -13,19 +13,42 @@ pub(super) enum GuidKind {
     Interface,
 }
 
+impl GuidKind {
+    fn name(self) -> &'static str {
+        match self {
+            GuidKind::Cluster => "Cluster",
+            GuidKind::Group => "Group",
+            GuidKind::Resource => "Resource",
+            GuidKind::Network => "Network",
+            GuidKind::Interface => "Interface",
+        }
+    }
+}
+
 /// Returns the GUID of an object in the cluster `instance`. The last four hex digits are the
 /// object's number.
 pub(super) fn guid(instance: &str, kind: GuidKind, number: u16) -> String {
-    let high = hash_path(&format!("{instance}/{kind:?}/{number}"));
-    let low = hash_path(&format!("{number}/{kind:?}/{instance}"));
-    format!(
-        "{:08x}-{:04x}-{:04x}-{:04x}-{:08x}{number:04x}",
-        high >> 32,
-        (high >> 16) & 0xFFFF,
-        high & 0xFFFF,
-        low & 0xFFFF,
-        low >> 32,
-    )
+    let (kind, decimal) = (kind.name(), number.to_string());
+    let mut text = String::with_capacity(64);
+    text.extend([instance, "/", kind, "/", &decimal]);
+    let high = hash_path(&text);
+    text.clear();
+    text.extend([&decimal, "/", kind, "/", instance]);
+    let low = hash_path(&text);
+    let low = low << 48 | (low >> 32) << 16 | u64::from(number);
+
+    // Every lookup of an object needs its GUID, and `format!` would take most of the time.
+    text.clear();
+    for (place, byte) in (u128::from(high) << 64 | u128::from(low)).to_be_bytes().iter().enumerate()
+    {
+        if matches!(place, 4 | 6 | 8 | 10) {
+            text.push('-');
+        }
+        for digit in [byte >> 4, byte & 0xF] {
+            text.push(char::from(b"0123456789abcdef"[usize::from(digit)]));
+        }
+    }
+    text
 }
 
 /// Returns the object number in a GUID, or `None` if the GUID does not belong to this cluster and
@@ -55,7 +78,7 @@ mod tests {
     #[test]
     fn a_guid_is_read_back_in_its_own_cluster_only() {
         let text = guid("alpha", GuidKind::Resource, 0x1F);
-        assert_eq!(text.len(), 36);
+        assert_eq!(text, "cb2257ab-a654-8071-e731-8912996f001f");
         assert_eq!(resource("alpha", &text), Some(ResourceId(0x1F)));
         assert_eq!(resource("alpha", &text.to_uppercase()), Some(ResourceId(0x1F)));
         assert_eq!(resource("beta", &text), None);

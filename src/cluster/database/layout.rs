@@ -93,7 +93,7 @@ pub(crate) fn affects_configuration(change: &DbChange) -> bool {
     | DbChange::DeleteKey(key)
     | DbChange::SetValue { key, .. }
     | DbChange::DeleteValue { key, .. }) = change;
-    let top = key.split('\\').next().unwrap_or_default();
+    let top = key.bytes().position(|byte| byte == b'\\').map_or(&key[..], |end| &key[..end]);
     top.is_empty() || SETUP_KEYS.iter().any(|name| names_equal(name, top))
 }
 
@@ -117,13 +117,17 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
         key.millis("IsAlivePollInterval", config.profile.is_alive);
         changes.extend(key.done());
     }
-    for (number, group) in (0..).zip(&config.groups) {
+    let mut contains = vec![Vec::new(); config.groups.len()];
+    for (number, resource) in (0..).zip(&config.resources) {
+        if let Some(guids) = contains.get_mut(usize::from(resource.group.0)) {
+            guids.push(guid(&instance, GuidKind::Resource, number));
+        }
+    }
+    for ((number, group), guids) in (0..).zip(&config.groups).zip(contains) {
         changes.extend(group_keys(&instance, GroupId(number), group));
         let mut key =
             KeyWriter::new(format!("Groups\\{}", guid(&instance, GuidKind::Group, number)));
-        let resources = (0..).zip(&config.resources).filter(|(_, r)| r.group.0 == number);
-        let guids = resources.map(|(i, _)| guid(&instance, GuidKind::Resource, i));
-        key.texts("Contains", guids.collect());
+        key.texts("Contains", guids);
         changes.extend(key.done());
     }
     for (number, resource) in (0..).zip(&config.resources) {

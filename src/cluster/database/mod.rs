@@ -23,13 +23,16 @@
 
 mod change;
 mod guid;
+mod index;
 mod layout;
 mod read;
 #[cfg(test)]
 mod tests;
 
-use crate::{ClusterConfig, DbChange, DbData};
+use crate::{ClusterConfig, DbChange, DbData, ResourceId};
+use index::Index;
 pub(super) use layout::{affects_configuration, set_value};
+use std::sync::{Arc, OnceLock};
 use winstorm_registry::{
     Caller, Checks, KeyPath, RegKey, Registry, RegistryError, RestoreOptions, Value, names_equal,
 };
@@ -42,18 +45,27 @@ const HIVE: &str = "Cluster";
 const SEQUENCE: &str = "Sequence";
 
 /// A node's copy of the cluster database.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub struct Database {
     /// The sequence number of the last global update applied.
     pub sequence: u64,
     hive: Registry,
+    writer: HiveWriter,
+    /// The index of `hive`, which is built on demand and dropped when the configuration changes.
+    index: OnceLock<Arc<Index>>,
 }
 
 impl Default for Database {
     fn default() -> Database {
-        let mut hive = Registry::new();
-        hive.create(&hive_path()).expect("the path of the hive is valid");
-        Database { sequence: 0, hive }
+        let (mut hive, writer) = (Registry::new(), HiveWriter::default());
+        hive.create(&writer.root).expect("the path of the hive is valid");
+        Database { sequence: 0, hive, writer, index: OnceLock::new() }
+    }
+}
+
+impl PartialEq for Database {
+    fn eq(&self, other: &Database) -> bool {
+        self.sequence == other.sequence && self.hive == other.hive
     }
 }
 
@@ -66,11 +78,23 @@ impl Database {
         database
     }
 
+    /// Returns what [`Database::all_checkpoints`] returns for the initial database.
+    pub(crate) fn initial_checkpoints(config: &ClusterConfig) -> Vec<(ResourceId, u32, KeyPath)> {
+        let mut all = Vec::new();
+        for (id, resource) in (0..).map(ResourceId).zip(&config.resources) {
+            for (number, key) in (1..).zip(&resource.checkpoints) {
+                all.extend(KeyPath::parse(key).map(|key| (id, number, key)));
+            }
+        }
+        all
+    }
+
     /// Imports the keys below `HKLM\Cluster` from another registry, such as an export.
     ///
     /// The keys and values that identify this cluster are not changed; see `Database::is_protected`.
     pub fn import(&mut self, other: &Registry) {
-        let mut open = vec![hive_path()];
+        self.index.take();
+        let mut open = vec![self.writer.root.clone()];
         while let Some(path) = open.pop() {
             let Some(key) = other.key(&path) else { continue };
             let below =
@@ -122,14 +146,14 @@ impl Database {
     ///
     /// Returns an error if the bytes are not a cluster hive, or have damage that `checks` detects.
     pub(crate) fn load_with(bytes: &[u8], checks: Checks) -> Result<Database, RegistryError> {
-        let mut database = Database { sequence: 0, hive: Registry::new() };
+        let mut database = Database::default();
         let how = RestoreOptions { checks, ..RestoreOptions::new(CALLER) };
-        database.hive.restore(&hive_path(), bytes, &how)?;
+        database.hive.restore(&database.writer.root, bytes, &how)?;
         if let Some(Value::Binary(number)) = database.root().value(SEQUENCE)
             && let Ok(number) = <[u8; 8]>::try_from(&number[..])
         {
             database.sequence = u64::from_le_bytes(number);
-            database.hive.delete_value(&hive_path(), SEQUENCE)?;
+            database.hive.delete_value(&database.writer.root, SEQUENCE)?;
         }
         Ok(database)
     }
@@ -138,8 +162,8 @@ impl Database {
     pub fn save(&self) -> Vec<u8> {
         let mut hive = self.hive.clone();
         let number = Value::binary(&self.sequence.to_le_bytes());
-        hive.set(&hive_path(), SEQUENCE, number).expect("a value of eight bytes");
-        hive.save(&hive_path(), CALLER).expect("the hive exists and is smaller than 4 GB")
+        hive.set(&self.writer.root, SEQUENCE, number).expect("a value of eight bytes");
+        hive.save(&self.writer.root, CALLER).expect("the hive exists and is smaller than 4 GB")
     }
 
     /// Returns a digest of all keys and values, excluding the sequence number.
@@ -154,9 +178,12 @@ impl Database {
     /// Returns an error if a key or value to be removed does not exist, or if a path, name or value
     /// is invalid in a registry.
     pub fn apply(&mut self, changes: &[DbChange]) -> Result<(), RegistryError> {
+        if self.index.get().is_some() && changes.iter().any(affects_configuration) {
+            self.index.take();
+        }
         match changes {
             // A registry is unchanged if it rejects a single change, so no copy is needed.
-            [change] => change_hive(&mut self.hive, change),
+            [change] => self.writer.apply(&mut self.hive, change),
             _ => self.changed(changes).map(|hive| self.hive = hive),
         }
     }
@@ -167,56 +194,95 @@ impl Database {
     ///
     /// Returns the error that [`Database::apply`] would return.
     pub fn accepts(&self, changes: &[DbChange]) -> Result<(), RegistryError> {
-        self.changed(changes).map(drop)
+        match changes {
+            [DbChange::SetValue { key, name, data }] => {
+                Registry::check_set(&self.writer.path(key)?, name, &data.into())
+            }
+            _ => self.changed(changes).map(drop),
+        }
     }
 
     /// Returns a copy of the hive with these changes applied. Keys that are not on the path to a
     /// change are shared.
     fn changed(&self, changes: &[DbChange]) -> Result<Registry, RegistryError> {
-        let mut hive = self.hive.clone();
-        changes.iter().try_for_each(|change| change_hive(&mut hive, change))?;
+        let (mut hive, mut writer) = (self.hive.clone(), self.writer.clone());
+        changes.iter().try_for_each(|change| writer.apply(&mut hive, change))?;
         Ok(hive)
+    }
+
+    fn index(&self) -> &Index {
+        self.index.get_or_init(|| Arc::new(Index::new(self)))
     }
 
     /// Returns the root key of the hive.
     fn root(&self) -> &RegKey {
-        self.hive.key(&hive_path()).expect("the root key of the hive is never deleted")
+        self.hive.root().key(HIVE).expect("the root key of the hive is never deleted")
     }
 
-    /// Returns the subkeys of the key at `path`, with their names.
-    fn subkeys(&self, path: &str) -> impl Iterator<Item = (&str, &RegKey)> {
-        self.key(path).into_iter().flat_map(RegKey::keys)
+    /// Returns the subkeys of the top-level key `name`, with their names.
+    fn subkeys(&self, name: &str) -> impl Iterator<Item = (&str, &RegKey)> {
+        self.key(name).into_iter().flat_map(RegKey::keys)
     }
 
-    /// Returns the key at `path` below the hive's root.
-    fn key(&self, path: &str) -> Option<&RegKey> {
-        path.split('\\').try_fold(self.root(), |key, name| key.key(name))
+    /// Returns the key `name` directly below the hive's root.
+    fn key(&self, name: &str) -> Option<&RegKey> {
+        self.root().key(name)
     }
 }
 
-/// Applies one change to the cluster hive in `registry`.
-pub(super) fn change_hive(registry: &mut Registry, change: &DbChange) -> Result<(), RegistryError> {
-    match change {
-        DbChange::CreateKey(key) => registry.create(&below_hive(key)?).map(drop),
-        DbChange::DeleteKey(key) => registry.delete_tree(&hive_path().join(key)?),
-        DbChange::SetValue { key, name, data } => {
-            registry.set(&below_hive(key)?, name, data.into())
+/// Applies changes to the cluster hive of a registry.
+#[derive(Clone, Debug)]
+pub(super) struct HiveWriter {
+    root: KeyPath,
+    /// The path of the key that was last changed. The next change is usually to the same key.
+    last: KeyPath,
+}
+
+impl Default for HiveWriter {
+    fn default() -> HiveWriter {
+        let root = KeyPath::parse(HIVE).expect("the path of the hive is valid");
+        HiveWriter { last: root.clone(), root }
+    }
+}
+
+impl HiveWriter {
+    /// Applies one change to the cluster hive in `registry`.
+    pub(super) fn apply(
+        &mut self,
+        registry: &mut Registry,
+        change: &DbChange,
+    ) -> Result<(), RegistryError> {
+        match change {
+            DbChange::CreateKey(key) => registry.create(self.visit(key)?).map(drop),
+            DbChange::DeleteKey(key) => registry.delete_tree(&self.root.join(key)?),
+            DbChange::SetValue { key, name, data } => {
+                registry.set(self.visit(key)?, name, data.into())
+            }
+            DbChange::DeleteValue { key, name } => {
+                registry.delete_value(self.visit(key)?, name).map(drop)
+            }
         }
-        DbChange::DeleteValue { key, name } => {
-            registry.delete_value(&below_hive(key)?, name).map(drop)
+    }
+
+    /// Returns the full path of a key in the hive. An empty `key` means the hive's root.
+    fn path(&self, key: &str) -> Result<KeyPath, RegistryError> {
+        match key {
+            "" => Ok(self.root.clone()),
+            _ if self.is_last(key) => Ok(self.last.clone()),
+            _ => Ok(self.root.join(key)?),
         }
     }
-}
 
-fn hive_path() -> KeyPath {
-    KeyPath::parse(HIVE).expect("the path of the hive is valid")
-}
+    /// Returns the same path as [`HiveWriter::path`], and remembers it.
+    fn visit(&mut self, key: &str) -> Result<&KeyPath, RegistryError> {
+        if !self.is_last(key) {
+            self.last = self.path(key)?;
+        }
+        Ok(&self.last)
+    }
 
-/// Returns the full path of a key in the hive. An empty `path` means the hive's root.
-fn below_hive(path: &str) -> Result<KeyPath, RegistryError> {
-    match path {
-        "" => Ok(hive_path()),
-        _ => Ok(hive_path().join(path)?),
+    fn is_last(&self, key: &str) -> bool {
+        self.last.as_str().get(HIVE.len() + 1..) == Some(key)
     }
 }
 

@@ -69,12 +69,9 @@ impl Database {
         resource: ResourceId,
         config: &ClusterConfig,
     ) -> Option<ResourceConfig> {
-        let guid = self.resource_guid(resource);
-        let key = self.key("Resources")?.key(&guid)?;
-        let holds = |group: &RegKey| list(group, "Contains").any(|g| g.eq_ignore_ascii_case(&guid));
-        let mut groups = self.subkeys("Groups").filter(|(_, group)| holds(group));
-        let group = groups.find_map(|(name, _)| guid::group(self.instance(), name))?;
-        self.resource(key, group, config)
+        let groups = &self.index().groups;
+        let (_, group) = groups[groups.binary_search_by_key(&resource, |it| it.0).ok()?];
+        self.resource(self.resource_key(resource)?, group, config)
     }
 
     /// Returns the path of a checkpoint file on the quorum resource.
@@ -88,15 +85,17 @@ impl Database {
         text(key, "DllName")
     }
 
-    /// Returns the resource, file number and key of every checkpoint.
+    /// Returns the resource, file number and key of every checkpoint, sorted by resource.
     pub fn all_checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
-        let names = self.subkeys("Resources").map(|(name, _)| name);
-        let mut resources: Vec<ResourceId> =
-            names.filter_map(|name| guid::resource(self.instance(), name)).collect();
-        resources.sort_unstable();
-        let of =
-            |resource| self.checkpoints(resource).into_iter().map(move |(n, k)| (resource, n, k));
-        resources.into_iter().flat_map(of).collect()
+        self.index().checkpoints.clone()
+    }
+
+    /// Returns the resource, file number and key of each checkpoint whose path has this
+    /// [digest](KeyPath::digest), sorted by resource.
+    pub(crate) fn checkpoints_of_key(&self, digest: u64) -> &[(ResourceId, u32, KeyPath)] {
+        let all = &self.index().checkpoints_by_key;
+        let rest = &all[all.partition_point(|it| it.2.digest() < digest)..];
+        &rest[..rest.partition_point(|it| it.2.digest() == digest)]
     }
 
     /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
@@ -107,13 +106,16 @@ impl Database {
 
     /// Returns the checkpointed keys of a resource, with their file numbers.
     pub fn checkpoints(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
-        let values = self.resource_key(resource).and_then(|key| key.key("RegSync"));
-        let values = values.into_iter().flat_map(RegKey::values);
-        let keys = values.filter_map(|(name, value)| {
-            let number = name.parse::<u32>().ok().filter(|_| name.len() == 8)?;
-            Some((number, KeyPath::parse(value.as_text()?).ok()?))
-        });
-        keys.collect()
+        let all = &self.index().checkpoints;
+        let rest = all[all.partition_point(|it| it.0 < resource)..].iter();
+        rest.take_while(|it| it.0 == resource).map(|(_, n, key)| (*n, key.clone())).collect()
+    }
+
+    /// Returns the key of one checkpoint.
+    pub(crate) fn checkpoint_key(&self, resource: ResourceId, number: u32) -> Option<&KeyPath> {
+        let all = &self.index().checkpoints;
+        let (of, n, key) = all.get(all.partition_point(|it| (it.0, it.1) < (resource, number)))?;
+        ((*of, *n) == (resource, number)).then_some(key)
     }
 
     /// Returns the maximum size of the quorum log, in bytes.
@@ -210,6 +212,15 @@ impl Database {
             _ => return None,
         })
     }
+}
+
+/// Returns the file numbers and keys of the checkpoints in a resource's key.
+pub(super) fn checkpoints_in(resource: &RegKey) -> impl Iterator<Item = (u32, KeyPath)> {
+    let values = resource.key("RegSync").into_iter().flat_map(RegKey::values);
+    values.filter_map(|(name, value)| {
+        let number = name.parse::<u32>().ok().filter(|_| name.len() == 8)?;
+        Some((number, KeyPath::parse(value.as_text()?).ok()?))
+    })
 }
 
 /// Returns the ID of the disk that has the signature given in a resource's `Parameters` key. If no

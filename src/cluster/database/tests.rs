@@ -66,6 +66,10 @@ fn the_initial_configuration_is_read_back() {
     assert_eq!(database.nodes(), [NodeId(1), NodeId(2)].into_iter().collect::<NodeSet>());
     assert_eq!(database.quorum_resource(), Some(ResourceId(0)));
     assert_eq!(database.quorum_log_max(), Some(64 * 1024));
+    assert_eq!(database.all_checkpoints(), Database::initial_checkpoints(&config));
+    assert_eq!(database.resource_config(ResourceId(4), &config).as_ref(), config.resources.get(4));
+    let partners = database.checkpoints_of_key(key(PARTNERS).digest());
+    assert_eq!(partners, [(ResourceId(4), 1, key(PARTNERS))]);
     assert_eq!(database.checkpoints(ResourceId(4)), [(1, key(PARTNERS)), (2, key("Software\\X"))]);
 }
 
@@ -216,7 +220,12 @@ proptest! {
             prop_assert_eq!(accepted.is_ok(), applied.is_ok());
             prop_assert_eq!(applied.is_ok(), fine);
             prop_assert_eq!(database.digest(), if fine { copy.digest() } else { before.digest() });
-            prop_assert_eq!(&database.save(), &Database::load(&database.save()).unwrap().save());
+            // A loaded copy has nothing cached.
+            let loaded = Database::load(&database.save()).unwrap();
+            prop_assert_eq!(&loaded, &database);
+            prop_assert_eq!(database.save(), loaded.save());
+            prop_assert_eq!(database.all_checkpoints(), loaded.all_checkpoints());
+            prop_assert_eq!(&database.index().groups, &loaded.index().groups);
         }
     }
 }

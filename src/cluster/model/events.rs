@@ -1,7 +1,6 @@
 //! The protocol events and event log entries that a simulated cluster service emits.
 
 use crate::{ClusterEvent, ClusterObservation, HaltReason, ResourceId};
-use winstorm_base::hash_bytes;
 use winstorm_registry::KeyPath;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 
@@ -98,5 +97,5 @@ impl KeyEvent {
 
 /// Returns a case-insensitive hash that identifies `key`.
 pub fn key_number(key: &KeyPath) -> u64 {
-    hash_bytes(key.as_str().to_lowercase().as_bytes())
+    key.digest()
 }

@@ -3,14 +3,48 @@
 
 use super::events::KeyEvent;
 use super::service::{CLUSTER_KEY, ClusterHost};
-use crate::database::change_hive;
 use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
-use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
+use winstorm_base::SortedMap;
+use winstorm_registry::{Caller, Checks, KeyPath, Registry, RestoreOptions, WatchFilter, WatchId};
 use winstorm_sim::HostContext;
 
 /// The process and account under which the cluster service accesses the registry.
 pub(super) const CALLER: Caller<'static> =
     Caller { process: "clussvc.exe", account: "Cluster Service" };
+
+/// The registry watches of the cluster service.
+#[derive(Debug, Default)]
+pub(super) struct KeyWatches {
+    by_ticket: SortedMap<Ticket, (WatchId, KeyPath)>,
+    tickets: SortedMap<WatchId, Ticket>,
+    /// The key of each watch, sorted.
+    keys: Vec<KeyPath>,
+}
+
+impl KeyWatches {
+    fn insert(&mut self, ticket: Ticket, watch: WatchId, key: KeyPath) {
+        self.keys.insert(self.keys.partition_point(|other| *other < key), key.clone());
+        self.tickets.insert(watch, ticket);
+        self.by_ticket.insert(ticket, (watch, key));
+    }
+
+    /// Cancels the watch that was requested with `ticket`, and returns its key.
+    fn remove(&mut self, ticket: Ticket, registry: &mut Registry) -> Option<KeyPath> {
+        let (watch, key) = self.by_ticket.remove(&ticket)?;
+        self.tickets.remove(&watch);
+        self.keys.remove(self.keys.binary_search(&key).expect("the key of a watch is listed"));
+        // A reloaded registry no longer knows the watch.
+        let _ = registry.unwatch(watch);
+        Some(key)
+    }
+
+    /// Cancels all watches.
+    pub(super) fn clear(&mut self, registry: &mut Registry) {
+        while let Some((&ticket, _)) = self.by_ticket.last_key_value() {
+            self.remove(ticket, registry);
+        }
+    }
+}
 
 impl ClusterHost {
     pub(super) fn registry(
@@ -47,10 +81,7 @@ impl ClusterHost {
                 cx.emit_event(event.on(&key, digest));
             }
             RegistryAction::Watch(key) => {
-                if let Some((old, _)) = self.watches.remove(&ticket) {
-                    // A reloaded registry no longer knows the watch.
-                    let _ = registry.unwatch(old);
-                }
+                self.watches.remove(ticket, registry);
                 // If the key does not exist yet, watch its nearest existing ancestor, because its
                 // creation is a change too.
                 let mut there = key.clone();
@@ -62,13 +93,11 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
                     cx.emit_event(KeyEvent::Watched.on(&key, digest));
-                    self.watches.insert(ticket, (watch, key));
+                    self.watches.insert(ticket, watch, key);
                 }
             }
             RegistryAction::Unwatch => {
-                if let Some((old, key)) = self.watches.remove(&ticket) {
-                    // A reloaded registry no longer knows the watch.
-                    let _ = registry.unwatch(old);
+                if let Some(key) = self.watches.remove(ticket, registry) {
                     let digest = registry.digest(&key);
                     cx.emit_event(KeyEvent::Unwatched.on(&key, digest));
                 }
@@ -77,7 +106,7 @@ impl ClusterHost {
                 for change in changes {
                     // A change that the database accepted should not fail here. If it does, only
                     // this view becomes stale.
-                    let _ = change_hive(registry, &change);
+                    let _ = self.hive_writer.apply(registry, &change);
                 }
                 cx.registry_changed();
                 self.take_signals(cx);
@@ -100,22 +129,22 @@ impl ClusterHost {
             return;
         };
         for signal in registry.take_signals() {
-            let ticket = self.watches.iter().find(|(_, (watch, _))| *watch == signal);
-            self.answers.extend(ticket.map(|(&ticket, _)| answer(ticket, RegistryReply::Changed)));
+            let ticket = self.watches.tickets.get(&signal);
+            self.answers.extend(ticket.map(|&ticket| answer(ticket, RegistryReply::Changed)));
         }
     }
 
     /// Emits a change event for each watched key that contains `key`, or for all watched keys if
     /// `key` is `None`.
     pub(super) fn emit_key_changes(&self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {
-        let concerned = self.watches.values().map(|(_, watched)| watched);
-        let mut keys: Vec<&KeyPath> =
-            concerned.filter(|watched| key.is_none_or(|key| key.is_within(watched))).collect();
-        keys.sort_unstable();
-        keys.dedup();
-        for key in keys {
+        let emit = |key: &KeyPath| {
             let digest = cx.registry().map_or(0, |registry| registry.digest(key));
             cx.emit_event(KeyEvent::Changed.on(key, digest));
+        };
+        let watched = &self.watches.keys;
+        match key {
+            Some(key) => key.enclosing(watched).for_each(emit),
+            None => watched.chunk_by(KeyPath::eq).map(|equal| &equal[0]).for_each(emit),
         }
     }
 }

@@ -5,9 +5,11 @@
 //! drivers and of the service control manager outlives it.
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
+use super::registry::KeyWatches;
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
+use crate::database::HiveWriter;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -20,7 +22,7 @@ use std::sync::Arc;
 use winstorm_base::{
     Machine, Outbox, SimDuration, SimTime, SortedMap, SuspendedRngStream, TimerPhase,
 };
-use winstorm_registry::{KeyPath, WatchId, names_equal};
+use winstorm_registry::{KeyPath, names_equal};
 use winstorm_scenario::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
@@ -90,7 +92,8 @@ pub struct ClusterHost {
     /// Scheduled work, keyed by time and insertion order.
     due: SortedMap<(SimTime, u32), ScheduledWork>,
     next_due_id: u32,
-    pub(super) watches: SortedMap<Ticket, (WatchId, KeyPath)>,
+    pub(super) watches: KeyWatches,
+    pub(super) hive_writer: HiveWriter,
     pub(super) dlls: Vec<Dll>,
     /// The status of each NetBIOS name on the cluster's virtual addresses, keyed by the ID of the
     /// IP Address resource and the name.
@@ -129,7 +132,8 @@ impl ClusterHost {
             answers: VecDeque::new(),
             due: SortedMap::new(),
             next_due_id: 0,
-            watches: SortedMap::new(),
+            watches: KeyWatches::default(),
+            hive_writer: HiveWriter::default(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
@@ -362,10 +366,7 @@ impl ClusterHost {
         self.states.fill(ResourceState::Offline);
         self.owns.fill(false);
         if let Some(registry) = cx.registry_mut() {
-            for (watch, _) in std::mem::take(&mut self.watches).into_values() {
-                // Ignore errors: a reloaded registry no longer knows the watch.
-                let _ = registry.unwatch(watch);
-            }
+            self.watches.clear(registry);
         }
         self.end_all_resources(cx);
         cx.on_bus(|bus, me, now| {

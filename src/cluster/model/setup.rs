@@ -54,7 +54,7 @@ pub(super) fn set_up(
         owners: vec![None; spec.config.groups.len()],
         spec: spec.clone(),
     });
-    first_checkpoints(world, &spec, bus, sched);
+    first_checkpoints(world, &spec, &database, bus, sched);
     site
 }
 
@@ -78,13 +78,18 @@ fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
 /// In a real cluster, a key is saved as soon as it is added, from the registry of the node on which
 /// the administrator added it (Q174070). The model assumes that this node is the group's first
 /// preferred owner, or else the first node.
-fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
+fn first_checkpoints(
+    world: &mut World,
+    spec: &ClusterSpec,
+    database: &Database,
+    bus: usize,
+    sched: &mut Kernel,
+) {
     let config = &spec.config;
     // Without a quorum disk each node has its own quorum, so there is no shared place for the
     // files.
     let Some(signature) = spec.quorum_signature() else { return };
-    let database = Database::initial(config);
-    for (resource, number, key) in database.all_checkpoints() {
+    for (resource, number, key) in Database::initial_checkpoints(config) {
         let group = config.resources[usize::from(resource.0)].group;
         let preferred = config.groups[usize::from(group.0)].preferred_owners.first();
         let host = spec.hosts[preferred.map_or(0, |node| usize::from(node.0) - 1)];

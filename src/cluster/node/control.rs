@@ -4,7 +4,7 @@
 //! manager, which forwards them to the owner and returns its answer.
 
 use super::Service;
-use crate::checkpoint::ListedCheckpoint;
+use crate::checkpoint_slots::ListedCheckpoint;
 use crate::context::{Context, Proposer};
 use crate::database::set_value;
 use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};

@@ -408,7 +408,10 @@ impl<'a> Parser<'a> {
             Section::Key(path) => path.clone(),
         };
         let action = match value {
-            Some(value) => Action::Set { name, value: value.checked()? },
+            Some(value) => {
+                value.check()?;
+                Action::Set { name, value: value.canonical() }
+            }
             None => Action::DeleteValue { name },
         };
         self.changes.push(RegChange { path, line, action });

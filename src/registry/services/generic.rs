@@ -4,7 +4,7 @@
 //! Checkpointing this key is a known pitfall: it contains `Start`, so a service that was disabled
 //! while online can never start again (Q290651). Only its subkeys should be checkpointed.
 
-use super::{Parameter, parameters};
+use super::{Parameter, constant_path, parameters};
 use crate::{KeyPath, PathError, Value};
 
 /// The parent key of all service keys.
@@ -16,7 +16,7 @@ pub const SERVICES: &str = r"System\CurrentControlSet\Services";
 ///
 /// Returns a [`PathError`] if `name` does not form a valid path.
 pub fn service_key(name: &str) -> Result<KeyPath, PathError> {
-    KeyPath::parse(SERVICES)?.join(name)
+    constant_path(SERVICES).join(name)
 }
 
 /// A service's start type, stored in the `Start` value.

@@ -163,7 +163,17 @@ impl<'a> SettingsReader<'a> {
     }
 
     fn get<T: Parameter>(&mut self, path: &KeyPath, name: &str) -> Option<T> {
-        let value = self.registry.get(path, name)?;
+        self.convert(path, name, self.registry.get(path, name))
+    }
+
+    /// Converts the value `name` of the key at `path`, which the caller has looked up.
+    fn convert<T: Parameter>(
+        &mut self,
+        path: &KeyPath,
+        name: &str,
+        value: Option<&Value>,
+    ) -> Option<T> {
+        let value = value?;
         let report = |expected| self.report(path, name, expected, describe_value(value));
         T::from_value(value).map_err(report).ok()
     }
@@ -178,9 +188,10 @@ impl<'a> SettingsReader<'a> {
     }
 }
 
-/// Parses one of the path constants of this module.
+/// Returns the path for one of the constants of this module.
 fn constant_path(text: &str) -> KeyPath {
-    KeyPath::parse(text).expect("the path constants are valid")
+    debug_assert!(KeyPath::parse(text).is_ok(), "the path constants are valid");
+    KeyPath::from_checked(text.into())
 }
 
 /// Returns the paths of the subkeys of `path`, which need not exist.
@@ -198,19 +209,23 @@ fn describe_value(value: &Value) -> String {
     }
 }
 
-/// Sets a value to `wanted`, or deletes it if `wanted` is `None`. Does nothing if the registry
-/// already matches.
-fn put<T: Parameter>(
+/// Creates the key at `path`, and sets each listed value, or deletes it if its data is `None`.
+/// Values that already match are not written.
+fn put_all(
     registry: &mut Registry,
     path: &KeyPath,
-    name: &str,
-    wanted: Option<&T>,
+    values: &[(&str, Option<Value>)],
 ) -> Result<(), RegistryError> {
-    match (wanted.map(T::to_value), registry.get(path, name)) {
-        (Some(wanted), there) if there != Some(&wanted) => registry.set(path, name, wanted),
-        (None, Some(_)) => registry.delete_value(path, name).map(|_| ()),
-        _ => Ok(()),
+    registry.create(path)?;
+    let key = registry.existing(path)?;
+    let differing = values.iter().filter(|(name, wanted)| key.value(name) != wanted.as_ref());
+    for (name, wanted) in Vec::from_iter(differing) {
+        match wanted {
+            Some(wanted) => registry.set(path, name, wanted.clone())?,
+            None => _ = registry.delete_value(path, name)?,
+        }
     }
+    Ok(())
 }
 
 /// Defines a struct whose optional fields correspond to the values of one key, with methods to read
@@ -253,7 +268,8 @@ macro_rules! parameters {
                 reader: &mut $crate::services::SettingsReader<'_>,
                 path: &$crate::KeyPath,
             ) -> Self {
-                Self { $( $field: reader.get(path, $name), )* }
+                let Some(key) = reader.registry.key(path) else { return Self::default() };
+                Self { $( $field: reader.convert(path, $name, key.value($name)), )* }
             }
 
             /// Fills the missing values from `other`.
@@ -276,9 +292,9 @@ macro_rules! parameters {
                 registry: &mut $crate::Registry,
                 path: &$crate::KeyPath,
             ) -> Result<(), $crate::RegistryError> {
-                registry.create(path)?;
-                $( $crate::services::put(registry, path, $name, self.$field.as_ref())?; )*
-                Ok(())
+                use $crate::services::{Parameter, put_all};
+                let values = [$( ($name, self.$field.as_ref().map(Parameter::to_value)) ),*];
+                put_all(registry, path, &values)
             }
         }
     };

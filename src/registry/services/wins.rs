@@ -7,7 +7,7 @@
 use super::unread::{ANY, ServiceKey, key};
 use super::{
     ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, constant_path, parameters,
-    put, subkeys,
+    subkeys,
 };
 use crate::{KeyPath, Registry, RegistryError};
 use std::net::Ipv4Addr;
@@ -329,7 +329,7 @@ fn write_datafiles(
         registry.delete_tree(path)?;
     }
     for (index, file) in files.iter().enumerate() {
-        put(registry, path, &format!("DFile{:04}", index + 1), Some(file))?;
+        registry.set(path, &format!("DFile{:04}", index + 1), file.to_value())?;
     }
     Ok(())
 }

@@ -74,12 +74,12 @@ fn without_checks_a_cut_file_gives_what_came_before_the_cut() {
         assert!(!registry.exists(&path(r"Software\App\Old")));
         // Every value that survived matches the saved one.
         let values = torn.values().filter(|(name, value)| key.value(name) == Some(value)).count();
-        assert_eq!(values, torn.values().len());
-        sizes.push(torn.values().len() + torn.count());
+        assert_eq!(values, torn.values().count());
+        sizes.push(torn.values().count() + torn.count());
     }
     assert!(sizes.is_sorted());
     assert_eq!(sizes[0], 1);
-    assert_eq!(sizes[sizes.len() - 1], key.values().len() + key.count());
+    assert_eq!(sizes[sizes.len() - 1], key.values().count() + key.count());
     let (restored, registry) = restore(&whole, &UNCHECKED).expect("restored");
     assert!(restored.complete);
     assert_eq!(registry.digest(&path(APP)), full.digest(&path(APP)));

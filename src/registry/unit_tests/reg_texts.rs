@@ -257,7 +257,7 @@ fn user_sections_are_skipped_and_reported() {
     let text = "REGEDIT4\n[HKEY_CURRENT_USER\\Software]\n\"a\"=odd\n\"b\"=hex:00,\\\n  zz\n\
                 [HKEY_CURRENT_USER\\X]\n[-HKEY_USERS\\S-1]\n[HKLM\\Software]\n\"c\"=dword:1\n";
     let registry = read(text.as_bytes());
-    assert_eq!(registry.key(&KeyPath::root()).map(|root| root.keys().len()), Some(1));
+    assert_eq!(registry.key(&KeyPath::root()).map(|root| root.keys().count()), Some(1));
     let file = RegFile::parse(text).expect("a text");
     let found = file.skipped_sections().iter().map(|p| (p.root.as_str(), p.line, p.sections));
     assert_eq!(found.collect::<Vec<_>>(), [("HKEY_CURRENT_USER", 2, 2), ("HKEY_USERS", 7, 1)]);

@@ -11,7 +11,7 @@ use crate::registry_file::RegistryFile;
 use crate::types::{DurationRange, HostRef};
 use crate::values;
 use std::sync::Arc;
-use winstorm_base::{Odds, SimDuration};
+use winstorm_base::{Odds, SimDuration, SortedMap};
 use winstorm_registry::{
     KeyPath, PathError, REG_QWORD, RegFile, RegParseError, SkippedSections, Value as Data,
     reg_file_text,
@@ -235,10 +235,11 @@ impl PlanBuilder<'_> {
     /// Reads the services and programs of a host entry.
     fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let mut programs: Vec<ProgramSpec> = Vec::new();
+        let mut names = SortedMap::new();
         for entry in &table.inner("service").entries {
             let Some(table) = entry.node.table() else { continue };
-            let other = programs.iter().find(|p| p.name.eq_ignore_ascii_case(&entry.key));
-            if let Some(other) = other {
+            let other = *names.entry(entry.key.to_ascii_lowercase()).or_insert(programs.len());
+            if let Some(other) = programs.get(other) {
                 let message = format!(
                     "`{}` and `{}` are the same service, because service names ignore case",
                     other.name, entry.key

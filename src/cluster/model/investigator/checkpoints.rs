@@ -317,7 +317,7 @@ impl Case<'_, '_> {
     fn checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
         match member(self.site, self.world).and_then(|host| service(host, self.world)) {
             Some(service) => service.database().all_checkpoints(),
-            None => Database::initial(&self.plan.config).all_checkpoints(),
+            None => Database::initial_checkpoints(&self.plan.config),
         }
     }
 

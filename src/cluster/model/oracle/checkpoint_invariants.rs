@@ -48,6 +48,17 @@ enum StartPrecondition {
     Kept { key: u64, digest: u64 },
 }
 
+/// The changed keys of a node that the node has not begun to save.
+#[derive(Debug, Default)]
+struct UnsavedKeys {
+    /// The time by which the node must have begun to save each key by reading it.
+    due: SortedMap<u64, SimTime>,
+    /// A time that is not later than any in `due`.
+    earliest: SimTime,
+    /// The time until which all saves are postponed, because of a completed or failed write.
+    postponed: SimTime,
+}
+
 /// The checker of one cluster's checkpoint invariants.
 #[derive(Debug, Default)]
 pub(super) struct CheckpointChecker {
@@ -57,16 +68,12 @@ pub(super) struct CheckpointChecker {
     starting: SortedMap<(NodeId, ResourceId), SortedMap<u32, StartPrecondition>>,
     /// The last reported digest of each key on each node.
     content: SortedMap<(NodeId, u64), u64>,
-    /// For each changed key on each node, the time by which the node must have begun to save the
-    /// key by reading it.
-    unsaved: SortedMap<(NodeId, u64), SimTime>,
+    unsaved: SortedMap<NodeId, UnsavedKeys>,
     /// The keys that still had unsaved changes when their node stopped watching them. The node must
     /// save each of these keys before the key's resource goes offline.
     owed: SortedSet<(NodeId, u64)>,
     /// Failed resources, whose keys need not be saved.
     failed: SortedSet<(NodeId, ResourceId)>,
-    /// The time until which a node's saves are postponed after a failed write.
-    retries: SortedMap<NodeId, SimTime>,
     /// The checkpoint files being written.
     writing: SortedSet<(NodeId, ResourceId, u32)>,
 }
@@ -76,11 +83,10 @@ impl CheckpointChecker {
     pub(super) fn down(&mut self, node: NodeId) {
         self.starting.retain(|(of, _), _| *of != node);
         self.content.retain(|(of, _), _| *of != node);
-        self.unsaved.retain(|(of, _), _| *of != node);
+        self.unsaved.remove(&node);
         self.owed.retain(|(of, _)| *of != node);
         self.failed.retain(|(of, _)| *of != node);
         self.writing.retain(|(of, ..)| *of != node);
-        self.retries.remove(&node);
     }
 
     /// Processes an entry in a node's event log.
@@ -90,27 +96,37 @@ impl CheckpointChecker {
             self.writing.retain(|(of, ..)| *of != node);
             let until = at + RETRY + profile.checkpoint_save_delay + SAVE_TOLERANCE;
             self.postpone_saves(node, until);
-            self.retries.insert(node, until);
         }
     }
 
     fn postpone_saves(&mut self, node: NodeId, until: SimTime) {
-        for (_, due) in self.unsaved.iter_mut().filter(|((of, _), _)| *of == node) {
-            *due = until.max(*due);
-        }
+        let unsaved = self.unsaved.entry(node).or_default();
+        unsaved.postponed = unsaved.postponed.max(until);
+    }
+
+    /// Stops expecting a node to save a key. Returns `true` if a save was expected.
+    fn forget_change(&mut self, (node, key): (NodeId, u64)) -> bool {
+        self.unsaved.get_mut(&node).is_some_and(|unsaved| unsaved.due.remove(&key).is_some())
     }
 
     /// Reports the changes whose save should have started by now.
     pub(super) fn overdue(&mut self, cx: &mut CheckContext) {
         let CheckContext { at, cluster, .. } = *cx;
-        let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
-            *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && cluster.is_up(node, at)
-        };
-        for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
-            let (node, key) = (cluster.node(node), cluster.key(node, key));
-            let detail = format!("{node} has not saved a change to {key}");
-            let name = rule::CHANGES_ARE_SAVED;
-            cx.found.push(ClusterViolation { at, name, quirk: None, detail });
+        for (&node, unsaved) in &mut self.unsaved {
+            if unsaved.due.is_empty() || at <= unsaved.earliest.max(unsaved.postponed) {
+                continue;
+            }
+            let write = self.writing.range((node, ResourceId(0), 0)..).next();
+            if write.is_some_and(|(of, ..)| *of == node) || !cluster.is_up(node, at) {
+                continue;
+            }
+            for (key, due) in unsaved.due.extract_if(.., |_, due| *due < at) {
+                let (node, key) = (cluster.node(node), cluster.key(node, key));
+                let detail = format!("{node} has not saved a change to {key}");
+                let (at, name) = (due.max(unsaved.postponed), rule::CHANGES_ARE_SAVED);
+                cx.found.push(ClusterViolation { at, name, quirk: None, detail });
+            }
+            unsaved.earliest = unsaved.due.values().copied().min().unwrap_or(at);
         }
     }
 
@@ -122,8 +138,9 @@ impl CheckpointChecker {
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
                 let due = at + cx.profile().checkpoint_save_delay + SAVE_TOLERANCE;
-                let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
-                self.unsaved.entry(of).or_insert(due);
+                let unsaved = self.unsaved.entry(node).or_default();
+                unsaved.due.entry(key).or_insert(due);
+                unsaved.earliest = unsaved.earliest.min(due);
                 let is_void = |it: &StartPrecondition| match *it {
                     StartPrecondition::Kept { key: kept, .. } => kept == key,
                     StartPrecondition::Restored => false,
@@ -133,7 +150,7 @@ impl CheckpointChecker {
                 }
             }
             KeyEvent::Saved => {
-                self.unsaved.remove(&of);
+                self.forget_change(of);
                 self.owed.remove(&of);
                 let saved = self.saved.entry(key).or_default();
                 if saved.len() < SAVES_MAX {
@@ -143,16 +160,16 @@ impl CheckpointChecker {
             KeyEvent::NotSaved => {
                 // The service attempted the save in time. A missing key has nothing to save, and
                 // the file of an inaccessible key keeps its content.
-                self.unsaved.remove(&of);
+                self.forget_change(of);
                 self.owed.remove(&of);
             }
             KeyEvent::Unwatched => {
-                if self.unsaved.remove(&of).is_some() {
+                if self.forget_change(of) {
                     self.owed.insert(of);
                 }
             }
             KeyEvent::Restored => {
-                self.unsaved.remove(&of);
+                self.forget_change(of);
                 let saved = self.saved.get(&key);
                 let known =
                     saved.is_none_or(|saved| saved.len() == SAVES_MAX || saved.contains(&digest));
@@ -233,7 +250,7 @@ impl CheckpointChecker {
             return;
         }
         let failed = self.failed.contains(&(node, resource));
-        for it in cluster.listed(node).iter().filter(|it| it.resource == resource) {
+        for it in cluster.listed_for(node, resource) {
             if self.owed.remove(&(node, it.key)) && !failed && cluster.is_up(node, at) {
                 let key = cluster.key(node, it.key);
                 let action = format!("stopped watching {key} without saving its changes");
@@ -260,10 +277,8 @@ impl CheckpointChecker {
             cx.blame(rule::NEWEST_IS_RESTORED, torn_write_quirk(cx.profile()), &action);
         }
         file.completed = Some(digest);
-        let listed = cluster.listed(node);
-        let it = listed.iter().find(|it| it.resource == resource && it.number == number);
-        if let (Some(it), Some(files)) = (it, cluster.files())
-            && !files.iter().any(|name| name.eq_ignore_ascii_case(&it.file))
+        if let Some(it) = cluster.checkpoint(node, resource, number)
+            && cluster.has_file(&it.file) == Some(false)
         {
             let action = format!("restored {}, which does not exist", it.file);
             cx.blame(rule::NOTHING_COMES_FROM_NOTHING, None, &action);
@@ -277,23 +292,25 @@ impl CheckpointChecker {
         if self.starting.contains_key(&(node, resource)) {
             return;
         }
-        let listed = cluster.listed(node);
-        let mine: Vec<_> = listed.iter().filter(|it| it.resource == resource).collect();
-        if mine.is_empty() {
+        let listed = cluster.listed_for(node, resource);
+        if listed.is_empty() {
             return;
         }
-        // Without a quorum disk the files are on the majority node set's shares, which are not
-        // inspected.
-        let Some(files) = cluster.files() else { return };
-        let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
-        let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
-        let first = |it: &&SeenCheckpoint| match is_there(&it.file) {
-            true => Some((it.number, StartPrecondition::Restored)),
-            // A key shared by several resources may be restored from another resource's file.
-            false if shared(it.key) => None,
-            false => Some((it.number, StartPrecondition::Kept { key: it.key, digest: it.digest })),
-        };
-        self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
+        let mut preconditions = SortedMap::new();
+        for SeenCheckpoint { number, key, file, digest, .. } in listed {
+            match cluster.has_file(&file) {
+                // Without a quorum disk the files are on the majority node set's shares, which are
+                // not inspected.
+                None => return,
+                Some(true) => preconditions.insert(number, StartPrecondition::Restored),
+                // A key shared by several resources may be restored from another resource's file.
+                Some(false) if cluster.is_shared(node, key) => None,
+                Some(false) => {
+                    preconditions.insert(number, StartPrecondition::Kept { key, digest })
+                }
+            };
+        }
+        self.starting.insert((node, resource), preconditions);
     }
 
     /// Checks the checkpointed registry keys of a resource that is starting. A key with a
@@ -301,10 +318,8 @@ impl CheckpointChecker {
     pub(super) fn runs(&mut self, cx: &mut CheckContext, resource: ResourceId) {
         let CheckContext { node, cluster, .. } = *cx;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
-        let listed = if before.is_empty() { Vec::new() } else { cluster.listed(node) };
         for (number, before) in before {
-            let it = listed.iter().find(|it| it.resource == resource && it.number == number);
-            let Some(it) = it else { continue };
+            let Some(it) = cluster.checkpoint(node, resource, number) else { continue };
             let (n, r) = (cluster.node(node), cluster.resource(node, resource));
             match before {
                 StartPrecondition::Restored => {
@@ -331,13 +346,16 @@ impl CheckpointChecker {
         cluster: &dyn ClusterInspector,
         out: &mut Vec<ClusterViolation>,
     ) {
-        let (known, listed) = (cluster.resources(holder), cluster.listed(holder));
+        let listed = cluster.listed(holder);
+        let known = if listed.is_empty() { Vec::new() } else { cluster.resources(holder) };
+        let known = SortedSet::from_iter(known);
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
             let number = left.number;
             let detail = format!("checkpoint {number} of a deleted resource is still listed");
             out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
-        let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
+        let files = SortedSet::from_iter(listed.iter().map(|it| it.file.to_ascii_uppercase()));
+        let is_listed = |file: &&String| files.contains(&file.to_ascii_uppercase());
         if let Some(file) = cluster.files().unwrap_or_default().iter().find(|file| !is_listed(file))
         {
             let detail = format!("{file} does not belong to any checkpoint");

@@ -68,7 +68,8 @@ impl EventFormatter for ClusterFormatter {
                     if runs { ("brings", " online") } else { ("no longer runs", "") };
                 let mut description =
                     format!("{does} resource {}{state}", now.resource(node, resource));
-                for (.., key) in now.checkpoints(node).into_iter().filter(|it| it.0 == resource) {
+                for (_, key) in now.database(node).map_or(Vec::new(), |it| it.checkpoints(resource))
+                {
                     let was_restored = known.restored.remove(&key_number(&key));
                     let is = if was_restored { "restored" } else { "not restored" };
                     description.extend(runs.then(|| format!(", with {key} {is}")));
@@ -101,8 +102,7 @@ impl NodeMemory {
         node: NodeId,
         now: &ClusterStateView<'_>,
     ) -> Option<Annotation> {
-        let (of, _, key) =
-            now.checkpoints(node).into_iter().find(|it| key_number(&it.2) == number)?;
+        let (of, _, key) = now.database(node)?.checkpoints_of_key(number).first()?.clone();
         self.restored.extend((event == KeyEvent::Restored).then_some(number));
         let content = now.registry(node)?.key(&key);
         let before = self.keys.insert(number, content.cloned().unwrap_or_default());
@@ -197,8 +197,7 @@ impl NodeMemory {
             }
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 self.writing.retain(|other| *other != resource);
-                let mut all = now.checkpoints(node).into_iter();
-                let key = all.find(|it| (it.0, it.1) == (resource, number))?.2.to_string();
+                let key = now.database(node)?.checkpoint_key(resource, number)?.to_string();
                 (Change, format!("has saved its checkpoint of {key} to the quorum"), vec![key])
             }
             ClusterObservation::DiskHeld { disk, held } => {

@@ -5,7 +5,7 @@ use crate::model::current::name_of;
 use crate::model::events::key_number;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::model::{ClusterSite, ClusteredHost};
-use crate::{ClusterNode, ClusterProfile, GroupId, NodeId, ResourceId};
+use crate::{ClusterNode, ClusterProfile, Database, GroupId, NodeId, ResourceId};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::Plan;
@@ -44,6 +44,15 @@ pub(super) trait ClusterInspector {
     fn resources(&self, node: NodeId) -> Vec<ResourceId>;
     /// Returns the checkpoints in a node's database, including those of deleted resources.
     fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint>;
+    /// Returns the checkpoints of `resource` in a node's database.
+    fn listed_for(&self, node: NodeId, resource: ResourceId) -> Vec<SeenCheckpoint>;
+    /// Returns one checkpoint in a node's database.
+    fn checkpoint(&self, node: NodeId, resource: ResourceId, number: u32)
+    -> Option<SeenCheckpoint>;
+    /// Returns `true` if a node's database lists several checkpoints of the key with this identifier.
+    fn is_shared(&self, node: NodeId, key: u64) -> bool;
+    /// Returns whether the quorum disk has a file, or `None` if the quorum is not a disk.
+    fn has_file(&self, file: &str) -> Option<bool>;
     /// Returns the checkpoint files on the quorum disk, or `None` if the quorum is not a disk.
     fn files(&self) -> Option<Vec<String>>;
     /// Returns a node's display name.
@@ -125,9 +134,24 @@ impl ClusterStateView<'_> {
         self.host(node)?.cluster()?.service()
     }
 
-    /// Returns the resource, number and key of each checkpoint in a node's database.
-    pub(super) fn checkpoints(&self, node: NodeId) -> Vec<(ResourceId, u32, KeyPath)> {
-        self.service(node).map(|service| service.database().all_checkpoints()).unwrap_or_default()
+    pub(super) fn database(&self, node: NodeId) -> Option<&Database> {
+        self.service(node).map(ClusterNode::database)
+    }
+
+    fn seen(
+        &self,
+        node: NodeId,
+        resource: ResourceId,
+        number: u32,
+        key: &KeyPath,
+    ) -> Option<SeenCheckpoint> {
+        Some(SeenCheckpoint {
+            resource,
+            number,
+            key: key_number(key),
+            file: self.database(node)?.checkpoint_file(resource, number),
+            digest: self.registry(node).map_or(0, |registry| registry.digest(key)),
+        })
     }
 
     pub(super) fn registry(&self, node: NodeId) -> Option<&Registry> {
@@ -169,18 +193,32 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint> {
-        let Some(service) = self.service(node) else { return Vec::new() };
-        let digest = |key: &KeyPath| self.registry(node).map_or(0, |all| all.digest(key));
-        let database = service.database();
-        let all = database.all_checkpoints().into_iter();
-        all.map(|(resource, number, key)| SeenCheckpoint {
-            resource,
-            number,
-            key: key_number(&key),
-            file: database.checkpoint_file(resource, number),
-            digest: digest(&key),
-        })
-        .collect()
+        let all = self.database(node).map(Database::all_checkpoints).unwrap_or_default();
+        all.iter().filter_map(|(resource, n, key)| self.seen(node, *resource, *n, key)).collect()
+    }
+
+    fn listed_for(&self, node: NodeId, resource: ResourceId) -> Vec<SeenCheckpoint> {
+        let all = self.database(node).map(|it| it.checkpoints(resource)).unwrap_or_default();
+        all.iter().filter_map(|(number, key)| self.seen(node, resource, *number, key)).collect()
+    }
+
+    fn checkpoint(
+        &self,
+        node: NodeId,
+        resource: ResourceId,
+        number: u32,
+    ) -> Option<SeenCheckpoint> {
+        self.seen(node, resource, number, self.database(node)?.checkpoint_key(resource, number)?)
+    }
+
+    fn is_shared(&self, node: NodeId, key: u64) -> bool {
+        self.database(node).is_some_and(|database| database.checkpoints_of_key(key).len() > 1)
+    }
+
+    fn has_file(&self, file: &str) -> Option<bool> {
+        let disk = self.site.spec().quorum_signature()?;
+        let names = self.site.bus(self.world).file_names(disk, file);
+        Some(names.iter().any(|name| name == file))
     }
 
     fn files(&self) -> Option<Vec<String>> {
@@ -201,7 +239,8 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn key(&self, node: NodeId, key: u64) -> String {
-        let found = self.checkpoints(node).into_iter().find(|(_, _, path)| key_number(path) == key);
+        let found =
+            self.database(node).and_then(|database| database.checkpoints_of_key(key).first());
         found.map_or_else(|| "a key".to_string(), |(_, _, path)| path.to_string())
     }
 }

@@ -66,6 +66,18 @@ impl ClusterInspector for Fake {
     fn listed(&self, _: NodeId) -> Vec<SeenCheckpoint> {
         self.listed.clone()
     }
+    fn listed_for(&self, _: NodeId, resource: ResourceId) -> Vec<SeenCheckpoint> {
+        self.listed.iter().filter(|it| it.resource == resource).cloned().collect()
+    }
+    fn checkpoint(&self, node: NodeId, of: ResourceId, number: u32) -> Option<SeenCheckpoint> {
+        self.listed_for(node, of).into_iter().find(|it| it.number == number)
+    }
+    fn is_shared(&self, _: NodeId, key: u64) -> bool {
+        self.listed.iter().filter(|it| it.key == key).count() > 1
+    }
+    fn has_file(&self, file: &str) -> Option<bool> {
+        Some(self.files.iter().any(|name| name == file))
+    }
     fn node(&self, node: NodeId) -> &str {
         ["node 1", "node 2", "node 3"][usize::from(node.0) - 1]
     }

@@ -122,17 +122,21 @@ pub(super) fn differences(
     if old.security() != new.security() {
         add(KeyPart::Rights, PartContent::Rights(new.security().cloned()));
     }
-    for (name, value) in new.values().filter(|(name, value)| old.value(name) != Some(*value)) {
-        add(KeyPart::Value(name.to_string()), PartContent::Value(value.clone()));
+    // Deletions are listed after the other differences of their kind.
+    let mut deleted = Vec::new();
+    for (name, value) in old.changed_values(new) {
+        match value {
+            Some(value) => add(KeyPart::Value(name.into()), PartContent::Value(value.clone())),
+            None => deleted.push(name),
+        }
     }
-    for (name, _) in old.values().filter(|(name, _)| new.value(name).is_none()) {
-        add(KeyPart::Value(name.to_string()), PartContent::Nothing);
-    }
-    let gone = old.keys().filter(|(name, _)| new.key(name).is_none());
-    for (name, _) in new.keys().chain(gone) {
+    deleted.into_iter().for_each(|name| add(KeyPart::Value(name.into()), PartContent::Nothing));
+    let (present, deleted): (Vec<_>, Vec<_>) =
+        old.unshared_keys(new).partition(|it| it.2.is_some());
+    for (name, old, new) in present.into_iter().chain(deleted) {
         // Only a hive that was restored from a damaged file can hold an invalid name.
         if let Ok(key) = below.join(name) {
-            differences(old.key(name), new.key(name), &key, out);
+            differences(old, new, &key, out);
         }
     }
 }

@@ -16,12 +16,14 @@
 use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::model::metrics::ClusterFinding;
-use crate::{ClusterConfig, ClusterObservation, Database, NodeId, ResourceId, SaveCause};
+use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
+use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_registry::{KeyPath, RegKey};
+use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_sim::HostEventKind;
 
 use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
+use super::listed_keys::{CheckpointId, FEW_KEYS, ListedKeys, visit_changed};
 use crate::model::current::{name_of, owner_of};
 
 /// The maximum number of unsaved changes tracked individually per key and node.
@@ -34,9 +36,6 @@ const CHANGES_MAX: usize = 16_384;
 const SHOWN_MAX: u32 = 5;
 /// The maximum number of values named in a timeline line about a save.
 const NAMED_MAX: usize = 3;
-
-/// Identifies a checkpoint by its resource and its number within that resource.
-type CheckpointId = (ResourceId, u32);
 
 /// A change to one part of a key.
 #[derive(Clone, Debug)]
@@ -58,7 +57,7 @@ struct PartChange {
 /// A node's copy of a key.
 #[derive(Debug, Default)]
 struct KeyCopy {
-    content: Option<RegKey>,
+    content: Option<Arc<RegKey>>,
     /// The changes made since the key was last restored. To keep the list short, saved changes are
     /// reduced to the latest one for each part of the key.
     changes: Vec<PartChange>,
@@ -89,10 +88,13 @@ pub struct KeyLoss {
 /// The tracker of one cluster's checkpointed keys.
 #[derive(Debug, Default)]
 pub(super) struct KeyTracker {
-    listed: SortedMap<CheckpointId, KeyPath>,
+    listed: ListedKeys,
     /// The sequence number that the cluster database had when `listed` was read from it.
     sequence: u64,
     copies: SortedMap<(NodeId, KeyPath), KeyCopy>,
+    /// Each node's whole registry when its `copies` were last brought up to date. It shows which
+    /// keys have changed since, and is kept only if there are many keys.
+    registries: SortedMap<NodeId, RegKey>,
     watched: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read: SortedMap<(NodeId, u64), SimTime>,
@@ -104,7 +106,7 @@ pub(super) struct KeyTracker {
     /// reset when the timeline reports a restore, or a save for any other reason.
     saves: SortedMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current simulated time.
-    changed_nodes: SortedSet<NodeId>,
+    changed_nodes: NodeSet,
     /// The resources that have had a checkpointed key at any time.
     pub checkpointed: SortedSet<ResourceId>,
     pub losses: Vec<KeyLoss>,
@@ -117,20 +119,23 @@ pub(super) struct KeyTracker {
 impl KeyTracker {
     /// Creates a tracker for a cluster's initial checkpoints.
     pub(super) fn new(config: &ClusterConfig) -> KeyTracker {
-        let listed = listed(&Database::initial(config));
-        let checkpointed = listed.keys().map(|id| id.0).collect();
+        let listed = ListedKeys::new(&Database::initial_checkpoints(config));
+        let checkpointed = listed.resources().collect();
         KeyTracker { listed, checkpointed, ..KeyTracker::default() }
     }
 
     /// Processes one event from a node.
     pub(super) fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
         match (what, what.protocol_event()) {
-            (HostEventKind::Up, _) => self.reset_baseline(node, &KeyPath::root(), now),
+            (HostEventKind::Up, _) => {
+                self.registries.remove(&node);
+                self.reset_baseline(node, &KeyPath::root(), now);
+            }
             (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
-            (HostEventKind::Registry, _) => drop(self.changed_nodes.insert(node)),
+            (HostEventKind::Registry, _) => self.changed_nodes.insert(node),
             (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
                 self.key(node, key, event, now)
             }
@@ -147,23 +152,21 @@ impl KeyTracker {
             // listed.
             self.read.insert((node, number), now.at);
         }
-        let mut listed = self.listed.iter().filter(|(_, key)| key_number(key) == number);
-        let Some((&id, key)) = listed.next() else { return };
-        let key = key.clone();
+        let first = self.listed.ids_of(number).next();
+        let Some(key) = first.and_then(|id| self.listed.get(&id)) else { return };
         match event {
             // With no service running, this is the initial save made during cluster setup.
             KeyEvent::Saved if now.service(node).is_none() => {
-                self.saved.insert(id, now.at);
-                self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
+                self.saved.extend(self.listed.ids_of(number).map(|id| (id, now.at)));
             }
             KeyEvent::NotSaved => {
-                let why = match content(node, &key, now) {
+                let why = match content(node, key, now) {
                     Some(_) => "the cluster service is denied access",
                     None => "it does not exist",
                 };
                 self.notes.push(format!("cannot save {key}: {why}; the checkpoint is unchanged"));
             }
-            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key, now),
+            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), now),
             _ => {}
         }
     }
@@ -188,8 +191,7 @@ impl KeyTracker {
             ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
-                let name = name_of(resource, now.site, now.world);
-                let note = self.saved(node, id, (read, cause), &name);
+                let note = self.saved(node, id, (read, cause), now);
                 self.notes.extend(note);
                 self.record_losses(node, id, false, now);
             }
@@ -228,31 +230,23 @@ impl KeyTracker {
             return;
         }
         self.sequence = database.sequence;
-        let listed = listed(database);
+        let listed = ListedKeys::new(&database.all_checkpoints());
         let stays =
             |id: &CheckpointId| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
         self.saved.retain(|id, _| stays(id));
         self.saves.retain(|id, _| stays(id));
-        self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
-        self.copies.retain(|(_, key), _| listed.values().any(|listed| listed == key));
-        self.checkpointed.extend(listed.keys().map(|id| id.0));
+        self.copies.retain(|(_, key), _| self.listed.contains(key) && listed.contains(key));
+        self.checkpointed.extend(listed.resources());
         self.listed = listed;
         for node in now.plan.config.node_ids() {
-            for key in self.keys() {
-                let has = || content(node, &key, now).cloned();
+            for key in self.listed.keys() {
+                let has = || content(node, key, now).cloned();
                 self.copies
                     .entry((node, key.clone()))
                     .or_insert_with(|| KeyCopy { content: has(), changes: Vec::new() });
             }
         }
-    }
-
-    /// Returns the distinct keys that have a checkpoint.
-    fn keys(&self) -> Vec<KeyPath> {
-        let mut keys = Vec::from_iter(self.listed.values().cloned());
-        keys.sort();
-        keys.dedup();
-        keys
+        self.registries.clear();
     }
 
     /// Accepts the current contents of a node's registry as the new baseline for detecting changes,
@@ -260,40 +254,31 @@ impl KeyTracker {
     ///
     /// Only checkpointed keys at, above or below the path `at` are affected.
     fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
-        for key in self.keys() {
-            if key.is_within(at) || at.is_within(&key) {
-                let has = content(node, &key, now).cloned();
-                self.copies.entry((node, key)).or_default().content = has;
-            }
+        for key in self.listed.overlapping(at) {
+            let has = content(node, key, now).cloned();
+            self.copies.entry((node, key.clone())).or_default().content = has;
         }
     }
 
     /// Records the registry changes made at the instant that has just ended.
     pub(crate) fn record_changes(&mut self, now: &ClusterStateView) {
-        for node in std::mem::take(&mut self.changed_nodes) {
-            for key in self.keys() {
-                let has = content(node, &key, now);
+        for node in std::mem::take(&mut self.changed_nodes).iter() {
+            let (keys, root) = (self.listed.keys(), now.registry(node).map(Registry::root));
+            let kept = root.filter(|_| keys.len() > FEW_KEYS);
+            let before = kept.and_then(|root| self.registries.insert(node, root.clone()));
+            visit_changed(keys, 0, (before.as_ref(), root), &mut |key| {
+                let has = content(node, key, now);
                 let copy = self.copies.entry((node, key.clone())).or_default();
-                if copy.content.as_ref() == has {
-                    continue;
+                if copy.content.as_ref().map(Arc::as_ptr) == has.map(Arc::as_ptr) {
+                    return;
                 }
                 let is_owned = |id: &CheckpointId| {
                     self.watched.contains(&(node, *id))
                         || owner_of(id.0, now.site, now.world) == Some(node)
                 };
-                let ids =
-                    self.listed.iter().filter(|(_, listed)| **listed == key).map(|(id, _)| *id);
-                let owned: Vec<CheckpointId> = ids.filter(is_owned).collect();
-                let mut found = Vec::new();
-                differences(copy.content.as_ref(), has, &KeyPath::root(), &mut found);
-                let mut found = found.into_iter().peekable();
-                while let Some((place, after)) = found.next() {
-                    let filled =
-                        found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
-                    copy.changed(now.at, place, after, &owned, filled);
-                }
-                copy.content = has.cloned();
-            }
+                let owned = Vec::from_iter(self.listed.ids_of(key_number(key)).filter(is_owned));
+                copy.update(has.cloned(), now.at, &owned);
+            });
         }
     }
 
@@ -304,24 +289,25 @@ impl KeyTracker {
         node: NodeId,
         id: CheckpointId,
         (read, cause): (SimTime, SaveCause),
-        resource: &str,
+        now: &ClusterStateView,
     ) -> Option<String> {
         let key = self.listed.get(&id)?.clone();
         self.saved.insert(id, read);
-        let values = self.copies.get_mut(&(node, key.clone())).map(|copy| copy.saved_until(read));
+        let saves = self.saves.entry(id).or_default();
+        *saves += u32::from(cause == SaveCause::Changed);
+        let is_shown = cause != SaveCause::Changed || *saves <= SHOWN_MAX;
+        let copy = self.copies.get_mut(&(node, key.clone()));
+        let values = copy.map(|copy| copy.saved_until(read, is_shown));
+        if !is_shown {
+            return None;
+        }
+        let resource = name_of(id.0, now.site, now.world);
         let why = match cause {
             SaveCause::Added => format!("the key was added to the checkpoints of {resource}"),
             SaveCause::Changed => format!("the key changed while {resource} was online"),
             SaveCause::Offline => format!("{resource} is going offline"),
             SaveCause::Recovered => "all checkpoints are being recreated".to_string(),
         };
-        let saves = self.saves.entry(id).or_default();
-        if cause == SaveCause::Changed {
-            *saves += 1;
-            if *saves > SHOWN_MAX {
-                return None;
-            }
-        }
         let before =
             if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
         let values = values.filter(|values| !values.is_empty());
@@ -351,21 +337,20 @@ impl KeyTracker {
         now: &ClusterStateView,
     ) {
         let Some(key) = self.listed.get(&id).cloned() else { return };
-        let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
-        let content = copy.content.take();
+        let Some(copy) = self.copies.get(&(node, key.clone())) else { return };
+        let content = copy.content.clone();
         let known = self.losses.len();
-        for ((on, _), copy) in self.copies.iter_mut().filter(|((_, of), _)| *of == key) {
-            let (here, is_unwatched) = (*on == node, !self.watched.contains(&(*on, id)));
-            let ends = |change: &mut PartChange| match here {
-                true => restored,
-                false => is_unwatched && change.owned.contains(&id),
-            };
+        for on in now.plan.config.node_ids().filter(|&on| restored || on != node) {
+            let Some(copy) = self.copies.get_mut(&(on, key.clone())) else { continue };
+            let is_unwatched = !self.watched.contains(&(on, id));
+            let ends =
+                |change: &mut PartChange| on == node || is_unwatched && change.owned.contains(&id);
             let mut parts: SortedMap<PartPath, Vec<PartChange>> = SortedMap::new();
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
             for (place, history) in parts {
-                let is = content_at(content.as_ref(), &place);
+                let is = content_at(content.as_deref(), &place);
                 let kept = history.iter().rposition(|change| change.after == is);
                 let lost = &history[kept.map_or(0, |kept| kept + 1)..];
                 let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
@@ -374,7 +359,7 @@ impl KeyTracker {
                     resource: id.0,
                     count: lost.iter().map(|change| change.count).sum(),
                     changed: (first.from, last.at),
-                    node: now.node(*on).into(),
+                    node: now.node(on).into(),
                     key: key.clone(),
                     place,
                     lost_content: last.after.clone(),
@@ -382,9 +367,6 @@ impl KeyTracker {
                     saved: self.saved.get(&id).copied(),
                 });
             }
-        }
-        if let Some(copy) = self.copies.get_mut(&(node, key)) {
-            copy.content = content;
         }
         let new = &self.losses[known..];
         self.notes.extend(new.iter().map(|loss| format!("loses {}", loss.text())));
@@ -405,6 +387,18 @@ impl KeyTracker {
 }
 
 impl KeyCopy {
+    /// Replaces the content, and records the differences as changes made at the time `at`.
+    fn update(&mut self, content: Option<Arc<RegKey>>, at: SimTime, owned: &[CheckpointId]) {
+        let mut found = Vec::new();
+        differences(self.content.as_deref(), content.as_deref(), &KeyPath::root(), &mut found);
+        let mut found = found.into_iter().peekable();
+        while let Some((place, after)) = found.next() {
+            let filled = found.peek().is_some_and(|(next, _)| next.key.is_within(&place.key));
+            self.changed(at, place, after, owned, filled);
+        }
+        self.content = content;
+    }
+
     /// Records that the value or subkey at `place` has changed to `after`.
     ///
     /// Pass `filled` as `true` for a newly created subkey whose contents will be recorded by
@@ -442,8 +436,9 @@ impl KeyCopy {
     }
 
     /// Marks as saved all changes made at or before `read`, the time at which the key was read for
-    /// saving. Returns a description of the changes that had not been saved before.
-    fn saved_until(&mut self, read: SimTime) -> String {
+    /// saving. Returns a description of the changes that had not been saved before, or an empty
+    /// string unless `describe` is set.
+    fn saved_until(&mut self, read: SimTime, describe: bool) -> String {
         let (mut unsaved, mut seen) = (Vec::new(), SortedSet::new());
         let mut changes = std::mem::take(&mut self.changes);
         changes.reverse();
@@ -452,7 +447,7 @@ impl KeyCopy {
                 return true;
             }
             let is_last = seen.insert(change.place.clone());
-            if is_last && !change.saved {
+            if describe && is_last && !change.saved {
                 unsaved.push(change.place.text(&change.after));
             }
             change.saved = true;
@@ -510,11 +505,6 @@ impl KeyLoss {
 }
 
 /// Returns the current content of a key in a node's registry.
-fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option<&'a RegKey> {
-    now.registry(node)?.key(key)
-}
-
-fn listed(database: &Database) -> SortedMap<CheckpointId, KeyPath> {
-    let all = database.all_checkpoints().into_iter();
-    all.map(|(resource, number, key)| ((resource, number), key)).collect()
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option<&'a Arc<RegKey>> {
+    now.registry(node)?.root().shared(key)
 }

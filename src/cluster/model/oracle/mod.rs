@@ -9,6 +9,7 @@ mod inspector;
 mod invariants;
 mod key_parts;
 mod keys;
+mod listed_keys;
 mod state;
 
 use super::conditions::ExpectedQuirks;
