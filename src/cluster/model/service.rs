@@ -5,9 +5,11 @@
 //! drivers and of the service control manager outlives it.
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
+use super::registry::KeyWatches;
 use super::resources::{Dll, HeldAddress, Topic};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
+use crate::database::HiveWriter;
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -21,7 +23,7 @@ use winstorm_base::{
     Machine, SimDuration, SimTime, SortedMap, SortedSet, SpareOutbox, SuspendedRngStream,
     TimerPhase, earliest,
 };
-use winstorm_registry::{KeyPath, WatchId, names_equal};
+use winstorm_registry::{KeyPath, names_equal};
 use winstorm_scenario::serving::Hung;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
@@ -90,7 +92,8 @@ pub struct ClusterHost {
     pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// Scheduled work, ordered by time and then by insertion.
     due: VecDeque<(SimTime, ScheduledWork)>,
-    pub(super) watches: SortedMap<Ticket, (WatchId, KeyPath)>,
+    pub(super) watches: KeyWatches,
+    pub(super) hive_writer: HiveWriter,
     pub(super) dlls: Vec<Dll>,
     /// The resources whose code is running, under each of their topics.
     pub(super) running: SortedSet<(Topic, ResourceId)>,
@@ -135,7 +138,8 @@ impl ClusterHost {
 
             answers: VecDeque::new(),
             due: VecDeque::new(),
-            watches: SortedMap::new(),
+            watches: KeyWatches::default(),
+            hive_writer: HiveWriter::default(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             running: SortedSet::new(),
             exited: SortedSet::new(),
@@ -379,10 +383,7 @@ impl ClusterHost {
         self.states.fill(ResourceState::Offline);
         self.owns.fill(false);
         if let Some(registry) = cx.registry_mut() {
-            for (watch, _) in std::mem::take(&mut self.watches).into_values() {
-                // Ignore errors: a reloaded registry no longer knows the watch.
-                let _ = registry.unwatch(watch);
-            }
+            self.watches.clear(registry);
         }
         self.end_all_resources(cx);
         cx.on_bus(|bus, me, now| {
